@@ -73,7 +73,7 @@ keep() {
 			[ -d "${kept%/*}" ] || mkdir -p "${kept%/*}" || exit 255
 			ln "./${path##*/}" "$kept" || exit 255
 		done' sh "$folder" || die "a file cannot be set aside, so none was changed; check that the disk is not full"
-	sync -f "$folder" 2>/dev/null || sync
+	flush "$folder"
 }
 
 # has_room FOLDER KB
@@ -94,7 +94,7 @@ expire() {
 		else
 			rm -rf "$folder"
 			# btrfs counts the room only after a commit.
-			sync -f "${folder%/*}" 2>/dev/null || sync
+			flush "${folder%/*}"
 			echo "deleted $name"
 		fi
 	done

@@ -213,7 +213,7 @@ unpack() {
 		rm "$part/$PACKED_IMAGES"
 	fi
 	# After a power cut, the folder could otherwise have its new name and empty files.
-	sync -f "$part" 2>/dev/null || sync
+	flush "$part"
 	mv "$part" "$beside/$NEW"
 }
 

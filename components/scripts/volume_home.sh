@@ -1,7 +1,7 @@
 # As root. Records which phone is the home of a volume, and helps to change the home.
 #   volume_home.sh claim VOLUME GENERATION
-#   volume_home.sh origin VOLUME     prints its origin and the word of its last restore, each as a line that may be empty
-#   volume_home.sh set_origin VOLUME ORIGIN [RESTORE]
+#   volume_home.sh origin VOLUME     prints its origin, if it has one
+#   volume_home.sh set_origin VOLUME ORIGIN
 #   volume_home.sh checksum VOLUME [unpacked]
 #                                    prints one checksum of the volume's files, or of those of `volume.sh unpack`
 #   volume_home.sh retire VOLUME STACK
@@ -31,30 +31,23 @@ claim() {
 	file=${folder%/*}/$GENERATION
 	echo "$2" >"$file.new"
 	# The rename of a revived copy must reach the disk before its generation does.
-	sync -f "$file.new" 2>/dev/null || sync
+	flush "$file.new"
 	mv "$file.new" "$file"
 	rm -f "${folder%/*}/$WAITS"
 	sync "${folder%/*}" 2>/dev/null || sync
 }
 
 origin() {
-	local folder file
+	local folder
 	folder=$(folder_of "$1") || die "the volume $1 is not here"
-	for file in "${folder%/*}/$ORIGIN" "${folder%/*}/$RESTORED"; do
-		if [ -s "$file" ]; then
-			cat "$file"
-		else
-			echo
-		fi
-	done
+	if [ -e "${folder%/*}/$ORIGIN" ]; then
+		cat "${folder%/*}/$ORIGIN"
+	fi
 }
 
 set_origin() {
 	local folder
 	folder=$(folder_of "$1") || die "the volume $1 is not here"
-	if [ -n "${3-}" ]; then
-		echo "$3" >"${folder%/*}/$RESTORED"
-	fi
 	if put_file "${folder%/*}/$ORIGIN" 644 "$2"; then
 		sync "${folder%/*}/$ORIGIN" "${folder%/*}" 2>/dev/null || sync
 	fi

@@ -26,8 +26,6 @@ has_files() {
 
 is_in_store() { [ -e "$volumes/$1/$PROTECTED" ]; }
 
-flush() { sync -f "$1" 2>/dev/null || sync; }
-
 # BusyBox's df finds no file system for a folder in a subvolume.
 free_kb() {
 	local blocks
@@ -156,10 +154,7 @@ prepare_commit() {
 		kept="$kept $name"
 	fi
 	refuse_used "$1"
-	# A move has given its new volume the mark of the last restore, which must still count.
-	if [ ! -e "$volumes/$1/$WAITS" ] || [ ! -e "$volumes/$1/$RESTORED" ]; then
-		mark_restored "$volumes/$1/$NEW" "$volumes/$1" "$kind"
-	fi
+	mark_restored "$volumes/$1/$NEW" "$volumes/$1" "$kind"
 	switches="$switches $1 $3 $name"
 }
 

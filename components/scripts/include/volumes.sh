@@ -26,6 +26,8 @@ REPLACED=cloudlet.set-aside
 # shellcheck disable=SC2034 # for volume.sh and inventory.sh
 PROTECTED=cloudlet.protected
 
+flush() { sync -f "$1" 2>/dev/null || sync; }
+
 # finish_swap FOLDER: a swap that was killed between its two steps left the volume without a folder
 finish_swap() {
 	if [ -d "$1" ] || [ ! -d "${1%/*}/$NEW" ]; then

@@ -7,7 +7,7 @@ from compose_app import chosen
 from mirrored_app import files_in, on_phone
 
 from cloudlet.operations.volumes import set_aside_files
-from components.volumes import on_phones, origins, replacing
+from components.volumes import on_phones, replacing
 
 pytestmark = [pytest.mark.integration, pytest.mark.parametrize("phone", ["busybox"], indirect=True)]
 VOLUME = "app_dir-d"
@@ -27,18 +27,10 @@ def site(phone, tmp_path, monkeypatch):
 
 def move(site):
     """The steps of a move, with one phone in both roles."""
-    host, run = site.wired.host, on_phones.run
-    origin = run(host, on_phones.HOME, "origin", VOLUME)
+    host = site.wired.host
     old = on_phones.retire(host, VOLUME, "app")
-
-    def stage():
-        replacing.stage_copy(host, old, VOLUME)
-        with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(on_phones, "run", lambda it, *words: run(it, *words) if it else origin)
-            origins.carry(None, host, VOLUME)
-
     target = replacing.VolumeReplacement(volume=VOLUME, stack="app", host=host)
-    replacing.replace([target], stage, print)
+    replacing.replace([target], lambda: replacing.stage_copy(host, old, VOLUME), print)
 
 
 def test_set_aside_files_can_be_put_back_and_deleted_after_a_move(site):
