@@ -12,7 +12,7 @@ import pytest
 from fake_registry import HOST, Registry
 from pulumi.output import Unknown
 
-from components.images import built_image
+from components.images import built_image, pushing
 from components.images.builder import BuildRequest, TunnelPorts
 from components.images.built_image import BuiltImageProvider
 from components.project.errors import CloudletError
@@ -89,9 +89,9 @@ def made(monkeypatch: pytest.MonkeyPatch) -> Iterator[Made]:
         def connect(host: Host) -> Iterator[Any]:
             yield SimpleNamespace(host=host, open_port=session.open_port, run=here.phone.run)
 
-        monkeypatch.setattr(built_image, "connect", connect)
+        monkeypatch.setattr(pushing, "connect", connect)
         monkeypatch.setattr(tunnel, "connect", connect)
-        monkeypatch.setattr(built_image.builder, "find", lambda *_: here.builder)
+        monkeypatch.setattr(pushing.builder, "find", lambda *_: here.builder)
         yield here
 
 
@@ -225,7 +225,7 @@ def test_steps_pass_and_what_was_built_for_whom_is_reported(
     made: Made, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     shown: list[str] = []
-    monkeypatch.setattr(built_image, "show", shown.append)
+    monkeypatch.setattr(pushing, "show", shown.append)
     created()
     assert shown == [
         "hello: web: building for linux/arm/v7, linux/arm64",
@@ -252,7 +252,7 @@ def test_a_phone_that_dies_while_an_image_is_pushed_is_named(
     made: Made, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     made.builder.fails = "buildah failed. Its last lines:\n  EOF"
-    alive = built_image.connect
+    alive = pushing.connect
     calls = iter([alive])
 
     def connect(host: Host) -> Any:
@@ -260,7 +260,7 @@ def test_a_phone_that_dies_while_an_image_is_pushed_is_named(
             return each(host)
         raise UnreachableError("phone-1 does not answer at 192.0.2.1:22: it is off.")
 
-    monkeypatch.setattr(built_image, "connect", connect)
+    monkeypatch.setattr(pushing, "connect", connect)
     with pytest.raises(PhoneError) as caught:
         created()
     last = str(caught.value).splitlines()[-1]
@@ -286,7 +286,7 @@ def test_a_registry_whose_phone_is_off_is_reported_and_stops_no_refresh_and_no_d
     def connect(_host: Host) -> Any:
         raise UnreachableError("phone-1 does not answer at 192.0.2.1:22: it is off.")
 
-    monkeypatch.setattr(built_image, "connect", connect)
+    monkeypatch.setattr(pushing, "connect", connect)
     with pytest.raises(PhoneError) as caught:
         updated(outs, digest="2" * 64)
     assert str(caught.value) == (
