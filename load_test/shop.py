@@ -98,7 +98,7 @@ def open_shop(lab: DeployedLab) -> Shop:
     Raises:
         OperationError: the lab has no shop, or the shop does not answer.
     """
-    pages: dict[str, str] = lab.stack.outputs().get("pages") or {}
+    pages = lab.pages
     secret = lab.configured.secrets.get("RABBITMQ_PASSWORD")
     stack = lab.configured.stacks.get(STACK)
     if "The shop" not in pages or "RabbitMQ" not in pages or secret is None or stack is None:

@@ -118,11 +118,6 @@ class PulumiStack:
         """Removes the Pulumi stack, but not the lab config. Fails if it still has resources."""
         self._call("stack", "rm", "--yes", "--preserve-config")
 
-    def outputs(self) -> dict[str, Any]:
-        """Returns the Pulumi stack's outputs, secrets encrypted; empty before the first `up`."""
-        roots = (it for it in self.resources() if it["type"] == "pulumi:pulumi:Stack")
-        return next((it["outputs"] for it in roots if "outputs" in it), dict[str, Any]())
-
     def resources(self) -> list[saved_state.SavedResource]:
         """Returns the resources of :meth:`read_state`."""
         return self.read_state()["deployment"].get("resources") or []
