@@ -16,6 +16,10 @@ from .model import STATE, Plan, PlanAction
 
 # Pulumi masks a secret inside a plain value only in its events, not in its usual JSON output.
 VARIABLES: Final = {"PULUMI_ENABLE_STREAMING_JSON_PREVIEW": "true"}
+# Pulumi closes its plugins in turn, but allows five seconds for all. On a busy computer, it then
+# reports the last ones as crashed, with an empty dump of their output (``ReleaseContext`` in
+# https://github.com/pulumi/pulumi/blob/v3.259.0/pkg/host/host.go).
+_EMPTY_DUMP: Final = "we have dumped the STDOUT and STDERR streams of the plugin:"
 
 
 def run(lab: str) -> tuple[Plan, int]:
@@ -74,12 +78,13 @@ def from_events(lab: str, found: Sequence[Event], printed: str = "", *, status: 
         *lab_wide.settings(steps, phones_change=bool(of_phones)),
         *lab_wide.own_resources(steps),
     )
+    errors = [it for it in messages.errors if not it.endswith(_EMPTY_DUMP)]
     plan = Plan(
         lab=lab,
         items=items,
         steps=count,
         base=STATE if not steps or any(it.action is not PlanAction.ADD for it in steps) else None,
         notes=tuple(messages.notes),
-        warnings=(*messages.errors, *messages.warnings),
+        warnings=(*errors, *messages.warnings),
     )
     return secret_names.masked(plan, steps)

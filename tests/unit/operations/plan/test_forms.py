@@ -168,3 +168,14 @@ def test_two_forms_at_once_are_refused():
 def test_a_name_that_is_removed_and_added_has_both_rows():
     items = [Item(kind=ItemKind.NAME, name="wiki", action=it) for it in ("remove", "add")]
     assert "  - wiki\n  + wiki\n" in text.as_text(Plan(lab="school", items=items, steps=2))
+
+
+@pytest.mark.parametrize(("dump", "status"), [("", 0), ("panic", 0), ("", 255)])
+def test_a_plugin_that_pulumi_has_only_closed_late_is_not_reported_as_crashed(dump, status):
+    message = (
+        "Detected that pulumi-resource-docker exited prematurely. \n       To assist with "
+        f"debugging we have dumped the STDOUT and STDERR streams of the plugin:{dump}\n"
+    )
+    event = parse({"diagnosticEvent": {"message": message, "severity": "error"}})
+    plan = preview.from_events("school", [event], status=status)
+    assert bool(plan.warnings or plan.errors) == bool(dump or status)
