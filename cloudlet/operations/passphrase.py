@@ -74,11 +74,25 @@ def ignore_public(stack: PulumiStack) -> None:
         public_passphrase.is_in(os.environ)
         and not is_simulated(stack.name)
         and stack.file.is_file()
+        and not _has_public(stack)
     ):
-        salt = _salt(stack)
-        if not salt or not is_correct(public_passphrase.PHRASE, salt):
-            for name in PASSPHRASES:
-                os.environ.pop(name, None)
+        for name in PASSPHRASES:
+            os.environ.pop(name, None)
+
+
+def _has_public(stack: PulumiStack) -> bool:
+    """Returns whether the lab is encrypted with the public passphrase. A salt that has passed is
+    recorded, because the check takes a second."""
+    if not (salt := _salt(stack)):
+        return False
+    record = stack.file.parent / ".cloudlet" / f"{stack.name}-public-salt"
+    with suppress(OSError):
+        if record.read_bytes() == salt.encode():
+            return True
+    if is_public := is_correct(public_passphrase.PHRASE, salt):
+        with suppress(OSError):
+            record.write_bytes(salt.encode())
+    return is_public
 
 
 def is_lacking(stack: PulumiStack) -> bool:
@@ -99,8 +113,7 @@ def _is_missing(stack: PulumiStack) -> bool:
     if is_simulated(stack.name) or any(name in os.environ for name in PASSPHRASES):
         return False
     # `env` gives the public passphrase to an own program's `dev`, too.
-    salt = stack.name == DEFAULT_STACK and _salt(stack)
-    return not (salt and is_correct(public_passphrase.PHRASE, salt))
+    return not (stack.name == DEFAULT_STACK and _has_public(stack))
 
 
 @cache

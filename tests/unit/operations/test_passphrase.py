@@ -285,6 +285,19 @@ def test_a_lab_that_has_the_public_passphrase_still_opens(school, monkeypatch):
     assert os.environ[PASSPHRASES[0]] == RIGHT
 
 
+def test_the_public_passphrase_is_checked_once_for_each_salt(school, monkeypatch):
+    checked = []
+    monkeypatch.setattr(passphrase, "is_correct", lambda _, it: checked.append(it) or it == SALT)
+    monkeypatch.setenv(PASSPHRASES[0], RIGHT)
+    (school.file.parent / ".cloudlet").mkdir()
+    passphrase.ignore_public(school)
+    passphrase.ignore_public(school)
+    assert (checked, os.environ[PASSPHRASES[0]]) == ([SALT], RIGHT)
+    school.file.write_text("encryptionsalt: v1:AAAA:v1:AAAA:AAAA\n")
+    passphrase.ignore_public(school)
+    assert PASSPHRASES[0] not in os.environ
+
+
 def test_no_passphrase_is_changed_to_the_public_one(computer, monkeypatch, tmp_path):
     monkeypatch.setattr("cloudlet.operations.pulumi_cli.ROOT", tmp_path)
     monkeypatch.setattr(PulumiStack, "refuse_running", lambda _: None)
