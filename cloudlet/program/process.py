@@ -12,6 +12,7 @@ from components.dynamic import interruption
 from components.project import run_log, run_options
 
 # Python's default is 700 to 2,000, but nearly all objects live until the program ends.
+# Gain: 0.5 s of processor time in a preview of 30 phones.
 _OBJECTS_PER_COLLECTION = 300_000
 
 
