@@ -11,6 +11,7 @@ from pathlib import Path
 
 from components.compose import Build
 from components.project.errors import CloudletError
+from components.project.slow_hash import slow_hash
 
 from .dockerfile import mistake
 from .ignore_file import IgnoreError, IgnorePatterns, PatternMatches, literal, parse
@@ -123,7 +124,7 @@ def _survey(
     files = {path: it for path, it in _entries(folder, _ignored(ignore)) if path not in keys}
     modes = {path: it.lstat().st_mode for path, it in files.items()}
     contents = {path: _content_of(it, modes[path]) for path, it in files.items()}
-    head = [_FORMAT, build.dockerfile, build.target, _slow_hash(build.args), *sorted(build.secrets)]
+    head = [_FORMAT, build.dockerfile, build.target, _hash_args(build.args), *sorted(build.secrets)]
 
     def digest(counted: Mapping[str, int], *options: str) -> str:
         found = hashlib.sha256(json.dumps([*head, *options]).encode() + recipe)
@@ -172,11 +173,11 @@ def _with_usual_umasks(modes: Mapping[str, int], sample: int) -> list[dict[str, 
     ]
 
 
-def _slow_hash(args: object) -> str:
+def _hash_args(args: object) -> str:
     if not args:
         return ""
     text = json.dumps(args, sort_keys=True, default=dict)
-    return hashlib.pbkdf2_hmac("sha256", text.encode(), b"build", 100_000).hex()
+    return slow_hash(text.encode(), "build", 100_000)
 
 
 def _entries(

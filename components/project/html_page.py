@@ -1,10 +1,17 @@
 """Renders cloudlet's HTML pages. Jinja2 escapes every value that is not marked ``safe``."""
 
+from collections.abc import Callable
+from functools import cache
 from pathlib import Path
 
 
 def render(template: Path, /, **values: object) -> str:
     """Returns the rendered HTML. A template may include the files of its folder, and base.css."""
+    return _compile(template)(values)
+
+
+@cache
+def _compile(template: Path) -> Callable[..., str]:
     # Imported late, because most runs write no page.
     import jinja2  # noqa: PLC0415
 
@@ -16,4 +23,4 @@ def render(template: Path, /, **values: object) -> str:
         lstrip_blocks=True,
         keep_trailing_newline=True,
     )
-    return environment.get_template(template.name).render(values)
+    return environment.get_template(template.name).render

@@ -1,6 +1,5 @@
 """Computes short hashes to detect changed services, networks, secrets and configs. Does no I/O."""
 
-import functools
 import hashlib
 import json
 import re
@@ -10,6 +9,7 @@ from typing import Any, Final, cast
 
 from components.compose import Content, Logging, Network, Service, UpdatePolicy
 from components.compose.identifiers import IMAGE_LABEL, NAMESPACE_LABEL
+from components.project.slow_hash import slow_hash
 
 # The fields that each class of the model had in the first release. The digests of running labs
 # include all of them. A newer field counts only if a file sets it, so that an upgrade changes no
@@ -71,12 +71,7 @@ def fingerprint(content: Content) -> str:
     if content.template_driver:
         own.append(("", content.template_driver))
     labels = json.dumps(own).encode() if own else b""
-    return _slow_hash((content.data or b"") + labels, content.name)
-
-
-@functools.cache
-def _slow_hash(data: bytes, salt: str) -> str:
-    return hashlib.pbkdf2_hmac("sha256", data, salt.encode(), iterations=100_000).hex()[:8]
+    return slow_hash((content.data or b"") + labels, content.name, 100_000)[:8]
 
 
 def network_suffix(network: Network) -> str:
@@ -117,7 +112,7 @@ def _spec_digest(
     for key in _NOT_OF_SPEC:
         counts.pop(key, None)
     text = json.dumps([counts, *contents], sort_keys=True, default=fields_of)
-    return hashlib.pbkdf2_hmac("sha256", text.encode(), service.name.encode(), 10_000).hex()[:16]
+    return slow_hash(text.encode(), service.name, 10_000)[:16]
 
 
 def digest_at(digest: str, address: str) -> str:
@@ -165,7 +160,7 @@ def is_plain_part(value: object, part: str | None) -> bool:
 def _short_hash(value: object, hidden: Collection[str]) -> str:
     text = json.dumps(value, sort_keys=True, default=_fields)
     if any(secret in text for secret in hidden):
-        return hashlib.pbkdf2_hmac("sha256", text.encode(), b"", 10_000).hex()[:8]
+        return slow_hash(text.encode(), "", 10_000)[:8]
     return hashlib.sha256(text.encode()).hexdigest()[:8]
 
 

@@ -5,7 +5,6 @@ own files visible beside them. The filler keeps running, so that Swarm starts it
 volume is recreated.
 """
 
-import hashlib
 import re
 import shlex
 from collections.abc import Collection, Mapping, Sequence
@@ -18,6 +17,7 @@ from components.compose.model import Service, with_defaults
 from components.compose.node import YamlNode
 from components.compose.storage import volumes_to_pin
 from components.compose.yaml_text import Value
+from components.project.slow_hash import slow_hash
 
 from .draft import Draft
 from .nodes import Keys, entries, mapping, node_like, put, text
@@ -70,7 +70,7 @@ def add_filler(
 
 def mark_of(volume: str, content: bytes) -> str:
     """Returns a hash of a folder's ``content``. It is slow, as a file may contain a password."""
-    return hashlib.pbkdf2_hmac("sha256", content, volume.encode(), 10_000).hex()[:8]
+    return slow_hash(content, volume, 10_000)[:8]
 
 
 def add_mark(volume: str, mark: str, users: Sequence[Keys], place: YamlNode) -> None:

@@ -23,9 +23,10 @@ PURE_CACHES = {
     "components.compose.misplaced_keys._places",
     "components.compose.specification._validator",
     "components.compose.translation.filler.read_script",
+    "components.project.html_page._compile",
+    "components.project.slow_hash.slow_hash",
     "components.remote.shell.needed_parts",
     "components.remote.shell.text",
-    "components.services.fingerprints._slow_hash",
     "components.volumes.copies._derive_key",
     "components.volumes.copies.phone_key",
     "components.volumes.failover_package.archive",
@@ -86,7 +87,7 @@ def state_in(source, values):
     tree = ast.parse(source)
     variables = set(assigned(tree.body))
     found = {name for name in variables if holds_state(values.get(name))}
-    for node in ast.walk(tree):
+    for node in ast.walk(tree) if variables else ():
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
             found |= variables.intersection(changed_by(node))
     for node in tree.body:
