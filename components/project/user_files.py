@@ -181,7 +181,9 @@ class _CheckedConstructor:
             ) from None
 
 
-class _FastLoader(_CheckedConstructor, LimitedComposer, _CLoader):
+class FastLoader(_CheckedConstructor, LimitedComposer, _CLoader):
+    """A loader with the limits, and with libyaml's parser if PyYAML has it."""
+
     def __init__(self, content: str | bytes) -> None:
         _CLoader.__init__(self, content)
 
@@ -195,7 +197,7 @@ def _parse(content: str | bytes, *, construct: bool) -> Any:
         return loader.get_single_data() if construct else loader.get_single_node()
 
     try:
-        return run(_FastLoader(content))
+        return run(FastLoader(content))
     except YamlError:
         raise
     except (yaml.YAMLError, ValueError, OverflowError):
