@@ -72,8 +72,7 @@ def test_both_places_of_a_stack_give_the_same_resources(text, network, names):
     in_file = resources(deploy, proxyNetwork=network, stacks={"shop": {"compose": "shop.yml"}})
     assert in_code["shop-web-rollout"].pop("in_code")
     for name in names.split():
-        # Each signature differs.
-        assert in_code[name] | {"chain": ""} == in_file[name] | {"chain": ""}
+        assert in_code[name] == in_file[name]
     proxy = "cloudlet-names-proxy-rollout"
     assert in_code[proxy]["spec"] == in_file[proxy]["spec"]
 
