@@ -29,6 +29,8 @@ NEEDED_MODULES = (
 # These limits end a test that hangs, and include its fixtures. The first mark that it has counts.
 TIMEOUT_MINUTES = {"slow": 150, "lab": 45, "integration": 15}
 FAST_TIMEOUT_MINUTES = 2
+# With Python's default, the fast tests spend a twentieth of their time on garbage collection.
+OBJECTS_PER_COLLECTION = 50_000
 # How each reason begins.
 ALLOWED_SKIPS = (
     # Tests that run only on request.
@@ -57,6 +59,7 @@ def pytest_cmdline_main(config: pytest.Config) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     """Runs only the fast tests, unless the command has `-m` or a path below the folder tests."""
     _leave_the_users_choices_alone(config)
+    gc.set_threshold(OBJECTS_PER_COLLECTION)
     # Pulumi's outputs need an event loop, and Python 3.14 creates none on demand.
     asyncio.set_event_loop(asyncio.new_event_loop())
     paths = [(config.invocation_params.dir / each).resolve() for each in config.args]

@@ -14,6 +14,7 @@ from cloudlet.operations.configuration.lab_edit import LabEdit
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.program import stack_files
 from cloudlet.toolchain import lab_drafts
+from components.project.user_files import read_yaml
 
 LAB = {
     "phones": {"phone-1": {"address": "10.0.0.1", "role": "manager"}},
@@ -23,6 +24,10 @@ LAB = {
 
 def encrypted(value):
     return {"secure": base64.b64encode(value.encode()).decode()}
+
+
+def _dumped(config):
+    return yaml.dump({"config": config}, Dumper=getattr(yaml, "CSafeDumper", yaml.SafeDumper))
 
 
 def _decrypted(value):
@@ -42,7 +47,7 @@ class FileLab(PulumiStack):
     @classmethod
     def at(cls, root: Path, **settings):
         config = {f"cloudlet:{key}": value for key, value in (LAB | settings).items()}
-        (root / "Pulumi.school.yaml").write_text(yaml.safe_dump({"config": config}))
+        (root / "Pulumi.school.yaml").write_text(_dumped(config))
         return cls(name="school", config_file=root / "Pulumi.school.yaml")
 
     @property
@@ -51,7 +56,7 @@ class FileLab(PulumiStack):
 
     @property
     def written(self):
-        config = yaml.safe_load(lab_drafts.current(self.file).read_text())["config"]
+        config = read_yaml(lab_drafts.current(self.file))["config"]
         return {key.removeprefix("cloudlet:"): value for key, value in config.items()}
 
     def configuration(self):
@@ -99,7 +104,7 @@ class FileLab(PulumiStack):
             inner[last : last + 1] = [value]
         else:
             inner[last] = value
-        lab_drafts.current(self.file).write_text(yaml.safe_dump({"config": config}))
+        lab_drafts.current(self.file).write_text(_dumped(config))
 
     def add(self, app, name="", *, yes=False):
         lines = []

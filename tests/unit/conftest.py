@@ -49,39 +49,22 @@ def no_internet(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 
 
 @pytest.fixture(autouse=True)
-def no_lab(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A command that a test runs in this process leaves its lab in the environment."""
+def own_run(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    """No test sees the lab, logins, answers, log or mocks of an earlier one."""
+    begin_run()
+    # A command that a test runs in this process leaves its lab in the environment.
     for name in (LAB, run_log.DEBUG):
         monkeypatch.setenv(name, "")
         monkeypatch.delenv(name)
-
-
-@pytest.fixture(autouse=True)
-def no_selection(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    """While a lab test has its file in the checkout, each command would print one more line."""
+    # While a lab test has its file in the checkout, each command would print one more line.
     is_lab = use._is_lab
     monkeypatch.setattr(use, "_is_lab", lambda file: file.parent != SOURCE and is_lab(file))
+    # On a busy computer, a test's own SSH server would count as a slow phone.
+    monkeypatch.setattr(pace, "MAX_EXTRA_SECONDS", 0.0)
     yield
     Path(os.environ[SELECTION_FILE]).unlink(missing_ok=True)
-
-
-@pytest.fixture(autouse=True)
-def own_run() -> None:
-    """No test sees the logins, answers or log of an earlier one."""
-    begin_run()
-
-
-@pytest.fixture(autouse=True)
-def own_mocks() -> Iterator[None]:
-    """Pulumi's mocks would outlive their test, and hide the state from later ones."""
-    yield
+    # Pulumi's mocks would hide the state from later tests.
     SETTINGS.monitor = None
-
-
-@pytest.fixture(autouse=True)
-def quick_phones(monkeypatch: pytest.MonkeyPatch) -> None:
-    """On a busy computer, a test's own SSH server would count as a slow phone."""
-    monkeypatch.setattr(pace, "MAX_EXTRA_SECONDS", 0.0)
 
 
 @pytest.fixture(autouse=True)

@@ -11,6 +11,7 @@ from pulumi.runtime import mocks
 
 from components.mocks import HOST_KEY, Mocks
 from components.mocks import MockedResource as Made
+from components.pulumi_compat import without_source_positions
 
 __all__ = ["ANSWERS", "HOST_KEY", "Made", "Recorder", "run"]
 
@@ -48,5 +49,7 @@ def run(program: Callable[[], Any], *, preview: bool = False) -> tuple[Recorder,
     recorder = Recorder()
     mocks.set_mocks(recorder, project="cloudlet", stack="test", preview=preview)
     returned: list[Any] = []
-    pulumi.runtime.test(lambda: returned.append(program()))()
+    # Mocks never see them, and each would list all of pytest's frames.
+    with without_source_positions():
+        pulumi.runtime.test(lambda: returned.append(program()))()
     return recorder, returned[0]

@@ -13,11 +13,12 @@ from components.config.reference import PAGE, page
 from components.config.schema import schema
 
 TEXT = PAGE.read_text(encoding="utf-8")
+SCHEMA = schema()
 
 
 def keys(node: Any, path: str = "") -> Iterator[str]:
     """Every key of a map and of the maps in it; names that a person chooses are left out."""
-    shared = schema()["$defs"]
+    shared = SCHEMA["$defs"]
     node = shared[node["$ref"].rpartition("/")[2]] if "$ref" in node else node
     for key, value in node.get("properties", {}).items():
         if key != "secure":
@@ -35,15 +36,15 @@ def written(node: Any, path: str = "") -> Iterator[str]:
 
 
 def test_the_tables_are_those_of_the_program() -> None:
-    assert page(TEXT, schema()) == TEXT, "run python -m components.config.reference"
+    assert page(TEXT, SCHEMA) == TEXT, "run python -m components.config.reference"
 
 
 def test_the_example_on_the_page_is_valid_and_has_every_key() -> None:
     (text,) = re.findall(r"^```yaml\n(.*?)^```$", TEXT, re.MULTILINE | re.DOTALL)
     example = yaml.safe_load(text)
-    jsonschema.validate(example, schema())
+    jsonschema.validate(example, SCHEMA)
     there = [*written(example["config"])]
-    for key in keys(schema()["properties"]["config"]):
+    for key in keys(SCHEMA["properties"]["config"]):
         pattern = re.escape(key).replace(r"\*", ".+")
         # A stack has either of these.
         if not key.endswith(".file"):
@@ -55,4 +56,4 @@ def test_the_lab_on_the_readmes_first_screen_is_valid() -> None:
     (text,) = re.findall(r"^```yaml\n(.*?)^```$", readme, re.MULTILINE | re.DOTALL)
     example = yaml.safe_load(text)
     assert example["config"]["cloudlet:stacks"]
-    jsonschema.validate(example, schema())
+    jsonschema.validate(example, SCHEMA)

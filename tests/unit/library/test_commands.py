@@ -161,7 +161,7 @@ def test_each_setting_that_a_message_of_the_library_names_has_a_term_for_program
         for file in (SOURCE / "components").rglob("*.[ps][yh]")
         if not only_lab.search(str(file.relative_to(SOURCE)))
         for line in file.read_text().splitlines()
-        if not re.search(r"``|set_secret|^\s*#|`cloudlet:registry", line)
+        if "cloudlet:" in line and not re.search(r"``|set_secret|^\s*#|`cloudlet:registry", line)
         for text in [program_terms.for_program(line.replace("{{", "{"))]
         if (found := re.search(r"cloudlet:(?!index)[a-z]\w+", text))
     }

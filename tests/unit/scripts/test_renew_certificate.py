@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shutil
 from datetime import UTC, datetime
+from functools import cache
 from itertools import pairwise
 
 import pytest
@@ -19,7 +20,6 @@ SETTINGS = {"ID": ID, "DOMAIN": "a.test", "SERVER": "https://ca.test", "PROVIDER
 SETTINGS |= {"TOKEN_VARIABLE": "DUCKDNS_TOKEN", "ENVIRONMENT": "", "TOKEN": TOKEN}
 GIVEN = {"SETTINGS": shell.assignments(SETTINGS).rstrip(), "PROGRAM": "the program"}
 NOW = datetime.now(UTC)
-ISSUED = certificates.issue(certificates.new_authority("a", "test", NOW), ["x.a.test"], NOW)
 PEM = f"var/lib/cloudlet/names/{ID}.pem"
 OWN = ("root/var", "root/run", "root/etc")
 DOCKER = """
@@ -48,6 +48,11 @@ echo $((slept + $1)) >"$STATE/slept"; [ "$slept" -lt "$until" ]
 """
 
 
+@cache
+def issued():
+    return certificates.issue(certificates.new_authority("a", "test", NOW), ["x.a.test"], NOW)
+
+
 @pytest.fixture
 def manager(phone: FakePhone) -> FakePhone:
     phone.program("docker", DOCKER)
@@ -55,7 +60,7 @@ def manager(phone: FakePhone) -> FakePhone:
     phone.place_of("date").unlink()
     for folder in ("configs", "containers"):
         (phone.state / folder).mkdir()
-    files = {"issued": ISSUED.chain + ISSUED.key, "slept": "0\n", "runs": "", "leads": "true"}
+    files = {"issued": issued().chain + issued().key, "slept": "0\n", "runs": "", "leads": "true"}
     for name, text in files.items():
         (phone.state / name).write_text(text)
     return phone
@@ -77,10 +82,10 @@ def test_the_first_manager_orders_once_and_reads_the_dates_without_openssl(manag
     for _ in range(2):
         manager.succeeds(SCRIPT, "serve", **GIVEN)
     assert len(runs(manager)) == 1
-    assert manager.read(PEM) == ISSUED.chain + ISSUED.key
+    assert manager.read(PEM) == issued().chain + issued().key
     life = (certificates.BACKDATED + 2 * certificates.YEAR).total_seconds()
     validity = manager.read("var/lib/cloudlet/acme/validity")
-    assert validity == f"{ISSUED.expires.timestamp():.0f} {life:.0f}\n"
+    assert validity == f"{issued().expires.timestamp():.0f} {life:.0f}\n"
     assert manager.succeeds(SCRIPT, "state", **GIVEN) == ""
     assert not any("ken*" in line for line in manager.asked())
 
@@ -92,7 +97,7 @@ def test_a_blank_manager_or_a_new_swarm_orders_nothing(manager: FakePhone, lost:
     (manager.root.parent / lost).mkdir()
     manager.succeeds(SCRIPT, "serve", **GIVEN)
     assert len(runs(manager)) == len([*(manager.state / "configs").iterdir()]) == 1
-    assert manager.read(PEM) == ISSUED.chain + ISSUED.key
+    assert manager.read(PEM) == issued().chain + issued().key
 
 
 def test_an_expired_certificate_is_replaced_on_the_phone_and_in_the_swarm(manager) -> None:
@@ -115,7 +120,7 @@ def test_the_leader_fails_at_most_five_times_an_hour_and_keeps_the_certificate(m
     (manager.state / "refuses").touch()
     loop(manager, 2400)
     assert [after - before for before, after in pairwise(runs(manager))] == [300, 600, 1200]
-    assert manager.read(PEM) == ISSUED.chain + ISSUED.key
+    assert manager.read(PEM) == issued().chain + issued().key
     assert manager.read("var/lib/cloudlet/acme/error") == "KO [secret]&b=[secret]\n"
 
 

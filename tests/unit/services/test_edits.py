@@ -1,6 +1,7 @@
 """The edits that a lab test compares with `docker stack deploy`. There, several share a service."""
 
 from dataclasses import replace
+from functools import cache
 from itertools import pairwise
 
 import pytest
@@ -28,6 +29,7 @@ WITHOUT_EFFECT = {
 }
 
 
+@cache
 def service(key, step):
     file = ComposeFile(source="s.yml", text=edits.file(step, {"web": [key]}))
     stack = load_files(

@@ -369,9 +369,10 @@ def test_a_deployment_lets_a_run_end_within_its_timeout(tmp_path, clock, changin
     job = deployed(tmp_path, "x-cloudlet-schedule: {cron: '@daily', timeout: 20m}")
     job["Spec"]["Labels"]["cloudlet.schedule.needs"] = "app_db:0"
     run = Deadline(lasts)
+    during, after = (manager_with(job, run_of(job, it)) for it in ("running", "complete"))
 
     def get(path, **_):
-        return manager_with(job, run_of(job, "complete" if run.expired else "running")).get(path)
+        return (after if run.expired else during).get(path)
 
     job_runs.await_runs(Mock(get=get), changing)
     assert run.elapsed == waited

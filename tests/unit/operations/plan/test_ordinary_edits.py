@@ -2,6 +2,7 @@
 
 import copy
 import json
+from functools import cache
 
 import pytest
 
@@ -10,7 +11,9 @@ from cloudlet.operations.plan.model import ItemKind, ValueChange
 from components.config.model.phones import WrittenPhone
 from tests.lab.support import school_edits
 from tests.lab.support.school import SECRETS
-from tests.lab.support.school_edits import EDITS, GOLDEN, PHONE_FIELDS, goldens, plan_of, recorded
+from tests.lab.support.school_edits import EDITS, GOLDEN, PHONE_FIELDS, plan_of, recorded
+
+goldens = cache(school_edits.goldens)
 
 
 @pytest.mark.parametrize("name", EDITS)

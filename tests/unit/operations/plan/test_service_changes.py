@@ -3,6 +3,7 @@
 import json
 import re
 from dataclasses import fields, is_dataclass, replace
+from functools import cache
 
 import pytest
 from hypothesis import HealthCheck, Phase, given, settings
@@ -34,6 +35,7 @@ quick = settings(
 OLD_SECRET, NEW_SECRET = "qoldsesame", "qnewsesame"
 
 
+@cache
 def load(lines):
     if lines.startswith("group_add: "):
         # Only a file under `compose:` has this key.
@@ -109,9 +111,9 @@ def service_of(old, new):
     return service
 
 
-def forms(olds, news):
+def forms(olds, news, plan=None):
     """The plan as text, JSON and Markdown, and the lines of Pulumi's own display."""
-    plan = plan_of(olds, news)
+    plan = plan or plan_of(olds, news)
     return [
         text.as_text(plan, width=1000),
         json.dumps(json.loads(text.as_json(plan)), ensure_ascii=False).replace("\\\\", "\\"),
@@ -130,11 +132,12 @@ def as_released(props):
 def test_each_form_has_both_values_of_a_changed_key(key, data):
     old, new = data.draw(st.lists(KEYS[key], min_size=2, max_size=2, unique=True))
     olds, news = inputs(written(key, old)), inputs(written(key, new))
-    changes = plan_of(olds, news).of_kind(ItemKind.SERVICE)[0].changes
+    plan = plan_of(olds, news)
+    changes, texts = plan.of_kind(ItemKind.SERVICE)[0].changes, forms(olds, news, plan)
     for value, side in ((old, "old"), (new, "new")):
         shown = [f"{it.key} {getattr(it, side)}" for it in changes if getattr(it, side)]
         assert value is None or any(value in it for it in shown)
-        assert all(value is None or value in form for form in forms(olds, news))
+        assert all(value is None or value in form for form in texts)
 
 
 def test_the_keys_reach_every_field_of_a_service():
@@ -201,9 +204,10 @@ def test_a_released_state_has_the_old_value_of_a_key_without_free_text(key, data
     olds, news = inputs(written(key, old)), inputs(written(key, new))
     # That state has only the ids of networks, no dependencies, and no proof for free text.
     free = r"^(entrypoint|command|env|hostname|user|group|work|sysctls|logging)|labels:|CMD, @"
+    released = plan_of(as_released(olds), news)
     if not re.search(rf"depends_on|networks: \[|driver_opts|/share|{free}", key):
-        assert forms(as_released(olds), news) == forms(olds, news)
-    assert plan_of(as_released(olds), news).items
+        assert forms(as_released(olds), news, released) == forms(olds, news)
+    assert released.items
 
 
 def test_a_variable_beside_a_secret_has_both_values():

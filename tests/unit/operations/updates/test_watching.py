@@ -27,7 +27,7 @@ class Channel(socket.socket):
 
 
 @pytest.fixture
-def watch(monkeypatch):
+def watch(monkeypatch, clock):
     """Watches a service whose task is another one at each poll, and is never listed as failed."""
     tasks, ends = count(), []
 
