@@ -53,7 +53,7 @@ print_comparison() {
 	is_compared "$1" "$3" || return 0
 	newer=$(compared "$1" newer)
 	if [ -n "$newer" ] || may_be_behind "$1" "$3"; then
-		printf 'compared\t%s\t%s\t%s\n' "${1%@*}" "$newer" "$(compared "$1" unread)"
+		printf 'compared\t%s\t%s\t%s\n' "$1" "$newer" "$(compared "$1" unread)"
 	fi
 }
 

@@ -29,6 +29,8 @@ class Comparison:
     phone: str
     newer: str
     unread: str
+    owner: str = ""
+    """The phone, if each has its own volume of this name, as for a global service."""
 
     def message(self) -> str:
         if not self.newer:
@@ -39,9 +41,9 @@ class Comparison:
         time = format_time(self.newer)
         return (
             f"{self.volume} on {self.phone} lacks the data of its scheduled backup of {time}. "
-            f"`{hint('restore', volumes=self.volume, at=time)}` restores that backup, and sets "
-            f"the present data aside; `{hint('restore', volumes=self.volume, keep=True)}` keeps "
-            "the present data"
+            f"`{hint('restore', volumes=self.volume, phone=self.owner, at=time)}` restores that "
+            "backup, and sets the present data aside; "
+            f"`{hint('restore', volumes=self.volume, keep=True)}` keeps the present data"
         )
 
 
@@ -69,7 +71,8 @@ def parse(phone: str, text: str) -> Iterator[Comparison]:
     """Parses the lines ``compared`` of ``read_copies.sh``: volumes that are, or may be, behind."""
     for kind, *rest in (line.split("\t") for line in text.splitlines()):
         if kind == "compared":
-            yield Comparison(volume=rest[0], phone=phone, newer=rest[1], unread=rest[2])
+            volume, _, owner = rest[0].partition("@")
+            yield Comparison(volume=volume, phone=phone, newer=rest[1], unread=rest[2], owner=owner)
 
 
 def compare_restored(hosts: Mapping[str, Host]) -> Iterator[Comparison]:

@@ -189,9 +189,8 @@ def shrink_warnings(copied: Iterable[LastCopy], now: float) -> Iterator[str]:
     """Yields a warning for each volume that has recently lost more than half of its data."""
     for one in copied:
         if one.shrank and now - parse_time(one.shrank[1]).timestamp() < SHRINK_WARNING_SECONDS:
-            advice = hint(
-                "restore", volumes=one.volume.partition("@")[0], at=format_time(one.shrank[0])
-            )
+            volume, _, owner = one.volume.partition("@")
+            advice = hint("restore", volumes=volume, phone=owner, at=format_time(one.shrank[0]))
             yield (
                 f"{one.volume}: lost more than half of its data. If you did not want this, "
                 f"`{advice}` restores the last backup before the loss"

@@ -128,6 +128,7 @@ def restore(
     found, names = _find(lab, wanted)
     moves, at_home = volume_restore.plan_moves(lab, names, echo)
     held = [each for each in found.held if each.volume.name in at_home]
+    held = [each for each in held if maker in ("", each.phone) or not each.volume.everywhere]
     chosen: dict[PhoneVolume, Snapshot] = {}
     unsure: set[PhoneVolume] = set()
     lines = ["This replaces the data in these volumes. Newer data is set aside:"]
