@@ -1,23 +1,13 @@
 """Follows the advice of a refusal, for the application of ``sqlite_app``."""
 
-import re
-import shlex
 import subprocess
 import sys
 
+from tests.advised import advised, arguments
 from tests.lab.support import sqlite_app as app
 from tests.lab.support.harness import ROOT
 from tests.lab.support.versioned_app import refusals
 
-OPTIONS = {
-    "APP=": "",
-    "FILE=": "",
-    "KEEP=1": "--keep",
-    "UNDO=1": "--undo",
-    "IMAGES=1": "--images",
-    "FORCE=": "--force=",
-    "VOLUMES=": "--volumes=",
-}
 # `cloudlet`, except that `up` does not start the phones of the lab dev.
 CLOUDLET = """
 import runpy
@@ -35,10 +25,8 @@ def command(lab, *words):
 
 def follow(lab, output, purpose):
     """Runs the command that the message names for this purpose."""
-    line = re.search(f"{purpose}[^`]*`make (.*?)`", output)[1]
-    for variable, option in OPTIONS.items():
-        line = line.replace(variable, option)
-    words = command(lab, *shlex.split(line), "--yes")
+    (line,) = advised(output, f"{purpose}[^`]*``")
+    words = command(lab, *arguments(line), "--yes")
     subprocess.run(words, cwd=ROOT, env=lab.environment, timeout=lab.seconds, check=True)
 
 

@@ -8,6 +8,7 @@ import pytest
 import yaml
 
 from tests import library_example
+from tests.advised import advised
 from tests.lab.support.harness import cloudlet, wait_for
 from tests.lab.support.installing import ODD_NAME
 from tests.lab.support.own_project import SECRET, Project, inside, phones
@@ -122,10 +123,10 @@ class TestSecondDay:
         lab.lab("kill", "phone-2").ok()
         team.list_phones("phone-1")
         refusal = team.attempt("pulumi up --yes").output
-        team.run("cloudlet restore ../saved.age --volumes shop_data --yes")
+        (line,) = advised(refusal, "if you have a backup, ``", file="../saved.age")
+        team.run(f"{line} --yes")
         team.up()
         team.expect_rows(150, "phone-1")
-        assert "cloudlet restore" in refusal
         assert "lab's file" not in refusal
 
     def test_the_daily_commands_find_the_lab(self, team):

@@ -1,0 +1,154 @@
+"""Follows the advice about imported, mirrored and released folders."""
+
+import os
+import shutil
+from contextlib import chdir
+from types import SimpleNamespace
+
+import pytest
+from compose_app import LARGE, chosen
+from fake_phone import ONE_ROUND
+from file_trees import write
+from mirrored_app import files_in, on_phone
+
+from cloudlet import cli
+from cloudlet.cli import prepare
+from cloudlet.operations.volumes import homes, set_aside_files
+from components.compose.translation.filler import read_script
+from components.moving_in import releases
+from components.moving_in.review import review
+from tests.advised import advised, arguments
+from tests.unit.moving_in.test_releases import ReleasedApp
+
+pytestmark = [pytest.mark.integration, pytest.mark.parametrize("phone", ["busybox"], indirect=True)]
+PHOTOS = {f"d/media/{number} a.jpg": b"photo %d" % number for number in range(12)}
+
+
+@pytest.fixture
+def app(phone, tmp_path, monkeypatch):
+    with on_phone(phone, tmp_path, monkeypatch) as made:
+        hosts = {"phone-7": made.wired.host}
+        lab = SimpleNamespace(stack=SimpleNamespace(name="lab"), host=hosts.get, swarm_id="")
+        found = SimpleNamespace(answering=hosts, hosts=hosts)
+        monkeypatch.setattr(prepare, "lab", lambda *_, **__: lab)
+        monkeypatch.setattr(homes, "find_homes", lambda *_, **__: found)
+        made.describe(chosen("mirror", "./d", read_only=True))
+        made.write({"d/index": b"one", **PHOTOS})
+        yield made
+
+
+def follow(app, text, sentence, **answers):
+    """Runs the advised command in the lab's folder. Returns the path of its last argument."""
+    command, *words = arguments(*advised(text, sentence, **answers))
+    (app.folder.parent / "Pulumi.yaml").touch()
+    with chdir(app.folder.parent):
+        assert cli.main([command, "--yes", *words]) == 0
+    return app.folder.parent / words[-1]
+
+
+def count(folder):
+    return len(files_in(folder))
+
+
+def test_files_are_fetched_instead_of_deleted(app):
+    app.up()
+    app.delete(*PHOTOS)
+    follow(app, app.attempt(may_ask=True).question, "answer no; `` fetches them")
+    assert (app.up(may_ask=True), app.is_equal(), count(app.volume())) == ("", True, 13)
+
+
+def test_a_missing_mirror_is_fetched(app):
+    app.up()
+    shutil.rmtree(app.folder / "d")
+    follow(app, "\n".join(app.plan().warnings), "`` fetches")
+    assert (app.up(), app.is_equal(), count(app.volume())) == ("", True, 13)
+
+
+def test_set_aside_files_are_put_back_and_deleted(app):
+    app.up()
+    app.delete(*PHOTOS)
+    app.up(yes=True)
+    (archive,) = set_aside_files.find({"phone-7": app.wired.host})
+    follow(app, archive.note(), "`` puts them back")
+    follow(app, archive.note(), "`` deletes them")
+    assert (count(app.volume()), app.set_aside()) == (13, {})
+
+
+def test_a_volume_in_use_gets_the_folder_and_keeps_its_own_files(app):
+    app.describe(chosen("import", "./d"))
+    write(app.volume(), {"upload": b"own"})
+    follow(app, app.up(), "otherwise `` copies it")
+    assert (count(app.volume()), count(app.volume() / "media")) == (14, 12)
+
+
+def test_a_folder_that_was_missing_is_filled_later(app):
+    app.describe("./e:/e:ro")
+    warnings = "\n".join(app.plan().warnings)
+    app.up()
+    follow(app, warnings, "When the stack runs, ``", folder=app.folder / "d")
+    app.up(yes=True)
+    assert count(app.volume("e")) == 13
+
+
+def test_half_an_import_is_given_up(app):
+    app.describe(chosen("import", "./d"))
+    app.write({"d/z": LARGE})
+    assert app.attempt(limit=500_000).refusal
+    shutil.rmtree(app.folder / "d")
+    follow(app, app.attempt().refusal, "to start without them, run ``")
+    app.up()
+    assert not [*app.volume().parent.rglob("*.jpg")]
+
+
+def release(app, released):
+    """Deploys a version, and runs its filler once. Returns its files' number, and the warnings."""
+    spec = released.up()
+    (folder,) = spec.data_folders
+    parts, volume = app.folder.with_name("parts"), app.volume("src.release")
+    write(parts, {key: it.data for key, it in spec.configs.items()})
+    volume.mkdir(parents=True, exist_ok=True)
+    script = "sync() { :; }\n" + ONE_ROUND + read_script("keep_release.sh")
+    done = app.wired.phone.sh(script, str(volume), str(parts), folder.mark, str(os.getuid()))
+    assert done.returncode == 0, done.stderr
+    return count(volume / folder.mark), "\n".join(review({"app": spec}, app.folder).warnings)
+
+
+@pytest.fixture
+def released(app):
+    made = ReleasedApp(app.folder)
+    made.describe("./src:/src:ro")
+    made.write({"src/main.py": b"1", "src/own/key": b"k"})
+    assert release(app, made) == (2, "")
+    return made
+
+
+def test_a_file_that_a_version_removes_is_fetched(app, released):
+    released.delete("src/own/key")
+    files, warning = release(app, released)
+    fetched = follow(app, warning, "`` fetches the old ones")
+    assert (files, [it.read_bytes() for it in fetched.rglob("key")]) == (1, [b"k"])
+
+
+def test_a_clone_fetches_what_a_version_keeps_and_loses_no_edit(app, released):
+    released.clone_without("src/own/key")
+    released.write({"src/main.py": b"2"})
+    fetched = follow(app, release(app, released)[1], "`` fetches them")
+    assert (count(fetched), files_in(app.folder / "src")) == (2, {"main.py": b"2"})
+
+
+def test_a_missing_release_is_fetched(app, released):
+    shutil.rmtree(app.folder / "src")
+    follow(app, release(app, released)[1], "`` fetches them")
+    assert release(app, released) == (2, "")
+
+
+def test_a_clone_without_a_state_adds_the_phones_files(app, released):
+    def refusals():
+        folders, hosts = released.plan().data_folders, {"phone-7": app.wired.host}
+        return "".join(releases.refusals(folders, hosts, released.receipts, {}))
+
+    released.clone_without("src/own/key")
+    released.forget()
+    fetched = follow(app, refusals(), "fetch them with `` and add them to the folder")
+    shutil.copytree(fetched, app.folder / "src", dirs_exist_ok=True)
+    assert (refusals(), release(app, released)) == ("", (2, ""))
