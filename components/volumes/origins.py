@@ -58,13 +58,12 @@ def accept(host: Host, volume: str) -> None:
 
 
 def carry(source: Host, target: Host, volume: str) -> None:
-    """Gives a copy of the volume the origin, and the mark of a mirror's last restore, that it has
-    on the phone ``source``."""
-    _write(target, volume, *on_phones.run(source, on_phones.HOME, "origin", volume).split("\n")[:2])
+    """Gives a copy of the volume the origin that it has on the phone ``source``."""
+    _write(target, volume, on_phones.run(source, on_phones.HOME, "origin", volume).strip())
 
 
-def _write(host: Host, volume: str, *marks: str) -> None:
-    on_phones.run(host, on_phones.HOME, "set_origin", volume, *marks)
+def _write(host: Host, volume: str, origin: str) -> None:
+    on_phones.run(host, on_phones.HOME, "set_origin", volume, origin)
 
 
 def parse(phone: str, text: str) -> Iterator[Comparison]:

@@ -17,12 +17,10 @@ from components.remote.parallel import query_reachable
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
 from components.volumes import origins
+from components.volumes.decision import CLOCK_SKEW
+from components.volumes.on_phones import FILES_SECONDS
 
 TIMEOUT_SECONDS = 30.0
-# Long enough to unpack a large volume on a slow phone.
-RESTORE_TIMEOUT_SECONDS = 3600.0
-# Phones' clocks may differ by so many seconds.
-CLOCK_SKEW_SECONDS = 60
 # The user may have deleted data on purpose, so the warning about a smaller volume expires.
 SHRINK_WARNING_SECONDS = 7 * 86400
 NOTHING_YET = "No volume has been backed up yet; the first backups are made soon after `up`."
@@ -118,7 +116,7 @@ def newest(reports: Mapping[str, CopyReport]) -> list[LastCopy]:
     for volume, times in keepers.items():
         last = max(times.values())
         known = found.get(volume)
-        if known is None or (not known.used and known.tried + CLOCK_SKEW_SECONDS < last):
+        if known is None or (not known.used and known.tried + CLOCK_SKEW < last):
             # The source phone is off, but the phones that store its copy know the copy's age.
             found[volume] = LastCopy(
                 volume=volume, phone="", tried=last, made=last, places=[*times], failed=""
@@ -229,7 +227,7 @@ def check(lab: DeployedLab, echo: Callable[[str], None]) -> None:
 def _test(lab: DeployedLab, one: LastCopy) -> str:
     if not one.phone:
         raise PhoneError("not tested, because the phone that has this volume does not answer")
-    printed = run(lab.hosts[one.phone], "check", one.volume, seconds=RESTORE_TIMEOUT_SECONDS)
+    printed = run(lab.hosts[one.phone], "check", one.volume, seconds=FILES_SECONDS)
     files, kilobytes, made, _ = printed.split()
     return (
         f"{one.volume}: the backup from {age(made, datetime.now(UTC))} ago is complete: {files} "

@@ -15,6 +15,7 @@ from components.phones.copy_places import Snapshot, age, format_time, parse_time
 from components.project.hints import hint
 from components.project.sizes import format_size
 from components.volumes import origins
+from components.volumes.on_phones import FILES_SECONDS
 from components.volumes.replacing import VolumeReplacement
 
 from . import copies, doubts, homes, in_place, mounted, volume_restore
@@ -208,7 +209,7 @@ def _stage(lab: DeployedLab, chosen: Mapping[PhoneVolume, Snapshot]) -> None:
         copies.run(
             lab.hosts[held.phone],
             *("bring", _repository_name(held), held.volume.stack, copy.maker, copy.time),
-            seconds=copies.RESTORE_TIMEOUT_SECONDS,
+            seconds=FILES_SECONDS,
         )
 
 
@@ -230,9 +231,7 @@ def _find(lab: DeployedLab, wanted: str) -> tuple[VolumeInventory, set[str]]:
 
 def _listing(lab: DeployedLab, phone: str, name: str, maker: str) -> Listing:
     """Lists a volume's scheduled backups, using the backup settings that the last `up` deployed."""
-    printed = copies.run(
-        lab.hosts[phone], "list", name, maker, seconds=copies.RESTORE_TIMEOUT_SECONDS
-    )
+    printed = copies.run(lab.hosts[phone], "list", name, maker, seconds=FILES_SECONDS)
     if not printed.strip() and lab.configured.backup is None:
         raise OperationError(
             f"{phone} finds no scheduled backup of {name}, and cloudlet:backup is missing. If the "
