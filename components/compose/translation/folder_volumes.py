@@ -222,11 +222,10 @@ class FolderVolumes:
         if is_away:
             fetch = copy_hint(f"{self._draft.stack}_{key_of(path)}:/", self._disk.absolute(path))
             marker = f"{path}/{KEEP_FILE}"
+            then = f". Then delete {shown(marker)}" if self._disk.look(marker) else ""
             uses[0].place.warn(
                 f"{shown(path)} has no files on this computer, so its volume stays as it is; "
-                f"`{fetch}` fetches them"
-                + f". Then delete {shown(marker)}"
-                * bool(self._disk.look(marker))
+                f"`{fetch}` fetches them{then}"
             )
         else:
             files = points | files
