@@ -32,6 +32,7 @@ def _upgrade() -> None:
     for name in edited:
         diff = shlex.join(("diff", name, str(shipped_files.TEMPLATE / name)))
         say(f"kept your {name}; it may need changes that `{diff}` shows")
+    say(f"For a stack that this project lacks, copy it from {shipped_files.TEMPLATE / 'stacks'}")
     if written:
         say(
             f"A newer image may migrate its data. Before `{hint('up')}`, run `{hint('preview')}` "

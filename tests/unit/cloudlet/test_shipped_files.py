@@ -38,12 +38,13 @@ def test_an_edited_file_stays_and_only_the_upgrade_names_it(folder, capsys):
     assert f"kept your {NAME}" in capsys.readouterr().out
 
 
-def test_no_deleted_stack_lab_workflow_or_pin_comes_back(folder):
+def test_no_deleted_stack_lab_workflow_or_pin_comes_back(folder, capsys):
     names = ("stacks/shop/stack.yml", "Pulumi.dev.yaml", project.WORKFLOW, "requirements.txt")
     for name in names:
         (folder / name).unlink()
     assert cli.main(["init", "--upgrade"]) == 0
     assert not any((folder / it).exists() for it in names)
+    assert str(shipped_files.TEMPLATE / "stacks") in capsys.readouterr().out
 
 
 def test_a_renewed_stack_gets_the_files_that_it_needs(folder):
