@@ -74,10 +74,10 @@ def offer(
     lines = ["The data comes from different images. The present ones may migrate it, or refuse it:"]
     lines += [line for stack in differing for line in found[stack]]
     if locked := " ".join(it for it in differing if not is_in_code(it)):
-        again = hint("restore", file=str(file), volumes=locked * runs, images=True)
+        again = hint("restore", file=str(file), volumes=locked if runs else "", images=True)
         lines.append(f"`{again}` also brings back the images of the backup.")
     if in_code := ", ".join(filter(is_in_code, differing)):
-        first = ", and first deploy them with `replicas: 0`" * runs
+        first = ", and first deploy them with `replicas: 0`" if runs else ""
         lines.append(f"For {in_code}, write the backup's images into the Stack's files{first}.")
     return lines
 
