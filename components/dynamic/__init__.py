@@ -36,6 +36,14 @@ RUN_SECONDS = 24 * 3600.0
 pulumi_compat.serve_more_calls_at_once()
 
 
+class _State(dict[str, Any]):
+    """Unpickles as a plain dict. The SDK's ``serialize_provider`` wraps the pickling of dicts once
+    more at each call, which would exceed the recursion limit after about 950 resources."""
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return dict, (sorted(self.items()),)
+
+
 class Provider(ResourceProvider):
     """A dynamic provider whose diff compares named inputs, and never the pickled provider code.
 
@@ -74,7 +82,7 @@ class Provider(ResourceProvider):
         # Pulumi tells only the program the organization, so it travels in the pickled provider.
         name = pulumi.get_organization()
         is_named = name and name != saved_state.NO_ORGANIZATION
-        return vars(self) | ({"organization": name} if is_named else {}) or None
+        return _State(vars(self) | ({"organization": name} if is_named else {})) or None
 
     def configure(self, req: ConfigureRequest) -> None:
         if organization := vars(self).get("organization"):

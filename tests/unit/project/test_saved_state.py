@@ -2,6 +2,8 @@
 
 import gzip
 import json
+import pickle
+import sys
 from base64 import b64decode
 from subprocess import CompletedProcess, TimeoutExpired
 from unittest.mock import Mock
@@ -104,7 +106,9 @@ def test_a_local_state_may_be_missing_or_compressed_but_not_damaged(monkeypatch,
 def test_a_provider_reads_the_state_of_the_programs_organization(monkeypatch):
     with monkeypatch.context() as program:
         program.setattr(pulumi, "get_organization", lambda: "acme")
-        sent = serialize_provider(Provider())
+        # Each call wraps this method once more; the patch restores it.
+        program.setattr("pickle._Pickler._batch_setitems", pickle._Pickler._batch_setitems)
+        (sent,) = {serialize_provider(Provider()) for _ in range(sys.getrecursionlimit())}
     dill.loads(b64decode(sent)).configure(Mock())
     monkeypatch.setattr(saved_state, "capture", lambda words, **_: having(words[-1]))
     assert targeting.state_of("urn:pulumi:school::cloudlet::a::b") == [{"id": "acme/school"}]
