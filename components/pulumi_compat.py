@@ -80,7 +80,8 @@ def _fail_dependents() -> None:
     """Fails the program if a resource needs one that has failed under ``--continue-on-error``.
 
     The SDK would go on with unknown outputs. Checks of data would then pass, and Pulumi would
-    delete each resource that is declared in an ``apply``.
+    delete each resource that is declared in an ``apply``. Older SDKs failed the outputs themselves:
+    https://github.com/pulumi/pulumi/pull/23844
     """
     monitor, calls = _settings.get_monitor(), _settings.SETTINGS.rpc_manager
     register, do_rpc = monitor.RegisterResource, calls.do_rpc
