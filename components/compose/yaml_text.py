@@ -7,13 +7,12 @@ is text and no number, the same key twice is an error, and a number with a leadi
 import codecs
 import math
 import re
-from contextlib import suppress
 from decimal import Decimal
 from typing import Any, TypeAlias, cast
 
 import yaml
 
-from components.project.user_files import FastLoader, LimitedComposer, YamlLimitError, position
+from components.project.user_files import LimitedComposer, YamlLimitError, position
 from components.project.yaml_mistakes import explain
 
 from .report import USE_COMPOSE, ComposeError, one_line
@@ -26,20 +25,14 @@ _TAG = "tag:yaml.org,2002:"
 _NO_TEXT = "a key must be text; write it in quotes"
 _PORT_AS_KEY = 'write each port as a list item without spaces, as in - "8000:80"'
 _REPLACING = ("!override", "!reset")
-# libyaml differs from PyYAML in tabs, byte order marks, tags, `[a?]` and `|#`.
-_NOT_FOR_LIBYAML = re.compile(r"[\t\ufeff!?]|[|>][-+\d]*#")
 
 
 class _ComposeLoader(LimitedComposer, TabsBetweenTokens):
     pass
 
 
-class _FastComposeLoader(FastLoader):
-    pass
-
-
 # PyYAML's own table also has dates and numbers to the base 60.
-_ComposeLoader.yaml_implicit_resolvers = _FastComposeLoader.yaml_implicit_resolvers = {}
+_ComposeLoader.yaml_implicit_resolvers = {}
 
 
 _FORMS: dict[str, list[re.Pattern[str]]] = {}
@@ -80,7 +73,7 @@ def parse(
         return ComposeError((one_line(f"{source}: {position(mark)}{what}"),))
 
     try:
-        root = _compose(text)
+        root = yaml.compose(text, Loader=_ComposeLoader)
         if root is None and tagged is not None:
             return {}
         if root is None:
@@ -99,14 +92,6 @@ def parse(
     if not isinstance(value, dict):
         raise fail("must be a mapping with services; write services: and the services below it")
     return value
-
-
-def _compose(text: str) -> yaml.Node | None:
-    if not _NOT_FOR_LIBYAML.search(text):
-        # `explain` needs the messages of PyYAML's own parser.
-        with suppress(yaml.YAMLError, ValueError, OverflowError):
-            return _FastComposeLoader(text).get_single_node()
-    return _ComposeLoader(text).get_single_node()
 
 
 class _Builder:
@@ -141,7 +126,7 @@ class _Builder:
             if not isinstance(key_node, yaml.ScalarNode) or key_node.tag != _TAG + "str":
                 raise _invalid(key_node, _PORT_AS_KEY if self._path[2:] == ["ports"] else _NO_TEXT)
             key = _valid_unicode(key_node)
-            if not key_node.style and has_odd_blank(key):
+            if key_node.style is None and has_odd_blank(key):
                 raise _invalid(key_node, ODD_BLANK)
             if key in own:
                 raise _invalid(key_node, f"the key {key} is given twice")

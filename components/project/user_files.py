@@ -181,9 +181,7 @@ class _CheckedConstructor:
             ) from None
 
 
-class FastLoader(_CheckedConstructor, LimitedComposer, _CLoader):
-    """A loader with the limits, and with libyaml's parser if PyYAML has it."""
-
+class _FastLoader(_CheckedConstructor, LimitedComposer, _CLoader):
     def __init__(self, content: str | bytes) -> None:
         _CLoader.__init__(self, content)
 
@@ -197,7 +195,7 @@ def _parse(content: str | bytes, *, construct: bool) -> Any:
         return loader.get_single_data() if construct else loader.get_single_node()
 
     try:
-        return run(FastLoader(content))
+        return run(_FastLoader(content))
     except YamlError:
         raise
     except (yaml.YAMLError, ValueError, OverflowError):
