@@ -117,6 +117,22 @@ def test_a_renamed_phone_and_swarm_find_their_membership_and_volumes():
         assert identities.in_swarm(SAVED, noun, "other") == []
 
 
+def test_two_phones_with_one_first_name_are_told_apart_by_their_address():
+    twins = [BY_NAME[f"phone-{it}-contact"] | {"id": "first"} for it in (1, 2)]
+    for own in twins:
+        assert identities.contact(twins, "first", own["inputs"]["phone"] | {"host_key": ""}) is own
+
+
+def test_a_swarm_with_secret_addresses_is_recognized_by_a_host_key():
+    phone = BY_NAME["phone-1-contact"] | {"inputs": {"phone": {"ciphertext": "v1:a"}}}
+    swarm = BY_NAME["swarm-managers"] | {"inputs": {"hosts": {"ciphertext": "v1:b"}}}
+    unrelated = swarm | {"propertyDependencies": None}
+    assert identities.swarms_on([phone, swarm, unrelated], [phone["outputs"]["host_key"]]) == [
+        swarm
+    ]
+    assert not identities.swarms_on([phone, swarm], ["ssh-ed25519 other"])
+
+
 def test_the_preview_knows_that_a_renamed_phone_keeps_its_data():
     olds = BY_NAME["volumes"]["outputs"]
     renamed = [it | {"name": f"new-{it['name']}"} for it in olds["phones"]]

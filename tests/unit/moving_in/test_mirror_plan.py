@@ -55,6 +55,7 @@ CASES = {
     "edited by the service": ("a=1", "a=3", "a=1", {}, {}),
     "edited by both": ("a=2", "a=3", "a=1", {}, {"kept": "a"}),
     "edited alike": ("a=2", "a=2", "a=1", {}, {}),
+    "folder of the service for a deleted file": ("", "a/ a/upload=1", "a=1", READ_ONLY, {}),
     "created by both": ("a=2", "a=3", "", {}, {"kept": "a"}),
     "deleted after the service's edit": ("", "a=3", "a=1", {"spared": ["a"]}, {}),
     "deleted by the service": ("a=1", "", "a=1", {}, {}),
@@ -78,6 +79,7 @@ CASES = {
     "folder for a file": ("a/", "a=1", "a=1", {}, REPLACED | {"blocking": "a"}),
     "folder for an upload": ("a/ a/b=1", "a=3", "", {}, {"kept": "a"}),
     "live database": ("a=2", "a=sql", "a=sql", {}, {"kept": "a"}),
+    "adopted database": ("a=2", "a=sql", "a=1", ADOPTS, {"kept": "a"}),
     "journal": ("a=2 a-wal=2", "a=1", "a=1", {}, {"kept": "a a-wal"}),
     "read-only database": ("a=sql2", "a=sql1", "a=sql1", READ_ONLY, REPLACED),
     "database after a filler": (

@@ -8,7 +8,7 @@ import urllib.parse
 
 import pytest
 
-from components.project.redaction import Redactor
+from components.project.redaction import Redactor, is_distinctive, replace_words
 
 SECURE = {"secure": "v1:abc"}
 
@@ -86,3 +86,42 @@ def test_secrets_of_single_stacks_and_phones_are_hidden():
     decrypted = {"stackSecrets": '{"a": {"B": "one-stack"}}', "phonePasswords": '{"p": "its-own"}'}
     written = {"stackSecrets": {"a": {"B": SECURE}}, "phonePasswords": {"p": SECURE}}
     assert Redactor(decrypted, written)("one-stack its-own") == "[secret] [secret]"
+
+
+def test_each_value_below_secrets_is_hidden_even_if_nobody_encrypted_it():
+    written = {"cloudlet:secrets": {"DB": "sesame", "A": " ", "B": None, "C": True}}
+    assert Redactor(written, written)("xsesamex - None True") == "x[secret]x - None True"
+
+
+def test_a_secret_that_is_json_is_hidden_with_its_keys():
+    assert Redactor({"x": '{"sesame": []}'}, {"x": SECURE})('{"sesame": []}') == "[secret]"
+
+
+@pytest.mark.parametrize(
+    "encode",
+    [
+        lambda it: repr(it)[1:-1],
+        lambda it: it.encode().hex().upper(),
+        lambda it: json.dumps(it, ensure_ascii=False)[1:-1],
+        lambda it: json.dumps(json.dumps(it, ensure_ascii=False), ensure_ascii=False)[3:-3],
+    ],
+    ids=["repr", "hex", "JSON", "JSON twice"],
+)
+def test_no_character_of_a_quoted_secret_stays(encode):
+    secret = "sé\"sa'\\me"
+    assert Redactor({"x": secret})(encode(secret)) == "[secret]"
+
+
+def test_pulumis_output_loses_only_the_encodings_that_no_id_has_by_chance():
+    redact = Redactor({"x": "open", "y": "ab"})
+    assert redact.hide_encoded("open b3Blbg== 6162") == "open [secret] 6162"
+
+
+def test_a_secret_name_is_hidden_as_a_whole_word_and_the_longest_first():
+    masks = {"db": "1", "db-old": "2", "/x": "3", "": "4"}
+    assert replace_words("s_db, db-old mydb dbs a/x", masks) == "s_1, 2 mydb dbs a3"
+    assert replace_words("none, here", masks) == "none, here"
+
+
+def test_only_a_word_that_messages_lack_is_searched_for():
+    assert [*filter(is_distinctive, ["false", "sesame", "443", "8443"])] == ["sesame", "8443"]

@@ -259,6 +259,16 @@ def test_without_a_claim_each_silent_phone_may_beat_a_copy_on_a_phone():
     assert told(scheduled("b"), silent="b", removed="b") == "RESTORE best=b"
 
 
+def test_the_scheduled_copy_of_a_vanished_phone_returns_without_a_state():
+    assert told(scheduled("b", is_orphan=True)) == "RESTORE best=b"
+
+
+def test_a_scheduled_copy_does_not_return_by_itself_while_newer_data_is_awaited():
+    found = scan(scheduled("b"), state=AT_A, replaced="a")
+    found = replace(found, stored=replace(found.stored, awaited=[VOLUME]))
+    assert decide(VOLUME, found, GROUP).outcome is DataState.LOST
+
+
 def test_a_scheduled_copy_returns_by_itself_only_if_the_home_is_gone():
     assert told(scheduled("b"), state=AT_A, replaced="a") == "RESTORE best=b lost=a"
     assert told(scheduled("b"), state=AT_A, replaced="b") == "LOST best=b lost=a"

@@ -50,6 +50,20 @@ def test_down_names_all_that_goes_and_that_the_data_stays() -> None:
     ]
 
 
+def test_up_asks_before_it_removes_only_a_stack() -> None:
+    plan = Plan(
+        lab="school", items=(Item(kind=ItemKind.STACK, name="shop", action=PlanAction.REMOVE),)
+    )
+    assert "- the stack shop: shop_web\nVolumes stay" in removals.removed_by_up(
+        state("volumes"), plan
+    )
+
+
+def test_down_warns_of_stacks_that_no_up_brings_back() -> None:
+    assert removals.foreign_stacks(["wiki"])[1:] == ["- wiki"]
+    assert not removals.foreign_stacks([])
+
+
 def test_volumes_that_go_with_a_phone_are_named() -> None:
     phones = {"p1": PlanAction.CHANGE, "p2": PlanAction.REMOVE}
     items = tuple(Item(kind=ItemKind.PHONE, name=name, action=it) for name, it in phones.items())

@@ -99,7 +99,7 @@ class Deployment:
     creation: comparison.Creation
 
 
-def deploy(root, kind, lines, *, encrypted=None, plain=None, source="variables", image="web:1"):
+def stacks_of(root, kind, lines, *, encrypted=None, plain=None, source="variables", image="web:1"):
     begin_run()
     (root / "shop.yml").write_text(f"services:\n  web:\n    image: {image}\n    {lines.strip()}")
     stack, encrypted = {kind: "shop.yml", "variables": {**(plain or {})}}, encrypted or {}
@@ -110,7 +110,11 @@ def deploy(root, kind, lines, *, encrypted=None, plain=None, source="variables",
     secrets = {f"{place.get(source, source)}/{key}": it for key, it in encrypted.items()}
     values = handed(changed({"stacks": {"shop": stack}, **secrets}))
     lab = config.load(values, root=root, encrypted={*values})
-    found = read_stacks(lab, root)
+    return lab, read_stacks(lab, root)
+
+
+def deploy(root, kind, lines, **more):
+    lab, found = stacks_of(root, kind, lines, **more)
     spec = found.specs["shop"]
 
     def program():

@@ -14,7 +14,9 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.volumes import restore_plan
 from cloudlet.operations.volumes.mounted import MountedVolume, parse, select_volumes
 from cloudlet.operations.volumes.restore_plan import RestorePlan, plan, target_phone
+from components.compose.storage import home_constraint
 from components.project.sizes import format_size
+from components.volumes import inventory
 from components.volumes.locating import Copy, Kind, StoredHomes
 from tests.unit.operations_samples import a_backup, lab
 
@@ -118,6 +120,9 @@ def volume(name: str = "shop_data", **changes: Any) -> BackupVolume:
         ({"constraints": ("node.role == worker",), "phone": "phone-9"}, "phone-2"),
         ({"constraints": ("node.labels.cloudlet.phone == phone-2",)}, "phone-2"),
         ({"constraints": ("node.labels.cloudlet.phone == phone-9",)}, ""),
+        ({"constraints": (home_constraint("shop_data"),)}, "phone-3"),
+        ({"constraints": (home_constraint("shop_data"),), "phone": "phone-9"}, "phone-1"),
+        ({"constraints": ("engine.labels.disk == ssd",)}, "phone-1"),
         ({"everywhere": True}, "phone-3"),
         ({"everywhere": True, "phone": "phone-9"}, ""),
     ],
@@ -128,7 +133,7 @@ def test_a_volume_comes_back_where_its_service_will_run(
     assert target_phone(lab(tmp_path, PHONES), volume(**changes), "phone-1", set(PHONES)) == phone
 
 
-def planned(tmp_path, *copies, wanted="", homes=None, **more):
+def planned(tmp_path, *copies, wanted="", homes=None, blank=(), **more):
     """The plan for a backup with three volumes of phone-3, which was made at the time 5000."""
     volumes = (volume(), volume("shop_page"), volume("log", everywhere=True))
     group = {"stack": "shop", "volumes": dict.fromkeys(homes or (), {}), "services": {}}  # noqa: RUF024
@@ -139,8 +144,8 @@ def planned(tmp_path, *copies, wanted="", homes=None, **more):
     }
     saved = [Copy(volume=it.name, phone=it.phone, kind=Kind.BACKUP, written=5000) for it in volumes]
     found = replace(
-        scan(*copies, phones=PHONES, **more),
-        archived=saved,
+        inventory.with_blank_phones(scan(*copies, phones=PHONES, **more), blank),
+        archived=[*saved, *(it for it in copies if not it.is_on_phone)],
         stored=StoredHomes(homes=homes or {}, generations=dict.fromkeys(homes or (), 100)),
     )
     return plan(lab(tmp_path, PHONES), a_backup(volumes=volumes, state=state), wanted, found)
@@ -185,6 +190,75 @@ def test_a_backup_comes_back_only_if_it_is_the_newest_copy(
 def test_the_restored_swarm_starts_no_service_where_its_volume_is_not_restored(tmp_path):
     found = planned(tmp_path, wanted="shop_page", homes={"shop_data": ["phone-3"]})
     assert found.sealed == (("shop_data", "shop", "phone-3"),)
+
+
+@pytest.mark.parametrize(
+    ("home", "facts", "is_sealed"),
+    [
+        ("phone-3", {"silent": ["phone-3"]}, False),
+        ("phone-3", {"replaced": ["phone-3"]}, False),
+        ("phone-3", {"blank": ["phone-3"]}, False),
+        ("phone-1", {"blank": ["phone-1"]}, True),
+    ],
+)
+def test_only_members_of_the_restored_swarm_are_sealed(tmp_path, home, facts, is_sealed):
+    assert (
+        bool(planned(tmp_path, wanted="none", homes={"shop_data": [home]}, **facts).sealed)
+        == is_sealed
+    )
+
+
+def test_a_volume_that_has_or_gets_its_data_is_not_sealed(tmp_path):
+    homes = {"shop_data": ["phone-3"], "shop_page": ["phone-1"]}
+    held = Copy(volume="shop_data", phone="phone-3", generation=100)
+    found = planned(tmp_path, held, wanted="shop_page", homes=homes)
+    assert (found.lines(), found.sealed) == (["- shop_page on phone-1 (2 MB)"], ())
+
+
+def test_the_volume_of_a_global_service_is_not_overwritten(tmp_path):
+    found = planned(tmp_path, Copy(volume="log", phone="phone-3"), wanted="log")
+    assert found.lines() == ["- log stays as it is on phone-3"]
+
+
+def test_a_backup_file_gives_way_to_a_newer_scheduled_backup(tmp_path):
+    newer = Copy(volume="shop_data", phone="phone-2", kind=Kind.SCHEDULED, written=9000)
+    found = planned(
+        tmp_path, newer, wanted="shop_data", homes={"shop_data": ["phone-3"]}, replaced=["phone-3"]
+    )
+    assert not found.places
+    assert "is newer" in found.left[0]
+
+
+def test_a_backup_file_does_not_stand_in_for_a_silent_phone(tmp_path):
+    assert not planned(
+        tmp_path, wanted="shop_data", homes={"shop_data": ["phone-3"]}, silent=["phone-3"]
+    ).places
+
+
+@pytest.mark.parametrize(
+    ("volumes", "before", "after"),
+    [
+        ((volume(),), {"shop_data": ["phone-2"]}, {"shop_data": ["phone-3"]}),
+        ((volume(),), {"shop_data": [*PHONES]}, {"shop_data": [*PHONES]}),
+        ((volume(),), {}, {}),
+        ((), {"shop_data": ["phone-2"]}, {"shop_data": ["phone-2"]}),
+    ],
+)
+def test_the_scan_tells_blank_replaced_and_silent_phones_apart(
+    tmp_path, monkeypatch, volumes, before, after
+):
+    def scan_hosts(hosts, stored, needs_docker):
+        assert ([*hosts], needs_docker) == (["phone-1"], False)
+        return replace(scan(phones=hosts), stored=stored)
+
+    monkeypatch.setattr(inventory, "scan_hosts", scan_hosts)
+    monkeypatch.setattr(restore_plan.doubts, "complete", lambda _lab, found, *_: found)
+    own = lab(tmp_path, PHONES)
+    own = replace(own, hosts={name: it.with_host_key("old") for name, it in own.hosts.items()})
+    resource = {"type": "x/cloudlet:Volumes", "outputs": {"homes": before}}
+    backup = a_backup(volumes=volumes, state={"deployment": {"resources": [resource]}})
+    found = restore_plan.scan_phones(own, backup, {"phone-1": "old", "phone-2": "new"}, ["phone-2"])
+    assert (found.replaced, found.silent, found.stored.homes) == (["phone-2"], ["phone-3"], after)
 
 
 def test_sizes_are_human_readable() -> None:

@@ -1,0 +1,41 @@
+"""A service that changes its volume, where the records alone must tell whose data is whose."""
+
+import pytest
+
+from components.volumes import abandoned
+from components.volumes.image_history import History, ImageRun
+from components.volumes.version_model import DeployedService, PlannedService, VolumeState
+
+DB = PlannedService(service="s_db", image="postgres:16", mounts={"new": "/d"})
+
+
+def used_by(service, *images, is_empty=False):
+    history = History(target="/d", runs=tuple(ImageRun(image=it) for it in images))
+    return VolumeState(record={service: history}, is_empty=is_empty)
+
+
+@pytest.mark.parametrize(
+    ("old", "declared", "found"),
+    [
+        (used_by("t_db", "postgres:16"), [], ["old"]),
+        (used_by("t_db", "postgres:16"), ["t_db"], []),
+        (used_by("t_db", "postgres:16", "redis:7"), [], []),
+    ],
+)
+def test_only_the_data_of_a_removed_twin_counts_as_left_behind(old, declared, found):
+    volumes = {"old": old, "new": VolumeState(is_empty=True)}
+    assert [it.old for it in abandoned.find([DB], [], volumes, declared)] == found
+
+
+def test_a_service_leaves_its_data_behind_even_if_another_one_still_mounts_it():
+    dump = PlannedService(service="s_dump", image="alpine", mounts={"old": "/in"})
+    volumes = {"old": used_by("s_db", "postgres:16"), "new": VolumeState(is_empty=True)}
+    assert [it.old for it in abandoned.find([DB, dump], [], volumes, ["s_db", "s_dump"])] == ["old"]
+
+
+@pytest.mark.parametrize("is_empty", [True, False])
+def test_a_former_volume_is_stale_only_if_it_has_data(is_empty):
+    running = DeployedService(service="s_db", stack="s", image=DB.image, mounts={"old": "/d"})
+    volumes = {"old": used_by("s_db"), "new": used_by("s_db", is_empty=is_empty)}
+    (found,) = abandoned.find([DB], [running], volumes, ["s_db"])
+    assert found.is_stale != is_empty
