@@ -13,14 +13,63 @@ from contextlib import chdir
 from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
-# Each module with its direct tests. Slower tests would add little, and multiply the time.
+# Each module with its direct tests in tests/unit. Slower tests would multiply the time.
 TESTS = {
-    "components/failover/protocol.py": ["tests/unit/failover/test_protocol.py"],
-    "components/volumes/decision.py": ["tests/unit/volumes/test_decision_steps.py"],
-    "components/volumes/version_check.py": ["tests/unit/volumes/test_version_check.py"],
-    "components/volumes/image_history.py": ["tests/unit/volumes/test_version_check.py"],
+    "components/failover/protocol.py": ["failover/test_protocol.py"],
+    "components/volumes/decision.py": ["volumes/test_decision_steps.py"],
+    "components/volumes/version_check.py": ["volumes/test_version_check.py"],
+    "components/volumes/image_history.py": ["volumes/test_version_check.py"],
 }
-HELPERS = ["tests/unit/volume_scans.py"]
+# These also word messages. So only their logic is mutated, on request and without a goal.
+SUBJECTS = {
+    "deletion": {
+        "cloudlet/operations/lifecycle/removals.py": ["operations/lifecycle/test_removals.py"],
+        "components/compose/translation/absent_files.py": [
+            "compose/test_absent_files.py",
+            "moving_in/test_mirror_plan.py",
+            "moving_in/test_releases.py",
+        ],
+        "components/moving_in/kept_files.py": ["moving_in/test_mirror_plan.py"],
+        "components/moving_in/mirror_plan.py": ["moving_in/test_mirror_plan.py"],
+        "components/transfer/databases.py": ["moving_in/test_mirror_plan.py"],
+        "components/volumes/abandoned.py": [
+            "volumes/test_abandoned.py",
+            "volumes/test_version_check.py",
+        ],
+    },
+    "restore": {
+        "cloudlet/operations/volumes/restore_plan.py": [
+            "operations/volumes/test_volumes.py",
+            "operations/backup/test_newer_data.py",
+            "operations/backup/test_restore.py",
+        ],
+        "components/volumes/decision.py": ["volumes/test_decision_steps.py"],
+    },
+    "ownership": {
+        "components/moving_in/steps.py": ["moving_in/test_steps.py"],
+        "components/project/identities.py": [
+            "library/test_refactoring.py",
+            "stacks/test_existing.py",
+        ],
+        "components/project/ownership.py": ["remote/test_ownership.py"],
+    },
+    "secrecy": {
+        "components/compose/secret_marks.py": [
+            "services/test_spec_secrets.py",
+            "operations/plan/test_secret_sources.py",
+        ],
+        "components/images/build_secrets.py": ["images/test_build_secrets.py"],
+        "components/project/redaction.py": ["project/test_redaction.py"],
+        "components/services/spec_secrets.py": [
+            "services/test_spec_secrets.py",
+            "operations/plan/test_secret_sources.py",
+        ],
+    },
+}
+NOT_LOGIC = ["string.wrap", "string.lower", "string.upper", "argument.removal", "assignment"]
+PACKAGES = ["cloudlet", "components", "lab_template", "load_test"]
+# With these, messages name make's targets.
+OF_CHECKOUT = ["Makefile", "Pulumi.yaml"]
 GOAL = 0.95
 TESTS_FAILED = 1
 
@@ -31,24 +80,31 @@ def drop_an_operand(node):
         yield kept.with_changes(lpar=[*node.lpar, *kept.lpar], rpar=[*kept.rpar, *node.rpar])
 
 
-def copy_sources(modules, folder):
-    """Without the checkout's conftest files and plugins, which each mutant would load again."""
-    shutil.copytree(ROOT / "components", folder / "components")
-    (folder / "tests").mkdir()
-    for file in [*HELPERS, *(test for module in modules for test in TESTS[module])]:
-        shutil.copy(ROOT / file, folder / "tests")
+def copy_sources(modules, folder, left_out):
+    """Without pytest's optional plugins, which each mutant would load again."""
+    for name in (*PACKAGES, "tests"):
+        shutil.copytree(ROOT / name, folder / name, ignore=shutil.ignore_patterns("__pycache__"))
+    for name in OF_CHECKOUT:
+        shutil.copy(ROOT / name, folder)
+    tests = {f"tests/unit/{test}" for own in modules.values() for test in own}
     settings = {
-        "source_paths": ["components"],
-        "only_mutate": modules,
-        "pytest_add_cli_args": ["--tb=no", "--assert=plain", "-p", "no:cacheprovider"],
-        "pytest_add_cli_args_test_selection": ["tests"],
+        "source_paths": PACKAGES,
+        "also_copy": OF_CHECKOUT,
+        "only_mutate": [*modules],
+        "disable_mutation_types": left_out,
+        "pytest_add_cli_args": [
+            *("--tb=no", "--assert=plain", "-p", "no:cacheprovider", "-p", "pytest_timeout"),
+            *("-m", "not slow and not integration"),
+        ],
+        "pytest_add_cli_args_test_selection": sorted(tests),
         # A busy computer must not turn a survivor into a timeout.
         "timeout_constant": 20,
         "use_git_change_detection": False,
     }
     lines = (f"{key} = {json.dumps(value)}" for key, value in settings.items())
-    (folder / "pyproject.toml").write_text("\n".join(["[tool.mutmut]", *lines]))
-    os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
+    project = (ROOT / "pyproject.toml").read_text()
+    (folder / "pyproject.toml").write_text("\n".join([project, "[tool.mutmut]", *lines]))
+    os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = os.environ["CLOUDLET_TESTS_IN_PLACE"] = "1"
 
 
 def load_mutmut():
@@ -79,16 +135,22 @@ def main():
     names = {Path(module).stem: module for module in TESTS}
     parser = argparse.ArgumentParser(prog="python -m tests.mutation", description=__doc__)
     parser.add_argument("--module", choices=names, action="append", help="default: all")
+    parser.add_argument("--subject", choices=SUBJECTS, action="append", help="in place of these")
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     parser.add_argument("mutants", nargs="*", help="names or patterns, such as '*may_serve*'")
     options = parser.parse_args()
-    modules = [names[name] for name in options.module or names]
+    modules = {names[name]: TESTS[names[name]] for name in options.module or names}
+    if options.subject:
+        modules = {file: own for it in options.subject for file, own in SUBJECTS[it].items()}
     with tempfile.TemporaryDirectory() as folder, chdir(folder):
-        copy_sources(modules, Path(folder))
+        copy_sources(modules, Path(folder), NOT_LOGIC if options.subject else [])
+        # The tests must find their helpers in the copy, too.
+        sys.path[:] = [it for it in sys.path if it != str(ROOT)]
+        del sys.modules["tests"]
         mutmut = load_mutmut()
         mutmut("run", "--max-children", str(options.jobs), *options.mutants)
         reached = [report(module, mutmut) for module in modules]
-    return 0 if all(reached) else 1
+    return 0 if all(reached) or options.subject else 1
 
 
 if __name__ == "__main__":
