@@ -115,6 +115,7 @@ def test_no_character_of_a_quoted_secret_stays(encode):
 def test_pulumis_output_loses_only_the_encodings_that_no_id_has_by_chance():
     redact = Redactor({"x": "open", "y": "ab"})
     assert redact.hide_encoded("open b3Blbg== 6162") == "open [secret] 6162"
+    assert Redactor({"x": "open sesame"}).hide_encoded(b"open sesame".hex()) == "[secret]"
 
 
 def test_a_secret_name_is_hidden_as_a_whole_word_and_the_longest_first():

@@ -35,6 +35,11 @@ def test_a_secret_is_traced_into_lists_maps_and_parts_of_values(tmp_path):
     assert not secret_marks.marked_values([web], "user")
 
 
+def test_an_encrypted_variable_is_traced_into_an_images_tag(tmp_path):
+    _, found = stacks_of(tmp_path, "file", "", image="web:$TAG", encrypted={"TAG": "sesame"})
+    assert secret_marks.marked_values(found.specs["shop"].services.values(), "image") == {"sesame"}
+
+
 def test_logs_are_searched_for_secret_files_but_not_for_an_images_name():
     text = """
     services: {db: {image: postgres, secrets: [a, b, c]}}
