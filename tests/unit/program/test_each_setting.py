@@ -4,6 +4,7 @@ import json
 from copy import deepcopy
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
+from functools import cache
 from pathlib import Path
 
 import pulumi
@@ -52,8 +53,8 @@ MANAGERS = {
 }
 WIFI = {"wifi.ssid": "home", "wifiPassword": "first-password"}
 STATIC = WIFI | {"wifi.static.gateway": "10.0.0.254"}
-NAMES = {"names.a.service": "a_web:80", "authority": authority()}
-DOMAIN = NAMES | {"domain": "a.org", "authority": None, "certificate": certificate()}
+NAMES = {"names.a.service": "a_web:80", "authority": cache(authority)}
+DOMAIN = NAMES | {"domain": "a.org", "authority": None, "certificate": cache(certificate)}
 PUBLIC = DOMAIN | {"proxyNetwork": "perStack"}
 ACME = DOMAIN | {"certificate": None, "acme.provider": "duckdns", "dnsToken": "first-token"}
 PASSWORD = NAMES | {"namePasswords.a": "first-password"}
@@ -137,8 +138,8 @@ CHANGES = {
     "proxyNetwork": Change("perStack", f"cloudlet-names-proxy-rollout {SERVICE}", NAMES),
     "proxyImage": Change("caddy:2", "cloudlet-names-proxy-rollout", NAMES),
     "domain": Change("b.org", "a-names", DOMAIN),
-    "authority": Change(authority(), "a-names", NAMES),
-    "certificate": Change(certificate(), "a-names", DOMAIN),
+    "authority": Change(authority, "a-names", NAMES),
+    "certificate": Change(certificate, "a-names", DOMAIN),
     "acme.provider": Change("desec", "a-acme", ACME),
     "acme.tokenVariable": Change("OTHER_TOKEN", "a-acme", ACME),
     "acme.server": Change("https://ca.example.org/directory", "a-acme a-names", ACME),
@@ -209,7 +210,8 @@ def resources(values):
         place = lab
         for key in above:
             place = place.setdefault(key, {})
-        place[last] = deepcopy(value)
+        # A key takes long to generate, so the tables have functions.
+        place[last] = value() if callable(value) else deepcopy(value)
         if value is None:
             del place[last]
     config = {

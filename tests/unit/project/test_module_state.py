@@ -99,6 +99,7 @@ def state_in(source, values):
     return found
 
 
+@pytest.mark.integration
 def test_only_the_run_has_state():
     found = set()
     for file in (ROOT / "components").rglob("*.py"):
