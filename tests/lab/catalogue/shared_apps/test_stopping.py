@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.lab.support.daily_stack import becomes_well
+from tests.lab.support.daily_stack import becomes_well, problems
 from tests.lab.support.https import container
 
 pytestmark = pytest.mark.slow
@@ -60,4 +60,7 @@ class TestAStoppedDatabase:
     def test_it_starts_with_every_row(self, lab, own_stack):
         lab.operations("start", own_stack.name, "--yes").ok()
         assert query(lab, own_stack, "SELECT count(DISTINCT id) FROM notes") == "1000"
+        # If `stop` has cut a run short, `status` reports that until the next run.
+        assert all("another command stopped it" in str(it) for it in problems(lab))
+        becomes_well(lab)
         assert "is stopped" not in lab.operations("status", "--check").ok().output
