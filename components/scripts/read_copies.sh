@@ -21,6 +21,8 @@
 KEPT=/var/lib/cloudlet-copies/volumes
 # The status of dump if its command has accepted only a part of the copy.
 CUT_OFF=99
+# check leaves so much of the disk to the running services.
+SPARE_MB=100
 # choose skips the places that match this pattern.
 skipped='^$'
 
@@ -137,7 +139,7 @@ dump() {
 unpack_for_check() { tar -C "$trial/files" -xf - && cat; }
 
 check() {
-	local snapshot repository bytes files
+	local snapshot repository bytes files needed
 	choose "$1"
 	[ -n "$chosen" ] || die "there is no copy of $1"
 	# Global, for the trap. Beside the volume, the files could replace its own. Docker empties tmp when it starts.
@@ -146,6 +148,9 @@ check() {
 	printf '%s\n' "$chosen" | while read -r _ _ _ _ snapshot repository bytes _; do
 		rm -rf "$trial"
 		(umask 077 && mkdir -p "$trial/files")
+		needed=$((bytes / 1048576 + SPARE_MB))
+		[ "$(free_kb "$trial")" -ge $((needed * 1024)) ] ||
+			die "not tested, because that needs $needed MB free on the phone's disk; make room there"
 		dump "$snapshot" "$repository" "$bytes" unpack_for_check ||
 			die "the copy in $repository is damaged, or the connection broke"
 	done

@@ -26,14 +26,6 @@ has_files() {
 
 is_in_store() { [ -e "$volumes/$1/$PROTECTED" ]; }
 
-# BusyBox's df finds no file system for a folder in a subvolume.
-free_kb() {
-	local blocks
-	blocks=$(stat -f -c '%a * %S' "$1")
-	# shellcheck disable=SC2004  # without the $, sh reads only a number
-	echo $(($blocks / 1024))
-}
-
 room() {
 	local folder="$volumes/$1/_data"
 	local disk size

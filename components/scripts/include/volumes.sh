@@ -28,6 +28,14 @@ PROTECTED=cloudlet.protected
 
 flush() { sync -f "$1" 2>/dev/null || sync; }
 
+# BusyBox's df finds no file system for a folder in a subvolume.
+free_kb() {
+	local blocks
+	blocks=$(stat -f -c '%a * %S' "$1")
+	# shellcheck disable=SC2004  # without the $, sh reads only a number
+	echo $(($blocks / 1024))
+}
+
 # finish_swap FOLDER: a swap that was killed between its two steps left the volume without a folder
 finish_swap() {
 	if [ -d "$1" ] || [ ! -d "${1%/*}/$NEW" ]; then

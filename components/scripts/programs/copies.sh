@@ -12,6 +12,10 @@ RETRY_SECONDS=900
 OLDER=3
 # Docker names a volume that has no name by so many hex digits.
 ANONYMOUS_NAME_LENGTH=64
+# A time that is further ahead comes from a wrong clock.
+MAX_AHEAD_SECONDS=86400
+
+latest_plausible() { echo $(($(date +%s) + MAX_AHEAD_SECONDS)); }
 
 # open_repository REPOSITORY [OTHER]: makes it if needed, so that OTHER's data can be copied into it
 open_repository() {
@@ -123,7 +127,8 @@ thin_out() {
 	if [ -n "$newer$(printf '%s\n' "$found" | newest_lacking "$origin")" ]; then
 		found=$(printf '%s\n' "$found" | awk -v origin="$origin" '$10 "-" $11 == origin')
 	fi
-	verdicts=$(printf '%s\n' "$found" | plan_retention)
+	# Backups with a future date stay, but must not push the new ones out.
+	verdicts=$(printf '%s\n' "$found" | awk -v latest="$(latest_plausible)" '$9 + 0 <= latest + 0' | plan_retention)
 	unwanted=$(printf '%s\n' "$verdicts" | sed -n 's/^forget //p')
 	if [ -n "$unwanted" ]; then
 		# shellcheck disable=SC2086 # a list of snapshots
@@ -218,7 +223,7 @@ in_use() {
 }
 
 # has_passed SECONDS [TIME]
-has_passed() { [ -z "${2-}" ] || [ "$(date +%s)" -ge "$(($2 + $1))" ]; }
+has_passed() { [ -z "${2-}" ] || [ "$(date +%s)" -ge "$(($2 + $1))" ] || [ "$2" -gt "$(latest_plausible)" ]; }
 
 # is_due NAME
 is_due() {

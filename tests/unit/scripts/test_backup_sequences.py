@@ -269,6 +269,15 @@ class TestReadingABackup:
         phone.fake.succeeds(READ_SCRIPT, "check", DATA)
         assert (staged / "rows").read_text() == "50"
 
+    def test_for_a_test_needs_no_script_of_the_phones_release(self, phone):
+        (phone.fake.root / PLACE / "volume.sh").unlink()
+        assert phone.fake.succeeds(READ_SCRIPT, "check", DATA).split()[0] == "1"
+
+    def test_for_a_test_does_not_fill_the_disk(self, phone):
+        phone.fake.program("stat", "echo '10 * 4096'")
+        assert "MB free" in phone.fake.run(READ_SCRIPT, "check", DATA).stderr
+        assert not any(" dump " in it for it in phone.fake.asked())
+
     @pytest.mark.parametrize("task", ["check", "bring"])
     def test_that_breaks_off_between_two_files_fills_no_sealed_volume(self, phone, task):
         self.seal()
@@ -307,3 +316,11 @@ def test_a_lost_volume_is_behind_the_nas_even_if_its_restore_is_interrupted(new_
         copy_restore.restore(Mock(hosts={phone.name: phone.host}), DATA, "", print, yes=True)
     back_up(phone, 101).off()
     assert (kinds(back_up(phone, 102)), rows(phone)) == (["data-behind"], 500)
+
+
+def test_backups_go_on_and_stay_after_a_clock_was_far_ahead(new_phone):
+    phone, years = back_up(new_phone(keep=1), 100), 100_000_000
+    phone.round(years)
+    write(phone, 101)
+    phone.round(EVERY - years)
+    assert 101 in all_rows(phone)
