@@ -206,9 +206,8 @@ change() {
 		printf '%s\n' "$keys_file" >"$folder/place"
 		sort_keys lines >"$folder/wanted"
 		# In two steps, so that the timer never restores half a file.
-		if cp "$keys_file" "$folder/old"; then
-			mv "$folder/old" "$folder/keys"
-		fi
+		cp "$keys_file" "$folder/old" || give_up "cannot save $keys_file, so it stays; check that the disk is not full"
+		mv "$folder/old" "$folder/keys"
 		replace "$keys_file" <"$folder/wanted" || give_up "cannot write $keys_file"
 	fi
 	if settings_differ || [ -n "$interrupted" ]; then

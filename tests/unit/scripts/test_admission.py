@@ -137,3 +137,9 @@ def test_destroy_allows_passwords_again(contacted: FakePhone) -> None:
     contacted.succeeds("restore.sh", "phone-2", "me", "yes", "yes", "yes")
     assert not (contacted.root / RULE).exists()
     assert reloads(contacted) == 1
+
+
+def test_no_key_goes_if_the_old_ones_cannot_be_saved(contacted: FakePhone) -> None:
+    contacted.program("cp", 'case $2 in */old) exit 1 ;; esac; cat "$2" >"$3"')
+    done = contacted.run("admission.sh", "change", "me", "anywhere", settings=wanting(bob=BOB))
+    assert (done.returncode, contacted.read(KEYS)) == (1, f"{ADA} cloudlet\n")
