@@ -53,8 +53,20 @@ def fail_over(lab: DeployedLab, stack: str, echo: Print, *, yes: bool) -> None:
     verdicts = [decide(volume, scan) for volume in volumes]
     snapshot = best_snapshot(stack, verdicts, scan)
     _check_target(lab, protected, snapshot.phone, advice.choose_hint(volumes[0], snapshot.phone))
+    # A former standby's snapshot may be older than a scheduled backup.
+    if lab.configured.backup and snapshot.phone != scan.record(stack).standby:
+        verdicts = [_with_backup(it, lab, snapshot.phone, echo) for it in verdicts]
     confirm(question(stack, snapshot, verdicts, scan), yes=yes)
     _take_over(lab, protected, scan, snapshot.phone, echo)
+
+
+def _with_backup(found: VolumeVerdict, lab: DeployedLab, phone: str, echo: Print) -> VolumeVerdict:
+    try:
+        if backup := inventory.newest_scheduled(lab.hosts, phone, found.volume):
+            return replace(found, copies=[*found.copies, backup])
+    except PhoneError as error:
+        echo(f"warning: {found.volume} may have a newer scheduled backup: {error}")
+    return found
 
 
 def _with_reachable_hosts(lab: DeployedLab, found: homes.Homes) -> DeployedLab:

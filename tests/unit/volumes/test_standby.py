@@ -19,7 +19,7 @@ from components.placement.groups import VolumeGroup, volume_groups
 from components.remote.ssh import PhoneError
 from components.volumes import in_swarm, standby
 from components.volumes.failover import FailoverProvider
-from components.volumes.locating import HomeError
+from components.volumes.locating import Copy, HomeError, Kind
 
 DATA = "volumes: ['one:/d']"
 GROUP = VolumeGroup(stack="s", volumes={"s_one": {}}, services={"s_db": []}, failover=True)
@@ -328,3 +328,19 @@ def test_a_hand_over_that_the_home_has_given_up_fails_at_once():
     assert seen("3 b a -", open="no", wanted="")
     with pytest.raises(PhoneError, match="a did not hand s over"):
         seen("3 a - b", open="yes", wanted="")
+
+
+def test_failover_to_an_old_snapshot_first_names_a_newer_scheduled_backup(monkeypatch):
+    copies = scan(snapshot("b", written=1000), agreed="3 a - b", silent="a")
+    found = homes.Homes(groups=[], scan=copies, hosts=dict.fromkeys("abc"), swarm_id="")
+    protected = standby.Protected(stack="s", reports={"b": {"volumes": VOLUME}})
+    newer = Copy(volume=VOLUME, phone="c", kind=Kind.SCHEDULED, written=9000)
+    monkeypatch.setattr(homes, "find_deployed_homes", lambda _lab: found)
+    monkeypatch.setattr(standby, "ask", lambda _hosts: {"s": protected})
+    monkeypatch.setattr(failover.inventory, "with_ages", lambda it, *_: it)
+    monkeypatch.setattr(failover.inventory, "newest_scheduled", Mock(return_value=newer))
+    for name in ("_check_target", "_take_over", "confirm"):
+        monkeypatch.setattr(failover, name, Mock())
+    lab = DeployedLab(stack=Mock(), configured=Mock(), hosts={}, swarm_id="")
+    failover.fail_over(lab, "s", print, yes=True)
+    assert f"which stays: {failover.advice.describe(newer)}" in failover.confirm.call_args.args[0]
