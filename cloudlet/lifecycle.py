@@ -8,7 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from cloudlet.display.running import PulumiRun
-from cloudlet.operations import recorded
+from cloudlet.operations import new_passphrase, recorded
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lifecycle import old_definitions
 from cloudlet.operations.prompts import confirm
@@ -166,8 +166,13 @@ def clean(layout: Layout) -> int:
     """Removes the simulated lab ``dev`` and cloudlet's generated files. Returns the exit code.
 
     Raises:
-        ToolchainError: the Pulumi state folder contains a real lab.
+        ToolchainError: a real lab needs these files.
     """
+    for lab in new_passphrase.interrupted(layout.root):
+        raise ToolchainError(
+            f"a change of the passphrase of {lab} was interrupted; to end it, first run "
+            f"`{hint('preview', stack=lab)}` with the same PULUMI_BACKEND_URL"
+        )
     files = used_state_files(layout.state)
     if others := [it.name for it in files if not is_simulated(it.name.rpartition(".json")[0])]:
         raise ToolchainError(

@@ -17,6 +17,8 @@ from components.project.saved_state import State
 from .errors import OperationError
 from .pulumi_cli import ROOT, PulumiStack, salt_of
 
+_WAITING = ".new-passphrase"
+
 
 def apply(stack: PulumiStack, new: str) -> None:
     """Changes the passphrase, also in this process' environment, which must have the old one."""
@@ -32,6 +34,7 @@ def apply(stack: PulumiStack, new: str) -> None:
                 converted: State = trial.read_state() or {}
             if stack.read_state() != old:
                 raise OperationError(f"another command has changed the lab {stack.name}; try again")
+            atomic_file.write(_backend_record(stack), stack.backend(), mode=0o600)
             atomic_file.write(_waiting(stack), draft.read_bytes(), mode=0o600)
             os.environ[PASSPHRASES[0]] = new
             stack.replace_state(converted)
@@ -55,11 +58,27 @@ def complete(stack: PulumiStack) -> None:
                 told += f" Repeat your edits of {stack.file.name} since then; they are in {edited}"
             draft.write_bytes(waiting.read_bytes())
             print(told, file=sys.stderr)
+        record = _backend_record(stack)
+        is_elsewhere = record.exists() and record.read_bytes() != stack.backend().encode()
+        if is_elsewhere and lab_key.read(draft).value != salt:
+            # This state does not show whether the import took place.
+            return
     # The copy must outlive the file's replacement, and no other change may begin meanwhile.
     with stack.changing():
         if lab_key.read(waiting).value == salt:
             waiting.unlink(missing_ok=True)
+            record.unlink(missing_ok=True)
+
+
+def interrupted(folder: Path) -> list[str]:
+    """Returns the project's labs whose change :func:`complete` has yet to end."""
+    pattern = lab_drafts.path_for(folder / "Pulumi.*.yaml", _WAITING)
+    return [Path(it.stem).stem.removeprefix("Pulumi.") for it in pattern.parent.glob(pattern.name)]
 
 
 def _waiting(stack: PulumiStack) -> Path:
-    return lab_drafts.path_for(stack.file, ".new-passphrase")
+    return lab_drafts.path_for(stack.file, _WAITING)
+
+
+def _backend_record(stack: PulumiStack) -> Path:
+    return lab_drafts.path_for(stack.file, ".backend")

@@ -133,7 +133,7 @@ class PulumiStack:
         found = None
         if (folder := self._state_folder()) is None:
             read = partial(saved_state.read, self.name, None, export)
-            found = exports.once(self._backend(), self.name, read)
+            found = exports.once(self.backend(), self.name, read)
         # A killed run may leave only its lock and a copy of the state, which the export repairs.
         elif (file := state_file(folder, self._project(), self.name)) or self._locks():
             found = saved_state.read(self.name, file, export)
@@ -141,7 +141,7 @@ class PulumiStack:
 
     def replace_state(self, state: saved_state.State) -> None:
         """Raises OperationError if somebody else has changed a remote state since it was read."""
-        if exports.is_kept(self._backend(), self.name):
+        if exports.is_kept(self.backend(), self.name):
             known = self.read_state()
             exports.forget()
             if self.read_state() != known:
@@ -181,11 +181,12 @@ class PulumiStack:
                     "until that command ends, then run yours again"
                 )
 
-    def _backend(self) -> str:
+    def backend(self) -> str:
+        """Returns the URL of the backend that has the state."""
         return os.environ.get("PULUMI_BACKEND_URL", current_layout().state.as_uri())
 
     def _state_folder(self) -> Path | None:
-        folder = file_backend({"PULUMI_BACKEND_URL": self._backend()})
+        folder = file_backend({"PULUMI_BACKEND_URL": self.backend()})
         # A relative backend path starts in the lab's folder, where Pulumi runs.
         return folder and ROOT / folder
 

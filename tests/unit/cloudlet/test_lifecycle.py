@@ -184,3 +184,12 @@ def test_clean_never_destroys_an_own_programs_real_lab_named_dev(commands, tmp_p
     assert (lifecycle.clean(Layout(root=tmp_path)), commands.run) == (0, [])
     with pytest.raises(ToolchainError, match=r"dev\.json"):
         lifecycle.clean(with_state(tmp_path, "own/dev.json", [{"urn": "phone"}]))
+
+
+def test_clean_keeps_the_file_of_an_interrupted_passphrase_change(commands, tmp_path):
+    waiting = tmp_path / ".cloudlet/drafts/Pulumi.school.yaml.new-passphrase"
+    waiting.parent.mkdir(parents=True)
+    waiting.touch()
+    with pytest.raises(ToolchainError, match=r"preview.*school"):
+        lifecycle.clean(Layout(root=tmp_path))
+    assert waiting.exists()

@@ -311,6 +311,11 @@ def test_after_a_kill_at_the_import_the_file_gets_the_states_key(school, monkeyp
     waiting = passphrase.new_passphrase._waiting(school)
     waiting.parent.mkdir(parents=True)
     waiting.write_text(school.file.read_text().replace(SALT, "the-new-salt"))
+    waiting.with_suffix(".backend").write_text("s3://shared")
+    monkeypatch.setattr(PulumiStack, "read_state", lambda _: {"deployment": {}})
+    # The user has forgotten to name the backend.
+    passphrase.new_passphrase.complete(school)
+    monkeypatch.setenv("PULUMI_BACKEND_URL", "s3://shared")
     state = {"deployment": {"secrets_providers": {"state": {"salt": in_state}}}}
     monkeypatch.setattr(PulumiStack, "read_state", lambda _: state)
     monkeypatch.setenv(PASSPHRASES[0], "mine")
