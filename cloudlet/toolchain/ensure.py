@@ -128,7 +128,8 @@ def _use_installed(layout: Layout, program: Path) -> Path:
 def _use_bundled(layout: Layout, given: Mapping[str, str]) -> Path:
     program = layout.bin / "pulumi"
     lacks_clouds = layout.without_clouds.exists() and without_clouds.needed(layout, given)
-    is_usable = program.is_file() and not lacks_clouds and _is_wanted(layout, program)
+    wanted = versions.parse(versions.WANTED)
+    is_usable = program.is_file() and not lacks_clouds and version_of(program) == wanted
     # A Pulumi that was built from source lacks the official language host.
     if is_usable and plugins.has_language_host(layout, given):
         return program
@@ -147,22 +148,6 @@ def _download(layout: Layout) -> bool:
     except ToolchainError as error:
         download.postpone(layout, str(error))
         return False
-    return True
-
-
-def _is_wanted(layout: Layout, program: Path) -> bool:
-    """Returns whether cloudlet's own `pulumi` has the required version. The answer is cached.
-
-    The cache is valid until the executable's file changes. So it is not used for a user-installed
-    `pulumi`, which may be a version manager's shim that stays the same when the version changes.
-    """
-    found, record = program.stat(), layout.generated / "pulumi-checked"
-    identity = f"{versions.WANTED} {found.st_ino} {found.st_size} {found.st_ctime_ns}".encode()
-    if record.is_file() and record.read_bytes() == identity:
-        return True
-    if version_of(program) != versions.parse(versions.WANTED):
-        return False
-    record.write_bytes(identity)
     return True
 
 

@@ -326,15 +326,6 @@ esac
 
 
 @pytest.mark.integration
-def test_our_pulumi_is_asked_for_its_version_only_once(machine: Machine) -> None:
-    program = machine.build(machine.layout)
-    program.write_text(f"#!/bin/sh\necho >>{machine.path}/starts\necho v3.259.0\n")
-    machine.ensure()
-    machine.ensure()
-    assert (machine.path / "starts").read_text() == "\n"
-
-
-@pytest.mark.integration
 def test_our_pulumi_is_replaced_if_it_has_a_different_version(machine: Machine) -> None:
     program = machine.build(machine.layout)
     program.write_text("#!/bin/sh\necho v3.259.0\n")
