@@ -61,6 +61,6 @@ class TestAStoppedDatabase:
         lab.operations("start", own_stack.name, "--yes").ok()
         assert query(lab, own_stack, "SELECT count(DISTINCT id) FROM notes") == "1000"
         # If `stop` has cut a run short, `status` reports that until the next run.
-        assert all("another command stopped it" in str(it) for it in problems(lab))
+        assert all("another command stopped it" in it for it in problems(lab).values())
         becomes_well(lab)
         assert "is stopped" not in lab.operations("status", "--check").ok().output
