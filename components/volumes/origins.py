@@ -43,7 +43,8 @@ class Comparison:
             f"{self.volume} on {self.phone} lacks the data of its scheduled backup of {time}. "
             f"`{hint('restore', volumes=self.volume, phone=self.owner, at=time)}` restores that "
             "backup, and sets the present data aside; "
-            f"`{hint('restore', volumes=self.volume, keep=True)}` keeps the present data"
+            f"`{hint('restore', volumes=self.volume, phone=self.owner, keep=True)}` keeps the "
+            "present data"
         )
 
 

@@ -49,12 +49,12 @@ def run(  # noqa: PLR0913  one for each option
     from components.volumes.locating import MOVED
 
     if keep:
-        if not volumes or any((file, phone, at, show, images)):
+        if not volumes or any((file, at, show, images)):
             raise OperationError(
-                f"{option_hint('keep')} needs volumes, and no other option; write "
-                f"`{hint('restore', volumes=volumes or '…', keep=True)}`"
+                f"{option_hint('keep')} needs volumes, and at most a phone; write "
+                f"`{hint('restore', volumes=volumes or '…', phone=phone, keep=True)}`"
             )
-        copy_restore.keep(prepare.lab(stack), volumes, echo, yes=yes)
+        copy_restore.keep(prepare.lab(stack, phone=phone), volumes, phone, echo, yes=yes)
         return
     if (MOVED in file or set_aside_files.is_name(file)) and not Path(file).exists():
         raise OperationError(

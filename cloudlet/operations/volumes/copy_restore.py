@@ -169,16 +169,20 @@ def restore(
         echo(f"restored {each.volume.name} on {each.phone}")
 
 
-def keep(lab: DeployedLab, wanted: str, echo: Callable[[str], None], *, yes: bool) -> None:
+def keep(
+    lab: DeployedLab, wanted: str, phone: str, echo: Callable[[str], None], *, yes: bool
+) -> None:
     """Prefers the volumes' present data to their newer scheduled backups, after confirmation.
-    Raises OperationError if a volume is on no phone that answers."""
+    ``phone`` limits that to one phone. Raises OperationError if a volume is not found."""
     found, names = _find(lab, wanted)
-    held = [each for each in found.held if each.volume.name in names]
+    held = [each for each in found.held if each.volume.name in names and phone in ("", each.phone)]
     if missing := names - {each.volume.name for each in held}:
-        raise OperationError(f"no phone that answers has {mounted.describe_volumes(missing)}")
+        fault = f"{phone} does not answer, or lacks" if phone else "no phone that answers has"
+        raise OperationError(f"{fault} {mounted.describe_volumes(missing)}")
+    phones = ", ".join(sorted({each.phone for each in held}))
     confirm(
-        f"This keeps the present data of {mounted.describe_volumes(names)}. Scheduled backups "
-        "with newer data then expire like all others.",
+        f"This keeps the present data of {mounted.describe_volumes(names)} on {phones}. "
+        "Scheduled backups with newer data then expire like all others.",
         yes=yes,
     )
     for each in held:
