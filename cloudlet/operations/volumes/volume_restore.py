@@ -166,12 +166,18 @@ def replace_running(
         return [(volume, move.target) for volume in backup.volumes if volume.name in own]
 
     everything = RestorePlan(places=(*places, *(it for move in moves for it in places_of(move))))
+    skipped = [
+        f"{it.name} is not restored, because {it.phone} does not answer; switch it on"
+        + ("" if it.everywhere else ". If it is permanently lost, remove it from the lab's file")
+        for it in backup.volumes
+        if it.name in at_home and it.phone in found.unreachable and it not in dict(places)
+    ]
     if not everything.places:
-        raise OperationError(f"{file} has no volume to restore")
+        raise OperationError("\n".join(skipped) or f"{file} has no volume to restore")
     others = [line for move in moves for line in lines_for_others(move, names)]
     confirm(
         f"This replaces the data in these volumes by their data of {backup.day}. Newer data is "
-        "set aside:\n" + "\n".join([*everything.lines(), *others, *notes]),
+        "set aside:\n" + "\n".join([*everything.lines(), *others, *skipped, *notes]),
         yes=yes,
     )
     for move in moves:
