@@ -126,8 +126,8 @@ def undo(app: RunningLab, *, yes: bool) -> None:
     """
     own = app.own_lock()
     last = own.update or installed.forgotten_update(app) or own.last_update
+    restore = hint("restore", file="<file>", volumes=app.stack, images=True)
     if last is None:
-        restore = hint("restore", file="<file>", volumes=app.stack, images=True)
         raise OperationError(f"{app.stack} has no update to undo; `{restore}` restores a backup")
     last = replace(rollback.with_present_names(app, last), is_undo=True)
     if last.stage in (Stage.TRYING, Stage.DONE):
@@ -137,7 +137,7 @@ def undo(app: RunningLab, *, yes: bool) -> None:
             names = ", ".join(steps.copy_name(volume, last.began) for volume in last.volumes)
             raise OperationError(
                 f"the old data of {app.stack} is missing ({names}), and the old version must not "
-                "start on the new data; nothing was done"
+                f"start on the new data; nothing was done. `{restore}` restores a backup"
             )
         rollback.check_users(app, last)
         data.check_room_for_rollback(app.lab, app.stack, last, places)
