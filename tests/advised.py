@@ -11,6 +11,7 @@ def advised(text, sentence, **answers):
 
     ``answers`` fill placeholders such as <phone>; ``dots`` fills …
     """
+    assert "``" in sentence, "the sentence names no command"
     found = re.search(sentence.replace("``", "`([^`]+)`"), text)
     assert found, f"no {sentence!r} in:\n{text}"
     return [

@@ -62,6 +62,11 @@ esac
 """
 
 
+def rows_in(folder):
+    """Counts the rows that still have their content."""
+    return sum(it.name == f"row-{it.read_text()}" for it in folder.glob("row-*"))
+
+
 class ScriptedMachine(Machine):
     """``fails`` is the task of a script, such as ``commit``, at which the connection breaks."""
 
@@ -224,7 +229,10 @@ class ScriptedLab(ImitatedLab):
     def declines(self, line):
         """Answers no to the command's question."""
         self._agrees = False
-        return self.refuses(line)
+        before, printed = self.all_rows(), self.refuses(line)
+        assert self._agrees, f"{line} has asked nothing"
+        assert self.all_rows() == before
+        return printed
 
     def _answer(self, question):
         print(question)
@@ -249,12 +257,12 @@ class ScriptedLab(ImitatedLab):
         """Returns the phone on which a task runs with the volume, and the number of its rows."""
         assert any(volume in self.mounts(it) for it in self.tasks), f"nothing runs with {volume}"
         (phone,) = self.labels[volume]
-        return phone, len([*self.files(volume).glob("row-*")])
+        return phone, rows_in(self.files(volume))
 
     def all_rows(self):
         """Returns the number of rows in each copy that has some, on all phones."""
         copies = (it for machine in self.machines.values() for it in machine.root.iterdir())
-        return sorted(filter(None, (len([*it.glob("_data/row-*")]) for it in copies)))
+        return sorted(filter(None, (rows_in(it / "_data") for it in copies)))
 
     def lose(self, volume="app_data"):
         shutil.rmtree(self.files(volume).parent)
@@ -287,6 +295,8 @@ class ScriptedLab(ImitatedLab):
             check = {"stack": stack, "services": {key: {}}}
             resources.append({"type": ROLLOUT, "inputs": {"service": name, "spec": spec}})
             resources.append({"type": ROLLOUT.replace("Rollout", "Compatibility"), "inputs": check})
+        for number, resource in enumerate(resources):
+            resource["urn"] = str(number)
         return json.loads(json.dumps(state))
 
     def _import_state(self, state):

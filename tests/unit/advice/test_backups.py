@@ -1,15 +1,20 @@
 """Follows the advice about backup files and scheduled backups."""
 
+import re
 import time
 
 import pytest
 from backup_phone import NAS, PLACE
 
+from cloudlet.operations import labs
+from cloudlet.operations.monitoring.service_problems import TaskFailure, of_services
+from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.volumes import copies
 from components.services import volume_data
 from components.volumes import origins
 from tests.advised import advised
-from tests.unit.scripted_lab import IMAGE
+from tests.unit.scripted_lab import IMAGE, rows_in
+from tests.unit.swarm_answers import service, swarm, task
 
 pytestmark = pytest.mark.integration
 
@@ -20,6 +25,13 @@ def back_up(lab, phone=""):
     time.sleep(1)
     (machine := lab.machines[phone or lab.serves()[0]]).fake.succeeds("programs/copies.sh", "now")
     return machine.backups
+
+
+def rows_of_only_file(lab):
+    (file,) = lab.folder.glob("*.age")
+    lab.add_rows(1)
+    lab.type(f"make restore FILE='{file}' VOLUMES=app")
+    return lab.serves()[1]
 
 
 def test_a_dead_phones_volumes_come_from_a_file_together(lab):
@@ -88,7 +100,7 @@ def test_a_volume_that_has_shrunk_gets_the_backup_before_the_loss(lab):
         row.unlink()
     (warning,) = copies.shrink_warnings(back_up(lab).report().copied, time.time())
     printed = lab.follow(warning, "`` restores the last backup before the loss")
-    lab.follow(printed, "`` shows all backups")
+    assert len(re.findall(r"(?m)^\d{4}-", lab.follow(printed, "`` shows all backups"))) == 2
     assert (lab.serves(), lab.all_rows()) == (("b", 5), [1, 5])
 
 
@@ -104,24 +116,38 @@ def test_data_behind_its_scheduled_backup_is_replaced_or_kept(lab, choice, rows)
     assert (lab.serves(), back_up(lab).problems()) == (("a", rows), [])
 
 
-@pytest.mark.parametrize("fault", ["shrunk", "behind"])
-def test_one_phones_volume_of_a_global_service_is_restored_alone(lab, fault):
+def run_everywhere(lab):
+    """Each phone has its own volume app_logs, with 4 rows and a backup."""
     lab.describe("logs", mode="global")
     lab.type("make up")
     for name, machine in lab.machines.items():
         machine.fake.write(f"{PLACE}/declared", f"app_logs app_logs@{name}\n")
         lab.add_rows(4, "app_logs", name)
         back_up(lab, name)
+
+
+def fall_behind(lab, phone):
+    origins.begin(lab.hosts[phone], "app_logs", as_of=1)
+    (problem,) = back_up(lab, phone).problems()
+    return problem.message
+
+
+def rows_of_logs(lab):
+    return [rows_in(lab.files("app_logs", it)) for it in "ab"]
+
+
+@pytest.mark.parametrize("fault", ["shrunk", "behind"])
+def test_one_phones_volume_of_a_global_service_is_restored_alone(lab, fault):
+    run_everywhere(lab)
     lab.add_rows(2, "app_logs", "a")
     for row in lab.files("app_logs", "b").glob("row-[123]"):
         row.unlink()
     if fault == "shrunk":
         (message,) = copies.shrink_warnings(back_up(lab, "b").report().copied, time.time())
     else:
-        origins.begin(lab.hosts["b"], "app_logs", as_of=1)
-        (message,) = (it.message for it in back_up(lab, "b").problems())
+        message = fall_behind(lab, "b")
     lab.follow(message, "`` restores")
-    assert [len([*lab.files("app_logs", it).glob("row-*")]) for it in "ab"] == [6, 4]
+    assert rows_of_logs(lab) == [6, 4]
 
 
 def test_a_scheduled_backup_from_before_an_update_gets_its_version_first(lab):
@@ -142,8 +168,9 @@ def test_a_lost_volume_returns_before_a_move_or_a_copy(lab):
     (line,) = {line for it in lines for line in advised(lab.refuses(it), "``")}
     lab.type(line)
     printed = lab.type(lines[1])
-    assert (lab.serves(), len([*lab.folder.glob("out/row-*")])) == (("a", 5), 5)
-    assert "saved app_data" in lab.follow(printed, "copy a database with ``")
+    assert (lab.serves(), rows_in(lab.folder / "out")) == (("a", 5), 5)
+    lab.follow(printed, "copy a database with ``")
+    assert rows_of_only_file(lab) == 5
 
 
 def test_the_file_of_a_different_lab_fills_a_volume(lab):
@@ -176,3 +203,94 @@ def test_a_service_that_swarm_has_moved_gets_its_dead_phones_backup(lab):
     lab.schedule()
     lab.follow(lab.type("make up"), "If it started empty there, `` replaces it")
     assert (lab.serves(), lab.all_rows()) == (("a", 5), [1, 5, 5])
+
+
+def test_one_phone_of_a_global_service_keeps_its_data_and_the_other_can_still_choose(lab):
+    run_everywhere(lab)
+    messages = {}
+    for phone in "ab":
+        (lab.files("app_logs", phone) / "row-0").unlink()
+        messages[phone] = fall_behind(lab, phone)
+    lab.follow(messages["b"], "`` keeps the present data")
+    assert [len(back_up(lab, it).problems()) for it in "ab"] == [1, 0]
+    lab.follow(messages["a"], "`` restores that backup")
+    assert rows_of_logs(lab) == [4, 3]
+
+
+def test_a_phone_without_the_volume_cannot_keep_it(lab):
+    assert "a does not answer, or lacks" in lab.refuses("make restore VOLUMES=app PHONE=a KEEP=1")
+
+
+def test_a_lab_without_scheduled_backups_is_saved_in_a_file(lab, monkeypatch):
+    monkeypatch.setattr(labs, "configured", lambda _: lab.deployed.configured)
+    lab.follow(lab.refuses("make backup KEYS=1"), "`` saves the lab in a file")
+    assert rows_of_only_file(lab) == 5
+
+
+def test_a_lost_volume_returns_once_the_settings_of_its_backups_are_back(lab):
+    back_up(lab)
+    lab.type("make up")
+    lab.has_backups = False
+    for machine in lab.machines.values():
+        (machine.fake.root / PLACE / "places").unlink()
+    lab.off = lab.removed = {"b"}
+    refusal = lab.refuses("make up")
+    lab.has_backups = True
+    lab.machines["a"].backups.configure([NAS])
+    lab.follow(refusal, "into the lab's file again; `` then reads the backups")
+    assert lab.serves() == ("a", 5)
+
+
+def test_a_restore_that_a_move_has_overtaken_is_repeated(lab):
+    line, answer = f"make restore FILE='{lab.save()}' VOLUMES=app", lab.said.append
+    lab.add_rows(3)
+
+    def move_first(_question):
+        lab.said.append = answer
+        lab.type("make move VOLUME=app_data PHONE=a")
+
+    lab.said.append = move_first
+    lab.follow(lab.refuses(line), "nothing was replaced; run ``, and then the same command again")
+    assert lab.serves() == ("a", 8)
+    lab.type(line)
+    assert (lab.serves(), lab.all_rows()) == (("a", 5), [5, 8, 8])
+
+
+@pytest.mark.parametrize("saved_on", "ab")
+def test_a_removed_stack_gets_its_file_once_its_dead_phone_is_removed(lab, saved_on):
+    lab.type(f"make move VOLUME=app_data PHONE={saved_on}")
+    line = f"make restore FILE='{lab.save()}' VOLUMES=app"
+    lab.type("make move VOLUME=app_data PHONE=b")
+    lab.stacks = {}
+    lab.type("make up")
+    lab.off = {"b"}
+    assert lab.refuses(line).rstrip().endswith("lost, remove it from the lab's file")
+    lab.removed = {"b"}
+    lab.type(line)
+    lab.describe()
+    lab.type("make up")
+    assert lab.serves() == ("a", 5)
+
+
+def test_a_phone_that_was_off_gets_its_volume_of_a_global_service_later(lab):
+    run_everywhere(lab)
+    line = f"make restore FILE='{lab.save()}' VOLUMES=app"
+    for phone in "ab":
+        lab.add_rows(2, "app_logs", phone)
+    lab.off = {"b"}
+    assert "app_logs is not restored, because b does not answer; switch it on" in lab.type(line)
+    assert rows_of_logs(lab) == [4, 6]
+    lab.off = set()
+    lab.type(line)
+    assert rows_of_logs(lab) == [4, 4]
+
+
+def test_a_failed_rollback_that_status_reports_gets_the_old_data(lab):
+    file = lab.save()
+    (lab.files() / "row-0").unlink()
+    web = service("app_web") | {"UpdateStatus": {"State": "rollback_paused"}}
+    failure = TaskFailure(service_id=web["ID"], phone="b", at=0, ago=2, error="exit 1")
+    found = swarm([web], [task(web, 1, "ready", desired="ready")])
+    (problem,) = of_services(found, RecordedState(), [failure])
+    lab.follow(problem.message, "`` brings the old data back", file=file)
+    assert (lab.serves(), lab.all_rows()) == (("b", 5), [4, 5])

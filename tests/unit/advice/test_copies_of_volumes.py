@@ -1,11 +1,17 @@
 """Follows the advice about where a volume is, and about its set-aside copies."""
 
 import re
+from types import SimpleNamespace
 
 import pytest
 import yaml
+from catalogue_samples import FileLab
 
+from cloudlet.operations.configuration.remove import remove
+from components.volumes import unnamed
+from components.volumes.replacing import VolumeReplacement
 from tests.advised import advised
+from tests.unit.scripted_lab import rows_in
 
 pytestmark = pytest.mark.integration
 
@@ -28,7 +34,7 @@ def test_old_data_is_put_back_and_deleted(lab, moved):
     lab.follow(moved, "`` deletes it")
     assert lab.all_rows() == [5, 8]
     lab.follow(printed, "`` puts it back")
-    assert lab.serves() == ("a", 8)
+    assert (lab.serves(), lab.all_rows()[0]) == (("a", 8), 5)
 
 
 def test_a_wrong_command_for_a_set_aside_copy_leads_to_the_right_one(lab, moved):
@@ -164,7 +170,7 @@ def test_a_copy_that_two_phones_have_is_named_by_its_phone(lab, moved):
     for line in ("make restore VOLUMES={}", f"make cp FROM={{}}:/ TO='{lab.folder}/out'"):
         ambiguous = line.format(copy_in(moved))
         lab.type(f"{ambiguous} {lab.refuses(ambiguous).partition('as in ')[2]}")
-    assert (lab.serves(), len([*lab.folder.glob("out/row-*")])) == (("a", 2), 2)
+    assert (lab.serves(), rows_in(lab.folder / "out")) == (("a", 2), 2)
 
 
 def test_a_renamed_volume_keeps_its_rows(lab):
@@ -187,3 +193,32 @@ def test_replicas_with_their_own_volumes_end_on_the_chosen_one(lab):
     lab.type(line)
     lab.type("make up")
     assert (lab.serves(), lab.all_rows()) == (("b", 5), [2, 5])
+
+
+@pytest.mark.parametrize(
+    ("file", "sentence"), [("app.yml", "After ``,"), ("gone.yml", "`` lists them, and")]
+)
+def test_one_volume_of_a_removed_stack_is_deleted(lab, file, sentence):
+    lab.describe("data", "files")
+    lab.type("make up")
+    lab.add_rows(2, "app_files")
+    said, lab.stacks = [], {}
+    remove(
+        FileLab.at(lab.folder, stacks={"app": {"files": [file]}}), "app", lab.folder, said.append
+    )
+    lab.follow(said[0], "`` stops its services")
+    assert lab.all_rows() == [2, 5]
+    lab.follow(said[1], f"{sentence} `` deletes one", volume="app_data")
+    assert lab.all_rows() == [2]
+
+
+def test_unnamed_data_replaces_a_volume_that_had_files(lab):
+    lab.add_rows(2, "anonymous", "b")
+    said, host = [], lab.hosts["b"]
+    aside = VolumeReplacement(
+        volume="app_data.moved-20260101-000000", stack="app", host=host, size=1
+    )
+    data = SimpleNamespace(service="app_web", path="/data", volume="anonymous")
+    unnamed._copy(host, data, aside, said.append)
+    lab.follow(said[-1], "`` uses that data")
+    assert (lab.serves(), lab.all_rows()[-1]) == (("b", 2), 5)

@@ -1,6 +1,7 @@
 """Follows the advice about imported, mirrored and released folders."""
 
 import os
+import re
 import shutil
 from contextlib import chdir
 from types import SimpleNamespace
@@ -10,13 +11,16 @@ from compose_app import LARGE, chosen
 from fake_phone import ONE_ROUND
 from file_trees import write
 from mirrored_app import files_in, on_phone
+from needed_programs import needed
 
 from cloudlet import cli
 from cloudlet.cli import prepare
 from cloudlet.operations.volumes import homes, set_aside_files
+from components.compose.data_folders import KEEP_FILE
 from components.compose.translation.filler import read_script
-from components.moving_in import releases
+from components.moving_in import last_deployment, mirror_undo, releases
 from components.moving_in.review import review
+from components.project import run_options
 from tests.advised import advised, arguments
 from tests.unit.moving_in.test_releases import ReleasedApp
 
@@ -68,6 +72,7 @@ def test_set_aside_files_are_put_back_and_deleted(app):
     app.up()
     app.delete(*PHOTOS)
     app.up(yes=True)
+    assert (count(app.volume()), len(app.set_aside())) == (1, 12)
     (archive,) = set_aside_files.find({"phone-7": app.wired.host})
     follow(app, archive.note(), "`` puts them back")
     follow(app, archive.note(), "`` deletes them")
@@ -94,10 +99,12 @@ def test_half_an_import_is_given_up(app):
     app.describe(chosen("import", "./d"))
     app.write({"d/z": LARGE})
     assert app.attempt(limit=500_000).refusal
+    assert [*app.volume().parent.rglob("*.jpg")]
     shutil.rmtree(app.folder / "d")
     follow(app, app.attempt().refusal, "to start without them, run ``")
-    app.up()
     assert not [*app.volume().parent.rglob("*.jpg")]
+    app.up()
+    assert count(app.volume()) == 0
 
 
 def release(app, released):
@@ -142,13 +149,83 @@ def test_a_missing_release_is_fetched(app, released):
     assert release(app, released) == (2, "")
 
 
-def test_a_clone_without_a_state_adds_the_phones_files(app, released):
-    def refusals():
-        folders, hosts = released.plan().data_folders, {"phone-7": app.wired.host}
-        return "".join(releases.refusals(folders, hosts, released.receipts, {}))
+def refusals(app, released, *, is_off=False):
+    folders, hosts = released.plan().data_folders, {} if is_off else {"phone-7": app.wired.host}
+    return "".join(
+        releases.refusals(folders, hosts, released.receipts, {"app_dir-src": ["phone-7"]})
+    )
 
+
+def test_a_clone_without_a_state_adds_the_phones_files(app, released):
     released.clone_without("src/own/key")
     released.forget()
-    fetched = follow(app, refusals(), "fetch them with `` and add them to the folder")
+    fetched = follow(app, refusals(app, released), "fetch them with `` and add them to the folder")
     shutil.copytree(fetched, app.folder / "src", dirs_exist_ok=True)
-    assert (refusals(), release(app, released)) == ("", (2, ""))
+    assert (refusals(app, released), release(app, released)) == ("", (2, ""))
+
+
+@pytest.mark.parametrize("is_off", [False, True])
+def test_a_clone_without_a_state_deploys_only_its_own_files(app, released, monkeypatch, is_off):
+    released.clone_without("src/own/key")
+    released.forget()
+    (line,) = advised(refusals(app, released, is_off=is_off), "`` deploys (?:without|only)")
+    command, _, _, option, volume = arguments(line)
+    assert (command, option) == ("up", "--prune")
+    monkeypatch.setenv(run_options.PRUNE, volume)
+    assert (refusals(app, released, is_off=is_off), release(app, released)[0]) == ("", 1)
+    assert [it.read_bytes() for it in app.volume("src.release").rglob("key")] == [b"k"]
+
+
+def test_a_clone_keeps_the_files_of_a_mirror_whose_phone_was_off(app):
+    clone = ReleasedApp(app.folder)
+    clone.describe("./src:/src:ro")
+    clone.write({"src/main.py": b"1"})
+    write(app.volume("src"), {"main.py": b"1", "key": b"k"})
+    assert "switch it on" in refusals(app, clone, is_off=True)
+    role = re.search(r"write x-cloudlet-role: (\w+) at its mount", refusals(app, clone))[1]
+    app.describe(chosen(role, "./src", read_only=True))
+    app.up(yes=True)
+    assert files_in(app.volume("src")) == {"main.py": b"1", "key": b"k"}
+
+
+def test_a_partly_restored_folder_is_mirrored_again_without_its_marker(app):
+    app.up()
+    app.delete(*PHOTOS)
+    app.write({f"d/{KEEP_FILE}": b"partial"})
+    follow(app, warnings := "\n".join(app.plan().warnings), "`` fetches them")
+    app.delete(re.search(r"Then delete (\S+)", warnings)[1])
+    app.write({"d/new": b"new"})
+    assert (app.up(), app.is_equal(), count(app.volume())) == ("", True, 14)
+
+
+def test_a_mirror_fits_once_its_set_aside_files_are_deleted(app):
+    app.up()
+    app.delete(*PHOTOS)
+    app.up(yes=True)
+    is_full = f"[ \"$3\" = '%a %S' ] && find {app.volume().parent} -name '*.jpg' | grep -q ."
+    app.wired.phone.program("stat", f'{is_full} && echo 1 4096 || {needed("busybox")} stat "$@"')
+    app.write({"d/z": LARGE})
+    (line,) = advised(app.attempt().refusal, "`` lists set-aside files to delete")
+    assert (arguments(line)[0], len(app.set_aside())) == ("volumes", 12)
+    (archive,) = set_aside_files.find({"phone-7": app.wired.host})
+    follow(app, archive.note(), "`` deletes them")
+    assert (app.up(), app.is_equal(), count(app.volume())) == ("", True, 2)
+
+
+@pytest.mark.parametrize("logo", [b"1", LARGE], ids=["small", "large"])
+def test_an_edit_that_a_failed_rollout_has_left_is_undone_by_hand(app, logo):
+    app.describe(chosen("mirror", "./d"))
+    app.write({"d/main.py": b"good", "d/logo.png": logo})
+    app.up()
+    write(app.volume(), {"upload": b"own"})
+    before, last = files_in(app.volume()), app.last
+    app.write({"d/main.py": b"typo", "d/broken.conf": b"x"})
+    app.up()
+    (text,) = mirror_undo.undo(last_deployment.storage_of(app.deployed, "web", {}, app.edits), {})
+    assert arguments(*advised(text, "undo your edit, and run ``"))[0] == "up"
+    # Pulumi keeps the old inputs of a rollout that has failed.
+    app.last = last
+    app.write({"d/main.py": b"good"})
+    app.delete("d/broken.conf")
+    app.up()
+    assert files_in(app.volume()) == before

@@ -1,7 +1,10 @@
 """Follows the advice about data that a newer version has migrated."""
 
+from types import SimpleNamespace
+
 import pytest
 
+from cloudlet.operations.monitoring import service_problems
 from tests.advised import advised
 from tests.unit.scripted_lab import IMAGE
 
@@ -86,13 +89,14 @@ def test_a_stack_in_code_gets_the_images_of_a_file(lab):
     lab.releases.publish(IMAGE)
     lab.describe(tag="1.1.0")
     lab.type("make up")
+    lab.add_rows(3)
     assert "first deploy them with `replicas: 0`" in question_of_restore(lab, file)
     lab.describe(tag="1.0.0", replicas=0)
     lab.type("make up")
     lab.type(f"make restore FILE='{file}' VOLUMES=app")
     lab.describe(tag="1.0.0")
     lab.type("make up")
-    assert state(lab) == OLD
+    assert (state(lab), lab.all_rows()) == (OLD, [5, 8])
 
 
 def test_the_rows_of_an_undone_update_return_with_their_version(lab):
@@ -156,4 +160,63 @@ def test_an_update_is_undone_after_the_edit_that_hinders_it(lab, edit):
     lab.describe()
     lab.follow(refusal, "(?:again|after the rollback), and run ``")
     lab.type(line)
+    assert (state(lab), lab.all_rows()[-1]) == (OLD, 8)
+
+
+@pytest.mark.parametrize("in_code", [[], ["app"]], ids=["file", "code"])
+def test_a_version_that_status_reports_as_changed_is_kept(lab, in_code):
+    lab.in_code = in_code
+    lab.type("make up")
+    update_by_hand(lab)
+    service = SimpleNamespace(name="app_web", stack="app")
+    running = SimpleNamespace(of=lambda name: [SimpleNamespace(image=lab.tasks[name][0])])
+    problem = service_problems._changed_image(service, running, lab._recorded())
+    (line,) = advised(problem, "`` changes it back, unless that version is older")
+    assert "goes back to an older version" in lab.refuses(line)
+    if in_code:
+        assert "to keep it, write its tag into the Stack's file" in problem
+        lab.describe(tag="1.1.0")
+    else:
+        lab.follow(problem, "`` keeps it")
+    lab.type(line)
+    assert state(lab) == NEW
+
+
+def test_a_stack_in_code_gets_the_version_of_newer_data_first(lab):
+    printed = update(lab)
+    line = f"make restore FILE='{lab.save()}' VOLUMES=app"
+    lab.follow(printed, r"\. `` rolls it back")
+    lab.in_code = ["app"]
+    refusal = lab.refuses(line)
+    lab.describe(tag="1.1.0")
+    lab.follow(refusal, "that version: write it into the compose file and run ``")
+    lab.type(line)
+    assert state(lab) == NEW
+
+
+def test_a_file_undoes_an_update_whose_old_data_is_on_a_dead_phone(lab):
+    file = lab.save()
+    update(lab)
+    lab.type("make move VOLUME=app_data PHONE=a")
+    lab.off, line = {"b"}, "make update APP=app UNDO=1"
+    assert "permanently lost, remove it from the lab's file" in lab.refuses(line)
+    lab.removed = {"b"}
+    refusal = lab.refuses(line)
+    assert state(lab) == NEW
+    lab.follow(refusal, "`` restores a backup", file=file)
+    assert state(lab) == OLD
+
+
+def test_an_older_releases_update_is_undone_once_its_lock_file_is_back(lab):
+    lab.describe(tag="1.0.0")
+    lab.type("make up")
+    update(lab)
+    # That release has kept no record of the images beside a volume.
+    for record in lab.machines["b"].root.rglob("cloudlet.images"):
+        record.unlink()
+    lock, lab.lock_text = lab.lock_text, ""
+    refusal = lab.refuses("make up")
+    lab.lock_text = lock
+    lab.follow(refusal, "bring its lock file back, and run ``")
+    lab.type("make up")
     assert (state(lab), lab.all_rows()[-1]) == (OLD, 8)

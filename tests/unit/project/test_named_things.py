@@ -23,7 +23,7 @@ FOREIGN = {
     *("ON_ERROR_STOP", "itemStatus", "wiki", "cloudlet.program", "phones.NAME.facts", "ssh.host"),
     *("--adapter", "--config", "--no-trunc", "--no-deps", "--validate", "--dont-fork", "--vrrp"),
     *("--log-console", "--use-file", "--no-fail", "--no-reverse", "--ctstate", "--mark", "--syn"),
-    *("logins.ghcr.io.password", "previousSecrets.notes.DB_PASSWORD.1"),
+    *("logins.ghcr.io.password", "previousSecrets.notes.DB_PASSWORD.1", "--continue-on-error"),
 }
 # The flags after one of these words are that program's.
 OTHER_COMMAND = r"\b(docker|pulumi|pip|caddy|systemctl|nmcli|mount|psql)( [a-z…-]+){0,6} --.*"
@@ -76,15 +76,21 @@ def unknown_to_make(line):
 
 def unknown_commands(text):
     for quoted, bare in re.findall(
-        r"`([^`]+)`|\b[Rr]un:? ((?:make|cloudlet) (?!in )[a-z-]+)", text
+        r"`([^`]+)`|\b[Rr]un:? ((?:make|cloudlet) (?!in )[a-z-]+(?: --[a-z-]+| [A-Z_]+=\S*)*)", text
     ):
         line = re.sub(r"'.*?'|\".*?\"| [|>&].*", "", quoted or bare)
         line = re.sub(r"^([A-Z_]+=\S* )+|^\S*python3? -m ", "", line)
         program, _, rest = line.partition(" ")
         if program == "make":
             yield from unknown_to_make(rest)
-        elif program == "cloudlet" or program in WORDS:
-            yield from unknown_to_cloudlet(line.removeprefix("cloudlet"))
+        elif program == "cloudlet":
+            yield from unknown_to_cloudlet(rest)
+        elif program in WORDS:
+            # A bare `up` may be Pulumi's.
+            yield from {*unknown_to_cloudlet(line)} - FOREIGN
+
+
+def unknown_flags(text):
     without_commands = re.sub("`([^`]+)`", lambda it: it[0] * it[1].startswith("-"), text)
     yield from {*re.findall(FLAG, re.sub(OTHER_COMMAND, "", without_commands))} - all_options()
 
@@ -139,14 +145,17 @@ def unknown_pages(text):
 
 
 def unknown_in(file):
-    checks = unknown_commands, unknown_variables, unknown_keys, unknown_pages
-    return {name for text in printed_texts.texts(file) for check in checks for name in check(text)}
+    """No name is foreign in one of cloudlet's own command lines."""
+    texts = printed_texts.texts(file)
+    checks = unknown_flags, unknown_variables, unknown_keys, unknown_pages
+    loose = {name for text in texts for check in checks for name in check(text)}
+    return (loose - FOREIGN).union(*map(unknown_commands, texts))
 
 
 def test_all_that_messages_and_the_manual_name_exists():
     files = printed_texts.read_by_users()
     assert {it.suffix for it in files} == {".py", ".sh", ".jinja", ".yml", ".yaml", ".md", ""}
-    found = {str(it.relative_to(ROOT)): unknown_in(it) - FOREIGN for it in files}
+    found = {str(it.relative_to(ROOT)): unknown_in(it) for it in files}
     wrong = [f"{file}: {' '.join(sorted(names))}" for file, names in found.items() if names]
     assert not wrong, "correct these, or add them to FOREIGN:\n" + "\n".join(wrong)
 
@@ -178,6 +187,10 @@ PLACES = {
         ("run `cloudlet {} a`", "delete-volume", "remove-volume"),
         ("run `cloudlet secret {} A`", "get", "show"),
         ("run `cloudlet backup {}`", "--keys", "--keep"),
+        ("run `cloudlet restore {} a`", "--phone", "--target"),
+        ("run `make restore {}=a` or `make up`", "PHONE", "FORCE"),
+        ("run make restore {}=a again", "VOLUMES", "VOLUME"),
+        ("run cloudlet backup {} again", "--keys", "--keep"),
         ("run `up {} a`", "--prune", "--undo"),
         ("repeat it with {}", "--no-copy", "--nocopy"),
         ("repeat it with {}=1", "NO_COPY", "NOCOPY"),

@@ -216,3 +216,15 @@ def test_a_changed_password_of_the_same_length_differs(app, back_up):
     backup = back_up()
     app.write({".env": b"WORD=SECRET"})
     assert "- app/.env" in restore(backup, app.folder.parent)
+
+
+def test_the_files_come_back_once_a_link_is_moved_away(back_up, tmp_path):
+    backup, root = back_up(), tmp_path / "new"
+    write(root, {"app/web.conf": b"edited"})
+    (root / "backups").symlink_to(tmp_path / "disk")
+    with pytest.raises(OperationError, match=r"^backups/.* move that away"):
+        restore(backup, root)
+    (root / "backups").rename(tmp_path / "link")
+    restore(backup, root)
+    assert sorted(it.read_bytes() for it in root.rglob("web.conf")) == [b"edited", b"listen"]
+    assert (len([*root.glob("app/site/*")]), (root / "Pulumi.own.yaml").exists()) == (3, True)

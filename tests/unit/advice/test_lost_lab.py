@@ -1,0 +1,85 @@
+"""Follows the advice about the restore of a whole lab.
+
+Of `adopt`, `docker swarm leave` and the start of the saved swarm, only the effects are imitated.
+"""
+
+import copy
+from pkgutil import resolve_name
+from types import SimpleNamespace
+
+import pytest
+
+from cloudlet.operations.backup import inspection, lost_lab, restore
+from cloudlet.operations.backup.inspection import inspect_lab
+from tests.advised import advised, arguments
+from tests.unit.scripted_lab import IMAGE
+
+pytestmark = pytest.mark.integration
+NO_SWARM = {"LocalNodeState": "inactive", "ControlAvailable": False}
+
+
+@pytest.fixture
+def lost(lab, monkeypatch):
+    """The swarm and the volume are gone. ``swarms`` has what each phone's Docker says of itself."""
+    file, saved = lab.save(), copy.deepcopy((lab.swarm, lab.labels, lab.members))
+    swarms = dict.fromkeys(lab.machines, NO_SWARM)
+
+    def start_swarm(*_):
+        lab.swarm, lab.labels, lab.members = saved
+        lab.schedule()
+
+    for owner, name, imitation in [
+        (restore, "inspect_lab", inspect_lab),
+        (inspection, "swarm_state", lambda it: swarms[it.phone]),
+        (inspection, "list_nodes_from", lambda _: lab._manager()),
+        (lost_lab, "swarm_state", lambda it: swarms[it.phone]),
+        (lost_lab, "ROOT", lab.folder),
+        (lost_lab, "_prepare", lambda *_: None),
+        (lost_lab, "_remove_replaced", lambda *_: None),
+        (lost_lab, "_restore_swarm", start_swarm),
+    ]:
+        monkeypatch.setattr(owner, name, imitation)
+    for name, machine in lab.machines.items():
+        machine.host_key = name
+    lab.lose()
+    lab.end_swarm()
+    return SimpleNamespace(line=f"make restore FILE='{file}'", swarms=swarms)
+
+
+def rebuild(lab, line):
+    assert lab.all_rows() == []
+    lab.follow(lab.type(line), "Now run ``")
+    assert (lab.serves(), lab.all_rows()) == (("b", 5), [5])
+
+
+@pytest.mark.parametrize(
+    ("is_manager", "reason"), [(False, "is still in a swarm"), (True, "has lost its quorum")]
+)
+def test_a_phone_leaves_its_swarm_for_that_of_the_backup(lab, lost, is_manager, reason):
+    lost.swarms["a"] = {"LocalNodeState": "active", "ControlAvailable": is_manager}
+    lab.has_leader = False
+    line, phone = advised(lab.refuses(lost.line), rf"{reason}.* run `` on (\w+)")
+    assert line == "docker swarm leave --force"
+    lost.swarms[phone], lab.has_leader = NO_SWARM, True
+    rebuild(lab, lost.line)
+
+
+def test_the_manager_is_adopted_before_its_swarm_is_restored(lab, lost, monkeypatch):
+    adopt, lab.off = resolve_name("cloudlet.cli.commands.adopt:run"), {"a"}
+    monkeypatch.setattr(adopt, "callback", lambda phone, **_: lab.off.remove(phone))
+    lab.follow(lab.refuses(lost.line), "`` connects that phone to the wifi; then restore again")
+    rebuild(lab, lost.line)
+
+
+def test_the_file_of_a_different_lab_restores_that_lab(lab, lost):
+    lab.name = "school"
+    (line,) = advised(lab.refuses(f"{lost.line} STACK=school"), "`` restores that lab")
+    lab.name = arguments(line, "school")[2]
+    rebuild(lab, line)
+
+
+def test_a_lost_lab_returns_with_the_images_of_its_file(lab, lost):
+    lab.releases.publish(IMAGE)
+    lab.describe(tag="1.1.0")
+    rebuild(lab, *advised(lab.declines(lost.line), "`` also brings back the images"))
+    assert not [*lab.files().glob("schema-*")]
