@@ -294,3 +294,14 @@ def test_a_failed_rollback_that_status_reports_gets_the_old_data(lab):
     (problem,) = of_services(found, RecordedState(), [failure])
     lab.follow(problem.message, "`` brings the old data back", file=file)
     assert (lab.serves(), lab.all_rows()) == (("b", 5), [4, 5])
+
+
+def test_a_backup_is_tested_once_its_phone_has_room(lab):
+    back_up(lab)
+    lab.machines["b"].has_free(1)
+    refusal = lab.refuses("make backup-test")
+    lab.machines["b"].has_free(
+        int(re.search(r"needs (\d+) MB free .* make room there", refusal)[1])
+    )
+    assert "5 files" in lab.type("make backup-test")
+    assert (lab.serves(), lab.all_rows()) == (("b", 5), [5])

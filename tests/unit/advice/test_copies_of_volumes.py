@@ -222,3 +222,19 @@ def test_unnamed_data_replaces_a_volume_that_had_files(lab):
     unnamed._copy(host, data, aside, said.append)
     lab.follow(said[-1], "`` uses that data")
     assert (lab.serves(), lab.all_rows()[-1]) == (("b", 2), 5)
+
+
+@pytest.mark.parametrize(
+    ("program", "advice"),
+    [("cp", "check that the disk or store is not full"), ("ls", "check the phone's disk")],
+)
+def test_a_copy_comes_back_once_the_disk_works_again(lab, program, advice):
+    lab.add_rows(2, name := "app_data.moved-20260101-000000", "b")
+    phone = lab.machines["b"].fake
+    phone.program(program, "exit 1")
+    line = f"make restore VOLUMES={name}"
+    assert advice in lab.refuses(line)
+    assert rows_in(lab.files(phone="b")) == 5
+    phone.place_of(program).unlink()
+    lab.type(line)
+    assert (lab.serves(), lab.all_rows()) == (("b", 2), [2, 2, 5])

@@ -1,6 +1,6 @@
 """Follows the advice about the restore of a whole lab.
 
-Of `adopt`, `docker swarm leave` and the start of the saved swarm, only the effects are imitated.
+Of `adopt`, `docker swarm leave` and the start of a swarm, only the effects are imitated.
 """
 
 import copy
@@ -11,6 +11,7 @@ import pytest
 
 from cloudlet.operations.backup import inspection, lost_lab, restore
 from cloudlet.operations.backup.inspection import inspect_lab
+from cloudlet.operations.swarm import recover
 from tests.advised import advised, arguments
 from tests.unit.scripted_lab import IMAGE
 
@@ -43,7 +44,9 @@ def lost(lab, monkeypatch):
         machine.host_key = name
     lab.lose()
     lab.end_swarm()
-    return SimpleNamespace(line=f"make restore FILE='{file}'", swarms=swarms)
+    return SimpleNamespace(
+        line=f"make restore FILE='{file}'", swarms=swarms, start_swarm=start_swarm
+    )
 
 
 def rebuild(lab, line):
@@ -83,3 +86,19 @@ def test_a_lost_lab_returns_with_the_images_of_its_file(lab, lost):
     lab.describe(tag="1.1.0")
     rebuild(lab, *advised(lab.declines(lost.line), "`` also brings back the images"))
     assert not [*lab.files().glob("schema-*")]
+
+
+def test_a_swarm_without_a_quorum_is_recovered_with_its_newer_rows(lab, lost, monkeypatch):
+    lab.add_rows(8, phone="b")
+    lab.files(phone="b").with_name("cloudlet.generation").write_text(
+        str(lab.stored["generations"]["app_data"])
+    )
+    lost.start_swarm()
+    lost.swarms["a"], lab.has_leader = {"ControlAvailable": True}, False
+    for name in ("swarm_state", "list_nodes_from"):
+        monkeypatch.setattr(recover, name, getattr(inspection, name))
+    monkeypatch.setattr(
+        recover.sole_manager, "force_new_cluster", lambda *_: setattr(lab, "has_leader", True)
+    )
+    lab.follow(lab.follow(lab.refuses(lost.line), "To keep this swarm, run ``"), "on and run ``")
+    assert (lab.serves(), lab.all_rows()) == (("b", 8), [8])
