@@ -13,6 +13,7 @@ from cloudlet.toolchain import lab_drafts, lab_writes
 from cloudlet.toolchain.environment import PASSPHRASES
 from components.project import atomic_file, lab_key
 from components.project.saved_state import State
+from components.project.slow_hash import slow_hash
 
 from .errors import OperationError
 from .pulumi_cli import ROOT, PulumiStack, salt_of
@@ -34,7 +35,7 @@ def apply(stack: PulumiStack, new: str) -> None:
                 converted: State = trial.read_state() or {}
             if stack.read_state() != old:
                 raise OperationError(f"another command has changed the lab {stack.name}; try again")
-            atomic_file.write(_backend_record(stack), stack.backend(), mode=0o600)
+            atomic_file.write(_backend_record(stack), _backend_hash(stack), mode=0o600)
             atomic_file.write(_waiting(stack), draft.read_bytes(), mode=0o600)
             os.environ[PASSPHRASES[0]] = new
             stack.replace_state(converted)
@@ -59,7 +60,7 @@ def complete(stack: PulumiStack) -> None:
             draft.write_bytes(waiting.read_bytes())
             print(told, file=sys.stderr)
         record = _backend_record(stack)
-        is_elsewhere = record.exists() and record.read_bytes() != stack.backend().encode()
+        is_elsewhere = record.exists() and record.read_bytes() != _backend_hash(stack)
         if is_elsewhere and lab_key.read(draft).value != salt:
             # This state does not show whether the import took place.
             return
@@ -82,3 +83,8 @@ def _waiting(stack: PulumiStack) -> Path:
 
 def _backend_record(stack: PulumiStack) -> Path:
     return lab_drafts.path_for(stack.file, ".backend")
+
+
+def _backend_hash(stack: PulumiStack) -> bytes:
+    # A backend's URL may contain a password.
+    return slow_hash(stack.backend().encode(), stack.name, 100_000).encode()
