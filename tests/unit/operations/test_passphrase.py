@@ -311,7 +311,10 @@ def test_after_a_kill_at_the_import_the_file_gets_the_states_key(school, monkeyp
     waiting = passphrase.new_passphrase._waiting(school)
     waiting.parent.mkdir(parents=True)
     waiting.write_text(school.file.read_text().replace(SALT, "the-new-salt"))
-    waiting.with_suffix(".backend").write_text("s3://shared")
+    with monkeypatch.context() as change:
+        change.setenv("PULUMI_BACKEND_URL", "s3://shared")
+        waiting.with_suffix(".backend").write_bytes(passphrase.new_passphrase._backend_hash(school))
+    assert "shared" not in waiting.with_suffix(".backend").read_text()
     monkeypatch.setattr(PulumiStack, "read_state", lambda _: {"deployment": {}})
     # The user has forgotten to name the backend.
     passphrase.new_passphrase.complete(school)
