@@ -126,7 +126,8 @@ class FileCopy:
             self._replace_database(database, wanted, found, owner)
             return
         spare = (STORE_SPARE_MB if self.copy.stack else SPARE_MB) * _MB
-        remedy = f"raise stacks.{self.copy.stack}.failoverSize" if self.copy.stack else "make room"
+        enlarge = f"raise stacks.{self.copy.stack}.failoverSize and run `{hint('up')}`"
+        remedy = enlarge if self.copy.stack else "make room"
         where = f"{self.request.volume} on {self.copy.phone}"
         _check_room(plan, plan.disk_needed(found.block) + spare, found.free, where, remedy)
         with self._sending(plan, where) as bar:
