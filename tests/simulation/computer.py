@@ -13,6 +13,8 @@ from components.failover.agent import Agent
 from components.failover.interfaces import FailoverError, World
 from components.failover.replication import SEEDED
 from components.failover.state import HardState, StackSettings, Timers
+from components.placement.constraints import Node
+from components.placement.groups import meets
 from components.remote import swarm_api
 from components.remote.ssh import PhoneError, UnreachableError
 from components.volumes import failover
@@ -121,14 +123,14 @@ class Computer:
             phone = self.reach(failover._hosts(props)[name])
         except UnreachableError:
             return False
-        names = [*props["phones"]]
+        names, own = [*props["phones"]], props["stacks"][STACK]
         settings = StackSettings(
             phone=name,
             stack=STACK,
             volumes=[VOLUME],
-            fitting=names,
+            fitting=[it["name"] for it in props["nodes"] if meets(Node(**it), own["constraints"])],
             managers=self.lab.swarm.managers,
-            megabytes=100,
+            megabytes=own["megabytes"],
             timers=TIMERS,
         )
         keys = {name: props["phones"][name]["host_key"] for name in names}
@@ -361,7 +363,7 @@ def _inventory(phone, *, measures):
     store, volumes, swarm = phone.store, phone.volumes, phone.lab.swarm
     lines = ["room 9000 900"]
     if phone.installation:
-        lines.append(f"name {phone.name}")
+        lines.append(f"name {phone.installation.settings.phone}")
         if phone.memory.hard.record.epoch:
             lines.append(f"record {STACK} {phone.memory.hard.record.text}")
         if phone in swarm.quorum() and swarm.record.epoch:

@@ -77,7 +77,7 @@ class Owner:
         self.lab = lab
         self.computer = Computer(lab)
         self.state = State(self.computer)
-        self.has_stack = True
+        self.has_stack, self.settings = True, STACK_SETTINGS
         self.has_failover = len(lab.swarm.managers) > 1
         self.is_settled = False
         self.successes = Counter()
@@ -118,6 +118,10 @@ class Owner:
         }
         self._phones = {name: host.to_inputs() for name, host in self.hosts.items()}
 
+    def remove_phone(self, name):
+        del self.hosts[name]
+        self._phones = {name: self._phones[name] for name in self.hosts}
+
     def _role(self, name):
         return "manager" if name in self.lab.swarm.managers else "worker"
 
@@ -146,7 +150,7 @@ class Owner:
             backup=None,
             groups=self._groups(),
         )
-        file.managers = [phones[name] for name in self.lab.swarm.managers]
+        file.managers = [phones[name] for name in self.lab.swarm.managers if name in phones]
         swarm_id = state_edits.swarm_id(self.state.read_state())
         return DeployedLab(stack=self.state, configured=file, hosts=self.hosts, swarm_id=swarm_id)
 
@@ -262,14 +266,15 @@ class Owner:
             elif repairs and phone.swarm_id == swarm.id:
                 swarm.availability[phone.name] = "active"
         self.computer.change()
-        return {"managers": [self._phones[name] for name in swarm.managers], "swarm_id": swarm.id}
+        managers = [self._phones[name] for name in swarm.managers if name in self._phones]
+        return {"managers": managers, "swarm_id": swarm.id}
 
     def _protect(self, access, home, generations):
         common = {"phones": self._phones, **access}
         nodes = [{"name": name, "role": self._role(name)} for name in self.hosts]
-        programs = {"nodes": nodes, "stacks": {STACK: STACK_SETTINGS}, "secret": access["swarm_id"]}
+        programs = {"nodes": nodes, "stacks": {STACK: self.settings}, "secret": access["swarm_id"]}
         self._ensure("Failover", common | programs)
-        own = {"stack": STACK, "settings": STACK_SETTINGS, "homes": home}
+        own = {"stack": STACK, "settings": self.settings, "homes": home}
         self._ensure("Standby", common | own | {"generations": dict(generations)})
 
     def down(self):

@@ -1,13 +1,27 @@
 """Follows the advice about the data of a stack with failover, and counts its writes."""
 
+import json
+import re
+from collections import UserDict
+from dataclasses import replace
+from unittest.mock import Mock, patch
+
 import pytest
 
+from cloudlet import lifecycle
+from cloudlet.operations.swarm import recover
+from cloudlet.operations.updates import data
 from cloudlet.operations.volumes import delete, standbys
+from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.toolchain.layout import Layout
+from cloudlet.toolchain.project import plain_state_file
+from components.compose.identifiers import PHONE_LABEL
 from components.failover.interfaces import FailoverError
-from components.volumes import standby
+from components.volumes import standby, switching
 from tests.advised import advised, arguments
 from tests.simulation import search
 from tests.simulation.careless_owner import CarelessOwner
+from tests.simulation.computer import KilledError
 from tests.simulation.disk import STACK, VOLUME
 from tests.simulation.lab import Lab
 
@@ -15,9 +29,9 @@ pytestmark = pytest.mark.integration
 
 
 @pytest.fixture
-def owner():
+def owner(request):
     with search.wired() as wiring:
-        made = CarelessOwner(Lab("abc", seed=0))
+        made = CarelessOwner(Lab(getattr(request, "param", "abc"), seed=0))
         wiring.computer = made.computer
         assert made.run(made.up) == ""
         made.lab.loop.run(60)
@@ -36,12 +50,13 @@ def served(owner):
     ).writes
 
 
-def follow(owner, text, sentence):
-    (line,) = advised(text, sentence)
+def follow(owner, text, sentence, **answers):
+    (line,) = advised(text, sentence, **answers)
     command, _, _, *words = arguments(line)
     known = {
         ("failover", STACK): owner.failover,
         ("up",): owner.up,
+        ("down",): owner.down,
         ("up", "--refresh"): owner.refresh_up,
     }
     assert owner.run(known[command, *words]) == ""
@@ -205,3 +220,221 @@ def test_a_primary_without_the_program_gets_it_and_hands_over(owner):
     follow(owner, status(owner), "`` installs it")
     owner.lab.loop.run(60)
     assert (owner.run(owner.move, second.name), lost_writes(owner)) == ("", 0)
+
+
+def third(owner):
+    (phone,) = {*owner.lab.phones.values()} - {*pair(owner)}
+    return phone
+
+
+def switch(owner, *, on=(), off=(), seconds=120):
+    for phone in on:
+        phone.boot()
+    for phone in off:
+        phone.cut_power()
+    owner.lab.swarm.on_fault()
+    owner.lab.loop.run(seconds)
+
+
+def moves_whole(owner, phone):
+    assert owner.run(owner.move, phone.name) == ""
+    assert (lost_writes(owner), owner.lab.swarm.serving()) == (0, phone)
+
+
+def interrupt_protection(owner):
+    """The phones have the program, and the volume is still a plain one."""
+    assert owner.run(owner.toggle_failover) == ""
+    with patch.object(switching, "switch_on", side_effect=KilledError):
+        assert owner.run(owner.toggle_failover) == "killed"
+
+
+@pytest.mark.parametrize("command", ["status", "failover"])
+def test_a_half_protected_stack_gets_its_standby(owner, command):
+    interrupt_protection(owner)
+    text = status(owner) if command == "status" else owner.run(owner.failover)
+    follow(owner, text, "is not protected yet; run ``")
+    moves_whole(owner, pair(owner)[1])
+
+
+def test_a_stack_without_any_snapshot_does_not_start_empty(owner):
+    owner.has_failover = False
+    assert (owner.run(owner.down), owner.run(owner.up), lost_writes(owner)) == ("", "", 0)
+    with patch.object(switching, "switch_on", side_effect=KilledError):
+        assert owner.run(owner.toggle_failover) == "killed"
+    switch(owner, off=[home := owner.lab.swarm.serving()])
+    (line,) = advised(owner.run(owner.failover), "no phone has a snapshot .* `` looks for a copy")
+    assert arguments(line)[0] == "up"
+    owner.run(owner.up)
+    said = "\n".join(owner.computer.said)
+    assert not owner.lab.swarm.serving()
+    switch(owner, on=[home])
+    follow(owner, said, "does not answer, so the next `` continues")
+    assert lost_writes(owner) == 0
+
+
+def test_a_renamed_phone_gets_the_stack_after_up(owner):
+    lab, phone = owner.lab, third(owner)
+
+    class ByAnyName(UserDict):
+        """Until `up`, the phones use the old name."""
+
+        def __missing__(self, _old):
+            return phone
+
+    keys = (it.installation.host_keys for it in lab.phones.values())
+    for names in (lab.phones, lab.swarm.ready, lab.swarm.availability, *keys):
+        names["z"] = names.pop(phone.name)
+    phone.name, lab.phones, lab.swarm.managers = "z", ByAnyName(lab.phones), (*lab.phones,)
+    owner._learn_hosts()
+    follow(owner, owner.run(owner.move, "z"), "still know z as .; first run ``")
+    moves_whole(owner, phone)
+
+
+def exclude(owner, *phones):
+    constraints = [f"node.labels.{PHONE_LABEL} != {it.name}" for it in phones]
+    owner.settings = owner.settings | {"constraints": constraints}
+    assert owner.run(owner.up) == ""
+
+
+def test_a_constraint_changes_in_two_steps(owner):
+    old, new = pair(owner)[0], third(owner)
+    exclude(owner, new)
+    assert "first allow the old and the new phones" in owner.run(owner.move, new.name)
+    exclude(owner)
+    moves_whole(owner, new)
+    exclude(owner, old)
+    assert (lost_writes(owner), owner.lab.swarm.serving()) == (0, new)
+
+
+@pytest.mark.parametrize("choice", ["switch on", "failover"])
+def test_a_move_ends_although_its_primary_has_died_meanwhile(owner, choice):
+    (home, second), ask = pair(owner), standby.ask
+    with patch.object(standby, "ask", lambda *given: home.cut_power() or ask(*given)):
+        refusal = owner.run(owner.move, second.name)
+    assert f"is the primary of {STACK}, and does not answer. Switch it on" in refusal
+    if choice == "failover":
+        follow(owner, refusal, "run ``, so that its standby takes over")
+        assert (lost_writes(owner), owner.lab.swarm.serving()) == (0, second)
+    else:
+        switch(owner, on=[home])
+        moves_whole(owner, second)
+
+
+def test_a_hand_over_that_was_given_up_is_tried_again(owner):
+    def reboot_first(*given):
+        home.cut_power()
+        home.boot()
+        return wait(*given)
+
+    home, wait = pair(owner)[0], standby.wait
+    with patch.object(standby, "wait", reboot_first):
+        assert "Try again in a minute" in owner.run(owner.failover)
+    owner.lab.loop.run(60)
+    assert (lost_writes(owner), owner.lab.swarm.serving()) == (0, home)
+    owner.saved = served(owner)
+    assert (owner.run(owner.failover), lost_writes(owner)) == ("", 0)
+    assert owner.lab.swarm.serving() is not home
+
+
+def test_up_continues_without_a_primary_that_its_standby_has_replaced(owner):
+    home, second = pair(owner)
+    exclude(owner, third(owner))
+    switch(owner, off=[home], seconds=300)
+    owner.remove_phone(home.name)
+    owner.saved |= served(owner)
+    follow(owner, owner.run(owner.failover), f"`` can continue without {home.name}")
+    assert (lost_writes(owner), owner.lab.swarm.serving()) == (0, second)
+
+
+@pytest.mark.parametrize("owner", ["abcd"], indirect=True)
+def test_up_finds_the_snapshot_of_a_permanently_lost_primary(owner):
+    home, second = pair(owner)
+    # The quorum must outlast both.
+    owner.lab.swarm.managers = tuple(it for it in owner.hosts if it != home.name)
+    owner.lab.swarm.on_fault()
+    assert owner.run(owner.up) == ""
+    switch(owner, off=[home, second])
+    (line,) = advised(owner.run(owner.failover), "remove it from the lab's file: `` then looks")
+    assert arguments(line)[0] == "up"
+    owner.remove_phone(home.name)
+    assert f"{second.name} does not answer; switch it on" in owner.run(owner.up)
+    assert not owner.lab.swarm.serving()
+    switch(owner, on=[second], seconds=1)
+    follow(owner, owner.run(owner.up), f"`` lets {second.name} take over")
+    assert (owner.run(owner.up), lost_writes(owner)) == ("", 0)
+
+
+def test_a_lonely_primary_serves_as_the_only_manager(owner, monkeypatch):
+    def lead_alone(_lab, host):
+        owner.lab.swarm.managers = (host.name,)
+        owner.lab.swarm.on_fault()
+
+    home, second = pair(owner)
+    switch(owner, off=[second, third(owner)], seconds=300)
+    assert not owner.lab.swarm.serving()
+    (line,) = advised(status(owner), "switch them on, or run ``", manager=home.name)
+    command, *_, phone = arguments(line)
+    assert command == "recover"
+    for name in ("_refuse_others", "_refuse_with_quorum", "carry_over"):
+        monkeypatch.setattr(recover, name, Mock())
+    monkeypatch.setattr(recover.sole_manager, "force_new_cluster", lead_alone)
+    owner.state.name = "dev"
+    recover.recover(owner.running_lab(), phone, print, yes=True)
+    owner.lab.loop.run(180)
+    assert (lost_writes(owner), owner.lab.swarm.serving()) == (0, home)
+
+
+def test_a_volume_leaves_its_store_before_a_move(owner):
+    second = pair(owner)[1]
+    with patch.object(switching, "show", side_effect=KilledError):
+        assert owner.run(owner.toggle_failover) == "killed"
+    follow(owner, owner.run(owner.move, second.name), "is still in a store; first run ``")
+    moves_whole(owner, second)
+
+
+def test_a_new_volume_starts_on_the_phone_with_the_stacks_store(owner):
+    (home, second), (group,), run = pair(owner), owner._groups(), owner.computer.run
+    # An imitated phone has only one volume.
+    owner.computer.run = lambda host, script, *words, **more: (
+        "" if "app_new" in words and script != "inventory.sh" else run(host, script, *words, **more)
+    )
+    owner._groups = lambda: [replace(group, volumes={VOLUME: {}, "app_new": {}})]
+    refusal = owner.run(owner.move, second.name, "app_new", False)
+    phone = re.search(r"is in the store of (\w+); choose that phone", refusal)[1]
+    assert owner.run(owner.move, phone, "app_new", False) == ""
+    del owner._groups
+    assert (owner.run(owner.up), lost_writes(owner), owner.lab.swarm.serving()) == ("", 0, home)
+
+
+@pytest.mark.parametrize("command", ["update", "restore"])
+def test_a_full_store_is_enlarged(owner, command):
+    def room(phone, _volume):
+        return f"{100 * 1024} {(phone.installation.settings.megabytes - 100) * 1024} 9000000 yes"
+
+    def update():
+        data.check_room(owner.running_lab(), STACK, owner.updates.locate([VOLUME]))
+        owner.undo_update()
+
+    owner.computer._volume_replace_room = room
+    run = update if command == "update" else owner.restore_volume
+    refusal = owner.run(run)
+    owner.settings = owner.settings | {"megabytes": 400}
+    follow(owner, refusal, rf"stacks\.{STACK}\.failoverSize.*, and run ``")
+    assert (owner.run(run), lost_writes(owner)) == ("", 0)
+
+
+def test_the_data_outlasts_the_down_that_clean_asks_for(owner, tmp_path, monkeypatch):
+    def clean():
+        file.write_text(
+            json.dumps({"checkpoint": {"latest": owner.state.read_state()["deployment"]}})
+        )
+        return lifecycle.clean(layout)
+
+    monkeypatch.setattr(lifecycle, "is_simulated", lambda _: False)
+    layout = Layout(root=tmp_path)
+    (file := plain_state_file(layout.state, "cloudlet", "school")).parent.mkdir(parents=True)
+    with pytest.raises(ToolchainError) as refusal:
+        clean()
+    follow(owner, str(refusal.value), "first run ``", lab="school")
+    assert (clean(), file.exists()) == (0, False)
+    assert (owner.run(owner.up), lost_writes(owner)) == ("", 0)

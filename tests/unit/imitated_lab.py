@@ -396,6 +396,7 @@ class ImitatedLab:
                 variables=self.variables,
                 disk=disk,
                 imports=True,
+                builds=True,
                 known_folders=last.folders,
             )
         self.specs = place(specs, Ingress(routing="mesh", entry_phone="a"))

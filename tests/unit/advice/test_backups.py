@@ -5,14 +5,19 @@ import time
 
 import pytest
 from backup_phone import NAS, PLACE
+from compose_app import LARGE, chosen
+from file_trees import write
 
 from cloudlet.operations import labs
 from cloudlet.operations.monitoring.service_problems import TaskFailure, of_services
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.volumes import copies
+from components.moving_in import releases
+from components.moving_in.receipts import Receipts
+from components.project import run_options
 from components.services import volume_data
 from components.volumes import origins
-from tests.advised import advised
+from tests.advised import advised, arguments
 from tests.unit.scripted_lab import IMAGE, rows_in
 from tests.unit.swarm_answers import service, swarm, task
 
@@ -305,3 +310,37 @@ def test_a_backup_is_tested_once_its_phone_has_room(lab):
     )
     assert "5 files" in lab.type("make backup-test")
     assert (lab.serves(), lab.all_rows()) == (("b", 5), [5])
+
+
+@pytest.mark.parametrize("is_readable", [True, False])
+def test_a_clone_decides_about_files_that_only_a_backup_has(lab, monkeypatch, is_readable):
+    def mount(role):
+        web = {"image": f"{IMAGE}:1", "volumes": [chosen(role, "./src", read_only=True)]}
+        lab.stacks["app"] = {"services": {"web": web}}
+        lab.read_files()
+        return lab.specs["app"]
+
+    def refusal():
+        folders, receipts = mount("release").data_folders, Receipts(lab.folder, "lab")
+        return "".join(releases.refusals(folders, lab.hosts, receipts, {}, has_backups=True))
+
+    write(lab.folder, {"src/main.py": b"1", "src/logo.png": LARGE})
+    mount("mirror")
+    lab.type("make up")
+    lab.add_rows(4, "app_dir-src")
+    back_up(lab, "b")
+    lab.off = lab.removed = {"b"}
+    lab.end_swarm()
+    lab.lose_state()
+    if not is_readable:
+        lab.machines["a"].backups.off("nas")
+    assert ("may lack files of" if is_readable else "more files in a backup") in refusal()
+    with monkeypatch.context() as run:
+        *_, option, volume = arguments(*advised(refusal(), "`` deploys only this computer's"))
+        run.setenv(run_options.PRUNE, volume)
+        assert (option, refusal()) == ("--prune", "")
+    lab.machines["a"].backups.off()
+    role, line = advised(refusal(), r"write x-cloudlet-role: (\w+) at its mount, and run ``")
+    mount(role)
+    lab.type(line)
+    assert lab.serves("app_dir-src") == ("a", 4)

@@ -8,10 +8,13 @@ import yaml
 from catalogue_samples import FileLab
 
 from cloudlet.operations.configuration.remove import remove
+from components.placement import diagnostics
+from components.placement.constraints import Node
+from components.placement.pipeline import Ingress
 from components.volumes import unnamed
 from components.volumes.replacing import VolumeReplacement
 from tests.advised import advised
-from tests.unit.scripted_lab import rows_in
+from tests.unit.scripted_lab import IMAGE, rows_in
 
 pytestmark = pytest.mark.integration
 
@@ -238,3 +241,41 @@ def test_a_copy_comes_back_once_the_disk_works_again(lab, program, advice):
     phone.place_of(program).unlink()
     lab.type(line)
     assert (lab.serves(), lab.all_rows()) == (("b", 2), [2, 2, 5])
+
+
+def warnings_of_writers(lab):
+    lab.type("make up")
+    nodes = [Node(name=name, role="manager") for name in lab.hosts]
+    own = diagnostics.warnings(lab.specs["app"], Ingress(routing="mesh"), nodes)
+    return "\n".join([*own, *diagnostics.writers_across_stacks(lab.specs.values(), nodes)])
+
+
+@pytest.mark.parametrize(
+    ("deploy", "section", "key"),
+    [
+        ({"replicas": 2}, "", "replicas"),
+        ({"replicas": 2}, "placement", "max_replicas_per_node"),
+        ({"replicas": 2}, "labels", r"cloudlet\S+"),
+        ({"update_config": {"order": "start-first"}}, "update_config", "order"),
+    ],
+)
+def test_each_remedy_for_two_writing_tasks_keeps_the_rows(lab, deploy, section, key):
+    lab.describe(**deploy)
+    remedies = warnings_of_writers(lab).partition("That destroys a database")[2]
+    edit = yaml.safe_load(re.search(f"{key}: [^ ,;]+", remedies)[0])
+    lab.describe(**deploy | ({section: edit} if section else edit))
+    assert (warnings_of_writers(lab), rows_in(lab.files(phone="b")), lab.all_rows()) == ("", 5, [5])
+    assert bool(lab.specs["app"].services["web"].guard_port) == (section != "labels")
+
+
+@pytest.mark.parametrize("remedy", ["mount", "label"])
+def test_each_remedy_for_two_writing_stacks_keeps_the_rows(lab, remedy):
+    web = {"image": f"{IMAGE}:1", "volumes": ["data:/data"]}
+    shared = {"data": {"external": True, "name": "app_data"}}
+    lab.stacks["viewer"] = {"services": {"web": web}, "volumes": shared}
+    found = re.search(r"Add (\S+) to the mount .* write (.*) under", warnings_of_writers(lab))
+    if remedy == "mount":
+        web["volumes"][0] += found[1]
+    else:
+        web["deploy"] = {"labels": yaml.safe_load(found[2])}
+    assert (warnings_of_writers(lab), lab.serves(), len(lab.tasks)) == ("", ("b", 5), 2)

@@ -4,9 +4,12 @@ import os
 import re
 import shutil
 from contextlib import chdir
+from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import patch
 
 import pytest
+import yaml
 from compose_app import LARGE, chosen
 from fake_phone import ONE_ROUND
 from file_trees import write
@@ -15,12 +18,15 @@ from needed_programs import needed
 
 from cloudlet import cli
 from cloudlet.cli import prepare
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.files import copying
 from cloudlet.operations.volumes import homes, set_aside_files
 from components.compose.data_folders import KEEP_FILE
 from components.compose.translation.filler import read_script
 from components.moving_in import last_deployment, mirror_undo, releases
 from components.moving_in.review import review
 from components.project import run_options
+from components.remote.ssh import PhoneError
 from tests.advised import advised, arguments
 from tests.unit.moving_in.test_releases import ReleasedApp
 
@@ -229,3 +235,155 @@ def test_an_edit_that_a_failed_rollout_has_left_is_undone_by_hand(app, logo):
     app.delete("d/broken.conf")
     app.up()
     assert files_in(app.volume()) == before
+
+
+def break_program(app, program, words="*", fault="exit 1"):
+    """Runs ``fault`` first if the arguments fit ``words``. Returns the repair."""
+    phone = app.wired.phone
+    real = f'exec {needed("busybox")} {program} "$@"'
+    phone.program(program, f"case $* in {words}) {fault} ;; esac; {real}")
+    return phone.place_of(program).unlink
+
+
+@pytest.mark.parametrize(
+    ("program", "words", "fault", "advice"),
+    [
+        ("tar", "*-cf*", "exit 1", "cannot be read; run the command again"),
+        ("sha256sum", "''", "[ ! -e index ] || exit 1", "cannot be read; run the command again"),
+        ("mv", "-n*", "exit 1", "taken that name meanwhile; run the command again"),
+        ("rm", "*.jpg", "exit 1", "during the copy; run the command again"),
+        ("chmod", "*' .'", "exit 1", "during the copy; run the command again"),
+        ("ln", "*'7 a.jpg'", "exit 1", "none was changed; check that the disk is not full"),
+        ("stat", "*'%a %S'*", "exec echo 1 4096", "raise the stack's failoverSize"),
+    ],
+)
+def test_a_mirror_that_has_failed_halfway_is_completed(app, program, words, fault, advice):
+    app.write({"d/z": LARGE})
+    app.up()
+    (app.volume() / "media").chmod(0o700)
+    app.delete(*sorted(PHOTOS)[1:])
+    app.write({"d/index": b"two", "d/new": b"new"})
+    repair = break_program(app, program, words, fault)
+    assert advice in app.attempt(yes=True).refusal
+    repair()
+    app.up(yes=True)
+    assert (app.is_equal(), count(app.volume()), len(app.set_aside())) == (True, 4, 12)
+
+
+@pytest.mark.parametrize(
+    ("program", "advice"),
+    [("tar", "check that the phone's disk is not full"), ("ls", "check the phone's disk")],
+)
+def test_an_import_is_completed_once_the_disk_works_again(app, program, advice):
+    app.describe(chosen("import", "./d"))
+    repair = break_program(app, program)
+    refusal = app.attempt().refusal
+    if program == "ls":
+        # `up` takes such a volume for one that no phone serves.
+        assert "no phone serves" in refusal
+        refusal = app.wired.phone.fails("volume_import.sh", "facts", "app_dir-d")
+    assert advice in refusal
+    repair()
+    assert (app.up(), app.is_equal(), count(app.volume())) == ("", True, 13)
+
+
+UPLOAD = "`make cp FROM=app/d TO=app_dir-d:/`"
+
+
+@pytest.mark.parametrize(
+    ("folder", "reason"), [("", "does not serve the volume"), ("media", "replaced a folder")]
+)
+def test_a_copy_whose_target_has_vanished_is_repeated(app, folder, reason):
+    write(app.volume(), {"media/upload": b"own"})
+    target, away = app.volume() / folder, app.folder.with_name("away")
+    app.wired.before_put = lambda: (target.rename(away), target.touch())
+    with pytest.raises((OperationError, PhoneError), match=f"{reason} .*; run the command again"):
+        app.follow(UPLOAD, "cp")
+    app.wired.before_put = lambda: None
+    target.unlink()
+    away.rename(target)
+    app.follow(UPLOAD, "cp")
+    assert files_in(app.volume()) == files_in(app.folder / "d") | {"media/upload": b"own"}
+
+
+@pytest.mark.parametrize(
+    ("store", "advice"),
+    [("", "make room"), ("app", r"raise stacks\.app\.failoverSize and run `\w+ up`")],
+)
+def test_files_are_copied_once_the_phone_has_room(app, store, advice):
+    """Only `up` enlarges a store."""
+    write(app.volume(), {"upload": b"own"})
+    place = copying.place.find()
+    place.copy = replace(place.copy, stack=store)
+    make_room = break_program(app, "stat", "*'%a %S'*", "exec echo 1 4096")
+    with pytest.raises(OperationError, match=advice):
+        app.follow(UPLOAD, "cp")
+    assert count(app.volume()) == 1
+    make_room()
+    app.follow(UPLOAD, "cp")
+    assert count(app.volume()) == 14
+
+
+@pytest.mark.parametrize("command", ["cp", "restore"])
+def test_files_come_back_once_this_computer_has_room(app, command):
+    app.up()
+    app.delete(*PHOTOS)
+    text, target = app.attempt(may_ask=True).question, app.folder / "d"
+    if command == "restore":
+        app.up(yes=True)
+        text, target = "\n".join(app.said), app.volume()
+    with (
+        patch.object(shutil, "disk_usage", return_value=SimpleNamespace(free=10_000)),
+        pytest.raises(OperationError, match="; make room"),
+    ):
+        app.follow(text, command)
+    assert count(target) == 1
+    app.follow(text, command)
+    assert count(target) == 13
+
+
+@pytest.mark.parametrize("role", ["", "mirror", "import"])
+def test_a_misspelt_folder_is_corrected(app, role):
+    def describe(path):
+        app.describe(chosen(role, path) | {"target": "/d"} if role else f"{path}:/d:ro")
+        return "\n".join(app.plan().warnings)
+
+    app.write({"d/film.mp4": LARGE * 8})
+    assert "correct the path" in describe("./e")
+    app.attempt()
+    assert describe("./d") == ""
+    assert (app.up(), app.is_equal(), count(app.volume())) == ("", True, 14)
+
+
+def test_an_old_docker_gets_a_mirror_in_place_of_a_release(app):
+    app.describe(chosen("release", "./d", read_only=True))
+    engine = {"Hostname": "phone-7", "Engine": {"EngineVersion": "25.0.5"}}
+    node = {"ID": "7", "Spec": {"Labels": {}}, "Description": engine}
+    refusal = releases.old_engines(app.plan().data_folders, [node])
+    role = re.search(r"write x-cloudlet-role: (\w+) at each mount", refusal)[1]
+    app.describe(chosen(role, "./d", read_only=True))
+    assert (app.up(), app.is_equal(), count(app.volume())) == ("", True, 13)
+
+
+def test_a_servers_folder_that_is_moved_away_leaves_an_empty_volume_for_its_dump(app):
+    app.describe("./db:/var/lib/postgresql/data")
+    app.write({"db/PG_VERSION": b"16", "db/base/1": b"rows"})
+    warnings = review({"app": app.plan()}, app.folder).warnings
+    assert "move the folder away, and import a dump" in "".join(warnings)
+    away = (app.folder / "db").rename(app.folder.with_name("old"))
+    assert (app.up(), count(app.volume("db")), count(away)) == ("", 0, 2)
+
+
+def test_the_import_of_a_named_volume_is_corrected_and_then_removed(app):
+    def describe(path):
+        web = {"image": "web:1", "volumes": ["dir-d:/d"]}
+        volumes = {"dir-d": {"x-cloudlet-import": path} if path else {}}
+        text = yaml.safe_dump({"services": {"web": web}, "volumes": volumes})
+        app.write({"compose.yaml": text.encode()})
+        return "\n".join(app.plan().warnings)
+
+    assert "correct the path" in describe("./e")
+    assert (describe("./d"), app.up(), count(app.volume())) == ("", "", 13)
+    shutil.rmtree(app.folder / "d")
+    assert "remove this key if the import is done" in describe("./d")
+    assert (describe(""), app.up(), count(app.volume())) == ("", "", 13)

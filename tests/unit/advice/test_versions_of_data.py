@@ -220,3 +220,18 @@ def test_an_older_releases_update_is_undone_once_its_lock_file_is_back(lab):
     lab.follow(refusal, "bring its lock file back, and run ``")
     lab.type("make up")
     assert (state(lab), lab.all_rows()[-1]) == (OLD, 8)
+
+
+def test_a_built_service_keeps_the_newer_version_as_its_image(lab):
+    web = lab.stacks["app"]["services"]["web"]
+    (lab.folder / "Dockerfile").write_text("FROM scratch\n")
+    web["build"] = "."
+    lab.type("make up")
+    update_by_hand(lab)
+    image, new, old = advised(
+        lab.refuses("make refresh up"), r"(?s)→.*?(\S+:1\.1\.0).* write it as ``, in place of ``"
+    )
+    del web[old]
+    web[new] = image
+    lab.type("make up")
+    assert state(lab) == NEW

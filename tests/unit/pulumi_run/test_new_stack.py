@@ -81,3 +81,15 @@ def test_a_new_key_is_neither_public_nor_put_over_old_secrets(created, text, tol
     with pytest.raises(ToolchainError, match=told):
         launch("up", PULUMI_CONFIG_PASSPHRASE=public_passphrase.PHRASE)
     assert (created, FILE.read_text()) == ([], text)
+
+
+@pytest.mark.parametrize(
+    "line", ["encryptionsalt: old", "secretsprovider: awskms://a\nencryptedkey: b"]
+)
+def test_a_file_whose_key_is_restored_keeps_its_secrets(created, line):
+    FILE.write_text(secrets := "config: {a: {secure: b}, c: {secure: d}}\n")
+    with pytest.raises(ToolchainError, match="restore that line"):
+        launch("up")
+    FILE.write_text(FILE.read_text() + line)
+    launch("up")
+    assert (len(created), FILE.read_text()) == (1, secrets + line)

@@ -143,3 +143,7 @@ def test_no_key_goes_if_the_old_ones_cannot_be_saved(contacted: FakePhone) -> No
     contacted.program("cp", 'case $2 in */old) exit 1 ;; esac; cat "$2" >"$3"')
     done = contacted.run("admission.sh", "change", "me", "anywhere", settings=wanting(bob=BOB))
     assert (done.returncode, contacted.read(KEYS)) == (1, f"{ADA} cloudlet\n")
+    assert "check that the disk is not full" in done.stderr
+    contacted.place_of("cp").unlink()
+    change(contacted, "anywhere", bob=BOB)
+    assert contacted.read(KEYS) == f"{BOB} cloudlet:bob\n"

@@ -105,6 +105,9 @@ def test_a_full_disk_does_not_replace_a_file_by_half_of_one(phone):
     done = phone.run("engine.sh", "cloudlet")
     assert "check that the phone's disk is not full" in done.stderr
     assert phone.read("etc/conf.d/docker") == "DOCKER_OPTS=--debug\n"
+    (phone.root / "etc/conf.d/docker.new").unlink()
+    phone.succeeds("engine.sh", "cloudlet")
+    assert phone.read("etc/conf.d/docker").count("DOCKER_OPTS=--debug\n") == 1
 
 
 def test_without_the_program_the_reserve_goes(filled):
