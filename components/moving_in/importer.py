@@ -118,7 +118,7 @@ class Importer:
     ) -> Ruling:
         decisions = decide(facts)
         if refused := [it for it in facts if decisions[it].step is ImportStep.REFUSE]:
-            lines = (one_line(_refusal(it, facts[it].contents)) for it in refused)
+            lines = (one_line(_refusal(it, facts[it])) for it in refused)
             return Ruling(refusal="\n".join(lines))
         hosts = {it: host for it in facts if (host := self._host(it))}
         copied = {it: hosts[it] for it in hosts if decisions[it].step is ImportStep.COPY}
@@ -219,8 +219,10 @@ class Importer:
         found = {it: VolumeFacts() for it in folders}
         for host in self._hosts.values():
             if own := [it for it in folders if self._host(it) is host]:
-                with suppress(PhoneError):
+                try:
                     found |= _facts_on(host, own)
+                except PhoneError as error:
+                    found |= dict.fromkeys(own, VolumeFacts(error=str(error)))
         return {
             it: replace(found[it], is_deployed=it.volume in self._swarm.mounted) for it in folders
         }
@@ -276,7 +278,7 @@ def _unchecked(facts: Mapping[DataFolder, VolumeFacts]) -> list[str]:
     return [
         one_line(
             f"no phone serves {it.volume} now, so edits of {it.path} wait for the next "
-            f"`{hint('up')}`; `{hint('status')}` has the reason"
+            f"`{hint('up')}`; {_why_unknown(found)}"
         )
         for it, found in facts.items()
         if found.contents is VolumeImportState.UNKNOWN
@@ -311,11 +313,16 @@ def _not_copied(folder: DataFolder, step: ImportStep, facts: VolumeFacts) -> str
     return f"{start}. If the phone has the right data, move {folder.path} away; otherwise {advice}"
 
 
-def _refusal(folder: DataFolder, contents: VolumeImportState) -> str:
+def _why_unknown(facts: VolumeFacts) -> str:
+    return facts.error or f"`{hint('status')}` has the reason"
+
+
+def _refusal(folder: DataFolder, facts: VolumeFacts) -> str:
+    contents = facts.contents
     if contents is VolumeImportState.UNKNOWN:
         return (
             f"no phone serves {folder.volume} now, so it cannot get {folder.path}; "
-            f"`{hint('status')}` has the reason"
+            f"{_why_unknown(facts)}"
         )
     if folder.is_required:
         give_up = "remove the volume's x-cloudlet-import"

@@ -58,6 +58,8 @@ class VolumeFacts:
     """For an import without a record: a file on this computer is newer than the import."""
     is_untouched: bool = False
     """For an import without a record: nothing has written to the volume since."""
+    error: str = ""
+    """Why the volume's phone could not be asked."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -277,12 +277,7 @@ def test_a_mirror_that_has_failed_halfway_is_completed(app, program, words, faul
 def test_an_import_is_completed_once_the_disk_works_again(app, program, advice):
     app.describe(chosen("import", "./d"))
     repair = break_program(app, program)
-    refusal = app.attempt().refusal
-    if program == "ls":
-        # `up` takes such a volume for one that no phone serves.
-        assert "no phone serves" in refusal
-        refusal = app.wired.phone.fails("volume_import.sh", "facts", "app_dir-d")
-    assert advice in refusal
+    assert advice in app.attempt().refusal
     repair()
     assert (app.up(), app.is_equal(), count(app.volume())) == ("", True, 13)
 
