@@ -404,8 +404,8 @@ def with_test_tools(checkout, failing="nothing"):
         tool.write_text(f'{REAL}! echo "{name} $*" | tee -a asked | grep -qw {failing}\n')
         tool.chmod(0o755)
     (checkout.folder / "cloudlet/toolchain/test-programs.sh").touch()
-    for name in ("load_test", "tests"):
-        (checkout.folder / name).mkdir(exist_ok=True)
+    for name in ("load_test", "tests", "docs/site"):
+        (checkout.folder / name).mkdir(parents=True, exist_ok=True)
         (checkout.folder / name / "requirements.txt").touch()
     return checkout
 
@@ -434,6 +434,7 @@ def test_no_check_without_a_lab_waits_for_pulumi(checkout, goal):
         "tests/unit",
         "tests/simulation",
         "smoke-test",
+        "sphinx",
         "tests.clone.examples",
         "tests.go_tests",
         "tests.pythons",

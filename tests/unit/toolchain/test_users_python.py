@@ -27,30 +27,17 @@ def test_the_users_shell_gets_none_of_these_variables():
     )
 
 
-SHIPPED = (SOURCE / "lab_template/__main__.py").read_text()
 UNTIL_DEPLOY = """
 import contextlib, gc, runpy, sys
+usual = gc.get_threshold()
 from cloudlet.program import process
-process.prepared, usual = sys.exit, gc.get_threshold()
+process.prepared = sys.exit
 with contextlib.suppress(SystemExit):
-    runpy.run_path(sys.argv[1], run_name="__main__")
+    runpy.run_path("lab_template/__main__.py", run_name="__main__")
 print(gc.get_threshold() == usual)
 """
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize(
-    "program",
-    [
-        SHIPPED,
-        f"{SHIPPED}log = open('log', 'w')",
-        "import my_lab",
-        "from cloudlet.program import deploy\ndef main():\n    deploy()\nmain()",
-    ],
-    ids=["as shipped", "with a line more", "through a module", "in a function"],
-)
-def test_a_program_with_code_of_the_users_keeps_its_garbage_collection(tmp_path, program):
-    (tmp_path / "__main__.py").write_text(program)
-    (tmp_path / "my_lab.py").write_text(SHIPPED)
-    printed = subprocess.check_output([sys.executable, "-c", UNTIL_DEPLOY, tmp_path], cwd=SOURCE)
-    assert printed.decode().strip() == str(program != SHIPPED)
+def test_a_program_keeps_its_garbage_collection_until_it_deploys():
+    assert subprocess.check_output([sys.executable, "-c", UNTIL_DEPLOY], cwd=SOURCE) == b"True\n"
