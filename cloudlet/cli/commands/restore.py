@@ -70,9 +70,10 @@ def run(  # noqa: PLR0913  one for each option
         act = put_back.put_back if MOVED in volumes else unpacking.put_back
         act(prepare.lab(stack, phone=phone), volumes, phone, echo, yes=yes)
         return
-    if file and (at or show):
+    if file and (at or phone or show):
+        given = [option_hint(name, it) for name, it in (("at", at), ("phone", phone)) if it]
         raise OperationError(
-            f"{option_hint('at', at) if at else option_hint('list')} is for scheduled backups, but "
+            f"{given[0] if given else option_hint('list')} is for scheduled backups, but "
             "a file has only one backup; leave out one of the two"
         )
     if images and not file:

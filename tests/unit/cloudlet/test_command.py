@@ -273,3 +273,8 @@ def test_a_command_whose_reader_has_gone_ends_without_a_python_error():
             [sys.executable, "-Ec", code], stdout=closed, stderr=subprocess.PIPE, check=False
         )
     assert done.stderr == b""
+
+
+def test_a_backup_file_is_not_restored_on_all_phones_if_one_was_named(capsys):
+    assert cli.main(["restore", "backup.age", "--phone", "phone-1"]) == 1
+    assert "phone-1 is for scheduled backups" in capsys.readouterr().err
