@@ -38,7 +38,9 @@ def write_project(folder: Path) -> list[str]:
         ToolchainError: the folder already contains a project.
     """
     if (folder / PROJECT_FILE).exists():
-        raise ToolchainError(f"{folder} has a {PROJECT_FILE} already")
+        raise ToolchainError(
+            f"{folder} has a {PROJECT_FILE} already; `cloudlet init --upgrade` renews its files"
+        )
     return write_missing(folder)
 
 
@@ -85,8 +87,7 @@ def upgrade(folder: Path) -> tuple[list[str], list[str]]:
     written = _copy_missing(folder, sorted(it for it in _files() if it.startswith(renewed)))
     for name in outdated:
         atomic_file.edit(folder / name, (TEMPLATE / name).read_bytes())
-    pin = requirement.write(folder) if requirement.is_pinned(folder) else []
-    return [*written, *outdated, *pin], edited
+    return [*written, *outdated, *requirement.renew(folder)], edited
 
 
 def _check_project(folder: Path) -> None:

@@ -32,7 +32,7 @@ _OF_INSTALLER: Final = ("RECORD", "INSTALLER", "REQUESTED", "direct_url.json", "
 def write(folder: Path, source: Path = SOURCE) -> list[str]:
     """Pins the cloudlet that is installed in ``source``, and returns the paths that it wrote. Other
     lines of the file stay. Unless cloudlet came from an HTTPS URL, the project gets its wheel."""
-    installed = next(iter(metadata.distributions(name="cloudlet", path=[str(source)])), None)
+    installed = _installed(source)
     wheels: list[str] = []
     if installed is None:
         line = f"cloudlet @ {source.as_uri()}  # for CI, write git+https://… with a commit"
@@ -61,9 +61,17 @@ def write(folder: Path, source: Path = SOURCE) -> list[str]:
     return [FILE, *wheels]
 
 
-def is_pinned(folder: Path) -> bool:
-    """Returns whether the project's requirements name cloudlet."""
-    return any(map(_OWN_LINE.match, _read(folder).splitlines()))
+def renew(folder: Path) -> list[str]:
+    """Replaces an existing pin, and returns the paths that it renewed. A checkout leaves it
+    alone, because CI cannot install from its path."""
+    before = _read(folder)
+    if not (_installed(SOURCE) and any(map(_OWN_LINE.match, before.splitlines()))):
+        return []
+    return [it for it in write(folder) if it != FILE or _read(folder) != before]
+
+
+def _installed(source: Path) -> metadata.Distribution | None:
+    return next(iter(metadata.distributions(name="cloudlet", path=[str(source)])), None)
 
 
 def _read(folder: Path) -> str:

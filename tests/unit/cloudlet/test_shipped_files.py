@@ -51,12 +51,19 @@ def test_a_renewed_stack_gets_the_files_that_it_needs(folder):
     (folder / NAME).write_bytes(OLD)
     for name in ("stacks/monitoring/page.cgi", "stacks/grafana/phones.json"):
         (folder / name).unlink()
-    assert project.upgrade(folder) == (["stacks/monitoring", NAME, "requirements.txt"], [])
+    assert project.upgrade(folder) == (["stacks/monitoring", NAME], [])
+
+
+def test_a_checkout_does_not_replace_a_pin_with_its_own_path(folder):
+    pin = "cloudlet @ git+https://127.0.0.1/cloudlet@abc\n"
+    (folder / "requirements.txt").write_text(pin)
+    assert project.upgrade(folder) == ([], [])
+    assert (folder / "requirements.txt").read_text() == pin
 
 
 def test_private_requirements_stay_private(folder):
     (folder / "requirements.txt").chmod(0o600)
-    project.upgrade(folder)
+    project.write_for_ci(folder)
     assert (folder / "requirements.txt").stat().st_mode & 0o777 == 0o600
 
 
