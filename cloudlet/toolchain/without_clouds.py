@@ -20,7 +20,9 @@ _PARTLY: Final = (
     "github.com/yuin/goldmark-emoji",
     "gocloud.dev",
 )
-_CLOUD: Final = re.compile(r"\b(s3|gs|azblob|awskms|gcpkms|azurekeyvault|hashivault)://")
+_CLOUD: Final = re.compile(
+    r"(?:^|\b(?:url|secretsprovider)\W+)(s3|gs|azblob|awskms|gcpkms|azurekeyvault|hashivault)://"
+)
 
 
 def needed(layout: Layout, given: Mapping[str, str]) -> bool:

@@ -85,6 +85,7 @@ def test_without_pulumi_and_internet_it_is_built_once_with_all_stand_ins(machine
     ("backend", "key"),
     [
         ("s3://lab", ""),
+        ("", 'backend: {url: "s3://lab"}'),
         ("", "secretsprovider: awskms://alias/lab"),
         ("", "secretsprovider: hashivault://lab"),
     ],
@@ -96,6 +97,7 @@ def test_for_a_state_or_key_in_a_cloud_pulumi_is_built_again_with_clouds(
     machine.ensure()
     machine.layout.cache.mkdir(exist_ok=True)
     machine.layout.without_clouds.touch()
+    (machine.layout.root / "Pulumi.other.yaml").write_text("config: {BUCKET: s3://photos}")
     machine.ensure()
     assert machine.built == 1
     machine.environment["PULUMI_BACKEND_URL"] = backend
