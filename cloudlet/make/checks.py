@@ -120,7 +120,7 @@ def _refuse_lab_names(target: str, words: Sequence[str]) -> None:
 def _check_names(target: str, make: MakeCall) -> None:
     """Refuses make variables that the make target would ignore."""
     has_no = f"`make {target}` has no"
-    typos = {"STACK": "stack", **_TYPOS.get(target, {})}
+    typos = {"STACK": "stack Stack STAK STCK STAKC", **_TYPOS.get(target, {})}
     for right, wrong_names in typos.items():
         for wrong in wrong_names.split():
             if wrong in make.given:

@@ -239,6 +239,7 @@ def test_a_restore_of_one_volume_never_becomes_that_of_the_whole_lab(tmp_path: P
         ("failover APP=notes PHONE=p", "write `make move VOLUME=... PHONE=p`"),
         ("add APP=miniflux name=rss", "write NAME=rss"),
         ("up stack=school", "write STACK=school"),
+        ("up STAK=school", "write STACK=school"),
         ("up force=wiki", "write FORCE=wiki"),
         ("preview json=1", "write JSON=1"),
         ("preview markdown=1", "write MARKDOWN=1"),
