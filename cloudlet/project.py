@@ -38,9 +38,7 @@ def write_project(folder: Path) -> list[str]:
         ToolchainError: the folder already contains a project.
     """
     if (folder / PROJECT_FILE).exists():
-        raise ToolchainError(
-            f"{folder} has a {PROJECT_FILE} already; `cloudlet init --upgrade` renews its files"
-        )
+        raise ToolchainError(f"{folder} has a {PROJECT_FILE} already")
     return write_missing(folder)
 
 
@@ -77,7 +75,7 @@ def write_for_ci(folder: Path) -> list[str]:
 
 
 def upgrade(folder: Path) -> tuple[list[str], list[str]]:
-    """Renews the unedited files of an existing project, and its pin of cloudlet if it has one.
+    """Renews the unedited files of an existing project, and its pin of an installed cloudlet.
     Returns the paths that it wrote, and the edited ones. Raises ToolchainError in other folders."""
     _check_project(folder)
     outdated, edited = shipped_files.compare(folder)

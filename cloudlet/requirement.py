@@ -67,7 +67,7 @@ def renew(folder: Path) -> list[str]:
     before = _read(folder)
     if not (_installed(SOURCE) and any(map(_OWN_LINE.match, before.splitlines()))):
         return []
-    return [it for it in write(folder) if it != FILE or _read(folder) != before]
+    return [it for it in write(folder, SOURCE) if it != FILE or _read(folder) != before]
 
 
 def _installed(source: Path) -> metadata.Distribution | None:

@@ -66,3 +66,11 @@ def test_any_spelling_of_the_line_is_replaced_in_place(tmp_path, old, encoding):
     pin(tmp_path, {"url": "https://example.org/c", **GIT})
     new = "cloudlet @ git+https://example.org/c@abc  # version 1.0"
     assert file.read_bytes().decode() == text.format(new)
+
+
+def test_an_upgrade_renews_an_old_pin_once_and_adds_none(tmp_path, monkeypatch):
+    file, new = tmp_path / "requirements.txt", pin(tmp_path, {"url": "https://example.org", **GIT})
+    monkeypatch.setattr(requirement, "SOURCE", tmp_path / "1.0")
+    for old, written, text in (("cloudlet==0", [file.name], new), (new, [], new), ("", [], "")):
+        file.write_text(old)
+        assert (requirement.renew(tmp_path), file.read_text()) == (written, text)
