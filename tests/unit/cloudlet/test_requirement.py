@@ -69,7 +69,10 @@ def test_any_spelling_of_the_line_is_replaced_in_place(tmp_path, old, encoding):
 
 
 def test_an_upgrade_renews_an_old_pin_once_and_adds_none(tmp_path, monkeypatch):
-    file, new = tmp_path / "requirements.txt", pin(tmp_path, {"url": "https://example.org", **GIT})
+    file, new = (
+        tmp_path / "requirements.txt",
+        pin(tmp_path, {"url": "https://example.org/c", **GIT}),
+    )
     monkeypatch.setattr(requirement, "SOURCE", tmp_path / "1.0")
     for old, written, text in (("cloudlet==0", [file.name], new), (new, [], new), ("", [], "")):
         file.write_text(old)
