@@ -13,7 +13,7 @@ import inspect
 import re
 import sys
 import threading
-from collections.abc import Awaitable, Callable, Generator, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Generator, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from importlib import metadata
 from types import FrameType, SimpleNamespace
@@ -21,6 +21,7 @@ from typing import Any
 
 import grpc
 import pulumi
+from google.protobuf import struct_pb2
 from pulumi.runtime import mocks, resource, rpc, rpc_manager, settings, stack
 from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc, resource_pb2, source_pb2
 
@@ -107,6 +108,34 @@ def _fail_dependents() -> None:
     monitor.RegisterResource, calls.do_rpc = register_or_raise, do_tolerant_rpc
     # Without a pending call, the SDK would wait for the outputs first, and raise any failure.
     calls.rpcs.append(asyncio.ensure_future(asyncio.sleep(0)))
+
+
+def _send_unknowns_unmarked() -> None:
+    """Sends an unknown input to the engine without its secret mark. It has no value to hide.
+
+    pulumi-command turns a marked unknown ``connection`` into its defaults. `up --plan` then refuses
+    the real one, in an error that prints the SSH key. The SDK's marks come from
+    https://github.com/pulumi/pulumi/pull/24500
+    """
+    monitor = _settings.get_monitor()
+    register = monitor.RegisterResource
+    marked = struct_pb2.Struct()
+    marked.update(rpc.wrap_rpc_secret(rpc.UNKNOWN))
+
+    def unmark(values: Iterable[struct_pb2.Value]) -> None:
+        for value in values:
+            if value.HasField("list_value"):
+                unmark(value.list_value.values)
+            elif value.HasField("struct_value"):
+                unmark(value.struct_value.fields.values())
+                if value.struct_value == marked:
+                    value.string_value = rpc.UNKNOWN
+
+    def register_unmarked(request: Any) -> Any:
+        unmark(request.object.fields.values())
+        return register(request)
+
+    monitor.RegisterResource = register_unmarked
 
 
 def log_registrations() -> None:
@@ -259,7 +288,7 @@ class _LastProgram:
 
 def begin_program() -> None:
     """Discards what an earlier program of this process has cached, such as its state and logins,
-    and guards against failed steps. A program may call it many times."""
+    and applies the patches that every program needs. A program may call it many times."""
     root = settings.get_root_resource()
     if shared(_LastProgram).root is root:
         return
@@ -268,6 +297,8 @@ def begin_program() -> None:
     shared(_LastProgram).root = root
     if settings.get_monitor() and not is_mocked():
         _fail_dependents()
+        if settings.is_dry_run():
+            _send_unknowns_unmarked()
 
 
 def has_user_transforms(parent: pulumi.Resource) -> bool:

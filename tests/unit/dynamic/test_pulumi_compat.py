@@ -13,7 +13,9 @@ from typing import Any
 
 import pulumi
 import pytest
-from pulumi.runtime import resource, settings, stack
+from google.protobuf.json_format import MessageToDict
+from pulumi.runtime import resource, rpc, settings, stack
+from pulumi.runtime.proto import resource_pb2
 from pulumi_command import _utilities
 
 from components import pulumi_compat
@@ -124,6 +126,29 @@ def test_the_providers_are_asked_for_before_the_block_and_awaited_after_it(monke
     command = ("command:index:nothing", _utilities.get_version())
     assert seen == [("pulumi-python:index:nothing", ""), command, "block", "awaited", "awaited"]
     assert '"pulumi-python:' in inspect.getsource(pulumi.dynamic.Resource)
+
+
+def test_a_preview_sends_unknown_secrets_as_unknown_and_known_ones_as_secrets(monkeypatch):
+    sent = []
+    monitor = SimpleNamespace(RegisterResource=sent.append)
+    monkeypatch.setattr(settings, "get_monitor", lambda: monitor)
+    monkeypatch.setattr(settings, "get_root_resource", object)
+    monkeypatch.setattr(settings, "is_dry_run", lambda: True)
+    monkeypatch.setattr(settings, "monitor_supports_feature", lambda _: True)
+    monkeypatch.setattr(pulumi_compat, "_fail_dependents", lambda: None)
+
+    def inputs(unknown, known):
+        return {"connection": unknown, "spec": {"env": [unknown, known, {}]}, "stdin": known}
+
+    async def program():
+        pulumi_compat.begin_program()
+        secrets = map(pulumi.Output.secret, (pulumi.UNKNOWN, "password"))
+        given = await rpc.serialize_properties(inputs(*secrets), {})
+        monitor.RegisterResource(resource_pb2.RegisterResourceRequest(object=given))
+
+    run(program())
+    expected = inputs(rpc.UNKNOWN, rpc.wrap_rpc_secret("password"))
+    assert [MessageToDict(it.object) for it in sent] == [expected]
 
 
 def run(program: Coroutine[Any, Any, None]) -> None:
