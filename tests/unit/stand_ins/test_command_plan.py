@@ -39,6 +39,11 @@ def test_a_proxy_gets_defaults_too_and_is_no_secret_of_its_own() -> None:
     assert checked.inputs["connection"].value["proxy"] == {**CONNECTION, "host": "p"}
 
 
+def test_an_unknown_secret_connection_becomes_the_defaults_as_in_the_official_plugin() -> None:
+    checked = check({"connection": Secret(UNKNOWN)})
+    assert checked.inputs == {"connection": Secret(CONNECTION | {"host": ""})}
+
+
 def test_what_is_not_known_yet_passes() -> None:
     given = {"connection": UNKNOWN, "create": UNKNOWN}
     assert check(given).inputs == {"connection": Secret(UNKNOWN), "create": UNKNOWN}

@@ -57,6 +57,9 @@ def check(given: Mapping[str, Any]) -> CheckedInputs:
     inputs = dict(given)
     if "connection" in inputs:
         connection = _unwrap(inputs["connection"])
+        if isinstance(connection, Unknown) and isinstance(inputs["connection"], Secret):
+            # A defect of the official plugin, which makes a saved plan fail.
+            connection = {"host": ""}
         if isinstance(connection, dict):
             connection = _with_defaults_and_secrets(connection, defaults=not failures)
         inputs["connection"] = Secret(connection)
