@@ -138,6 +138,22 @@ def _send_unknowns_unmarked() -> None:
     monitor.RegisterResource = register_unmarked
 
 
+def _keep_read_ids_known() -> None:
+    """Keeps ``Resource.get(...).id`` known in a preview. The SDK expects the ID from the engine
+    (https://github.com/pulumi/pulumi/issues/10890), but Pulumi 3.259 sends none."""
+    monitor = _settings.get_monitor()
+    read = monitor.ReadResource
+
+    def read_with_id(request: Any) -> Any:
+        response = read(request)
+        # An older SDK has no such field.
+        if getattr(response, "id", None) == "" and request.id != rpc.UNKNOWN:
+            response.id = request.id
+        return response
+
+    monitor.ReadResource = read_with_id
+
+
 def log_registrations() -> None:
     """Logs how long Pulumi's engine takes for each resource, including the provider's work."""
     monitor: Any = settings.get_monitor()
@@ -299,6 +315,7 @@ def begin_program() -> None:
         _fail_dependents()
         if settings.is_dry_run():
             _send_unknowns_unmarked()
+            _keep_read_ids_known()
 
 
 def has_user_transforms(parent: pulumi.Resource) -> bool:

@@ -128,14 +128,31 @@ def test_the_providers_are_asked_for_before_the_block_and_awaited_after_it(monke
     assert '"pulumi-python:' in inspect.getsource(pulumi.dynamic.Resource)
 
 
-def test_a_preview_sends_unknown_secrets_as_unknown_and_known_ones_as_secrets(monkeypatch):
-    sent = []
-    monitor = SimpleNamespace(RegisterResource=sent.append)
+@pytest.fixture
+def monitor(monkeypatch):
+    """The engine's side of a preview."""
+    monitor = SimpleNamespace(RegisterResource=None, ReadResource=None)
     monkeypatch.setattr(settings, "get_monitor", lambda: monitor)
     monkeypatch.setattr(settings, "get_root_resource", object)
     monkeypatch.setattr(settings, "is_dry_run", lambda: True)
     monkeypatch.setattr(settings, "monitor_supports_feature", lambda _: True)
     monkeypatch.setattr(pulumi_compat, "_fail_dependents", lambda: None)
+    return monitor
+
+
+@pytest.mark.parametrize(
+    ("asked", "answered", "expected"),
+    [("web", "", "web"), ("web", "f00d", "f00d"), (rpc.UNKNOWN, "", "")],
+)
+def test_a_preview_knows_the_id_of_a_resource_that_it_reads(monitor, asked, answered, expected):
+    monitor.ReadResource = lambda _: resource_pb2.ReadResourceResponse(id=answered)
+    pulumi_compat.begin_program()
+    assert monitor.ReadResource(resource_pb2.ReadResourceRequest(id=asked)).id == expected
+
+
+def test_a_preview_sends_unknown_secrets_as_unknown_and_known_ones_as_secrets(monitor):
+    sent = []
+    monitor.RegisterResource = sent.append
 
     def inputs(unknown, known):
         return {"connection": unknown, "spec": {"env": [unknown, known, {}]}, "stdin": known}
