@@ -1,8 +1,10 @@
 """Each key of a service in a compose file, with a place for a value. For the tests of plans."""
 
+from string import ascii_lowercase, digits
+
 from hypothesis import strategies as st
 
-WORD = st.from_regex(r"q[a-z0-9]{3,12}", fullmatch=True)
+WORD = st.text(ascii_lowercase + digits, min_size=3, max_size=12).map("q{}".format)
 # Without a dollar, which a compose file reads itself. A plan quotes and escapes the others.
 TEXT = st.text(
     st.characters(categories=("L", "N", "P", "S"), exclude_characters="$'\"{}="),

@@ -75,6 +75,7 @@ def test_a_command_that_is_not_there_is_reported_after_a_few_seconds(clock: Fake
             assert seconds_until_it_fails(clock, app(clock, error=error)) < 15
 
 
+@pytest.mark.integration
 def test_a_service_that_waits_for_its_database_is_given_time_while_that_is_pulled(
     clock: FakeClock,
 ) -> None:

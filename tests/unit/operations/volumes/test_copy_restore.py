@@ -61,7 +61,7 @@ def test_without_a_fitting_copy_the_error_gives_the_reason(listed: str, error: s
 
 
 @seed(1)
-@given(st.text() | st.integers().map("{}d".format) | st.datetimes().map(str))
+@given(st.text(st.characters()) | st.integers().map("{}d".format) | st.datetimes().map(str))
 def test_any_text_is_a_time_or_a_mistake_in_words(text: str) -> None:
     try:
         answer = str(parse_at(text, NOW).tzinfo)
