@@ -121,3 +121,13 @@ def test_a_mirror_that_lacks_an_image_does_not_decide(lab, registry, monkeypatch
     lab.set_all({"cloudlet:engine.registryMirror": image_tags.HUB})
     monkeypatch.setattr(image_tags, "HUB", off)
     assert "cannot check now" in lab.add("notes")
+
+
+def test_without_dns_the_warning_says_what_to_check(lab, monkeypatch):
+    def fail(*_):
+        raise socket.gaierror(socket.EAI_AGAIN, "Temporary failure in name resolution")
+
+    monkeypatch.setattr(socket, "getaddrinfo", fail)
+    told = lab.add("notes")
+    assert "check that this computer is online" in told
+    assert "Errno" not in told
