@@ -8,6 +8,7 @@ from cloudlet import requirement, shipped_files
 from cloudlet.shipped_files import TEMPLATE
 from cloudlet.toolchain import lab_files
 from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.toolchain.project import project_name
 from components.project import atomic_file
 from components.project.dial_file import DIAL, copy_if_changed
 from components.project.folder import PROJECT_FILE, is_clone
@@ -78,6 +79,7 @@ def upgrade(folder: Path) -> tuple[list[str], list[str]]:
     """Renews the unedited files of an existing project, and its pin of an installed cloudlet.
     Returns the paths that it wrote, and the edited ones. Raises ToolchainError in other folders."""
     _check_project(folder)
+    project_name(folder)
     outdated, edited = shipped_files.compare(folder)
     # A renewed stack may need new files in its folder. Any other missing file was deleted.
     stacks = (Path(it.split("/")[1]).stem for it in outdated if it.startswith("stacks/"))

@@ -64,10 +64,22 @@ def write(folder: Path, source: Path = SOURCE) -> list[str]:
 def renew(folder: Path) -> list[str]:
     """Replaces an existing pin, and returns the paths that it renewed. A checkout leaves it
     alone, because CI cannot install from its path."""
-    before = _read(folder)
-    if not (_installed(SOURCE) and any(map(_OWN_LINE.match, before.splitlines()))):
+    if not (_installed(SOURCE) and _pins(folder)):
         return []
-    return [it for it in write(folder, SOURCE) if it != FILE or _read(folder) != before]
+    files = (folder / FILE, *folder.glob(f"{WHEELS}/cloudlet-*.whl"))
+    before = {it: it.read_bytes() for it in files if it.is_file()}
+    return [
+        it for it in write(folder, SOURCE) if (folder / it).read_bytes() != before.get(folder / it)
+    ]
+
+
+def is_kept(folder: Path) -> bool:
+    """Returns whether :func:`renew` leaves a pin that may name a different cloudlet."""
+    return not _installed(SOURCE) and any(SOURCE.as_uri() not in it.split() for it in _pins(folder))
+
+
+def _pins(folder: Path) -> list[str]:
+    return [it for it in _read(folder).splitlines() if _OWN_LINE.match(it)]
 
 
 def _installed(source: Path) -> metadata.Distribution | None:
@@ -111,4 +123,5 @@ def _pack(installed: metadata.Distribution, wheel: Path) -> None:
     ):
         for file in files:
             archive.write(str(file.locate()), file.as_posix())
-        archive.writestr(f"{info}/RECORD", record.getvalue())
+        # A ZipInfo has a fixed date, so the same installation gives the same wheel.
+        archive.writestr(zipfile.ZipInfo(f"{info}/RECORD"), record.getvalue())

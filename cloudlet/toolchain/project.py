@@ -109,7 +109,7 @@ def parse_invocation(arguments: Sequence[str], here: Path) -> Invocation:
             raise ToolchainError(
                 "--stack is empty; write the name of a lab, as in Pulumi.<lab>.yaml"
             )
-    project = _project(directory) if stack is not None else ""
+    project = project_name(directory) if stack is not None else ""
     return Invocation(
         command=command,
         project=project,
@@ -202,7 +202,8 @@ def value_of(arguments: Sequence[str], *names: str) -> str | None:
     return None
 
 
-def _project(directory: Path) -> str:
+def project_name(directory: Path) -> str:
+    """Returns the name in Pulumi.yaml. Raises `ToolchainError` if that file is invalid."""
     name = _project_file(directory).get("name")
     if not isinstance(name, str):
         raise ToolchainError(f"{directory / PROJECT_FILE} has no name")

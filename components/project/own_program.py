@@ -37,6 +37,12 @@ def is_own_program() -> bool:
     return answers[folder]
 
 
+def uses_cloudlet() -> bool:
+    """Returns whether the current project has a program of either form."""
+    texts = map(_text, python_files(lab_folder()))
+    return is_own_program() or any(map(_READS_LAB_FILE.search, texts))
+
+
 class _StacksInCode(set[str]):
     """The names of the Stacks that a program declares beside ``deploy()``."""
 

@@ -3,11 +3,13 @@ from pathlib import Path
 
 import click
 
-from cloudlet import project, shipped_files
+from cloudlet import project, requirement, shipped_files
 from cloudlet.cli.root import Section, command
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.terminal import say
+from components.project.folder import project_folder
 from components.project.hints import hint
+from components.project.own_program import uses_cloudlet
 
 
 @command(Section.LAB)
@@ -32,6 +34,13 @@ def _upgrade() -> None:
     for name in edited:
         diff = shlex.join(("diff", name, str(shipped_files.TEMPLATE / name)))
         say(f"kept your {name}; it may need changes that `{diff}` shows")
+    if not uses_cloudlet():
+        say(f"warning: found no program that uses cloudlet in {Path.cwd()}; check its __main__.py")
+    if requirement.is_kept(Path.cwd()):
+        say(
+            f"warning: kept cloudlet's line in {requirement.FILE}, because CI cannot install from "
+            "this checkout; write the new version there"
+        )
     say(f"For a stack that this project lacks, copy it from {shipped_files.TEMPLATE / 'stacks'}")
     if written:
         say(
@@ -41,8 +50,11 @@ def _upgrade() -> None:
 
 
 def _create() -> None:
+    outer = project_folder()
     written = project.write_project(Path.cwd())
     print(f"wrote {', '.join(written)}")
+    if outer:
+        print(f"warning: this folder is inside the project {outer}; commands here use the new one")
     if "__main__.py" not in written:
         print("warning: kept your __main__.py; it must call deploy() of cloudlet.program")
     print(f"`{hint('up')}` makes the simulated lab dev.")

@@ -77,3 +77,12 @@ def test_an_upgrade_renews_an_old_pin_once_and_adds_none(tmp_path, monkeypatch):
     for old, written, text in (("cloudlet==0", [file.name], new), (new, [], new), ("", [], "")):
         file.write_text(old)
         assert (requirement.renew(tmp_path), file.read_text()) == (written, text)
+
+
+def test_an_upgrade_names_the_wheel_only_if_it_changes(tmp_path, monkeypatch):
+    wheel = pin(tmp_path, None).split()[0].removeprefix("./")
+    monkeypatch.setattr(requirement, "SOURCE", tmp_path / "1.0")
+    monkeypatch.setattr("time.time", lambda: 2e9)
+    assert requirement.renew(tmp_path) == []
+    (tmp_path / wheel).write_text("damaged")
+    assert requirement.renew(tmp_path) == [wheel]

@@ -54,11 +54,40 @@ def test_a_renewed_stack_gets_the_files_that_it_needs(folder):
     assert project.upgrade(folder) == (["stacks/monitoring", NAME], [])
 
 
-def test_a_checkout_does_not_replace_a_pin_with_its_own_path(folder):
+def test_a_checkout_does_not_replace_a_pin_with_its_own_path(folder, capsys):
     pin = "cloudlet @ git+https://127.0.0.1/cloudlet@abc\n"
     (folder / "requirements.txt").write_text(pin)
     assert project.upgrade(folder) == ([], [])
+    assert cli.main(["init", "--upgrade"]) == 0
+    assert "kept cloudlet's line in requirements.txt" in capsys.readouterr().out
     assert (folder / "requirements.txt").read_text() == pin
+
+
+def test_a_new_project_gets_no_warning(folder, capsys):
+    assert cli.main(["init", "--upgrade"]) == 0
+    assert "warning" not in capsys.readouterr().out
+
+
+def test_an_upgrade_warns_of_a_program_without_cloudlet(folder, capsys):
+    (folder / "__main__.py").write_text("import pulumi_aws\n")
+    assert cli.main(["init", "--upgrade"]) == 0
+    assert "no program that uses cloudlet" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("text", ["", "name: ["])
+def test_a_broken_project_file_stops_an_upgrade(folder, capsys, text):
+    (folder / NAME).write_bytes(OLD)
+    (folder / "Pulumi.yaml").write_text(text)
+    assert cli.main(["init", "--upgrade"]) == 1
+    assert "Pulumi.yaml" in capsys.readouterr().err
+    assert (folder / NAME).read_bytes() == OLD
+
+
+def test_init_inside_a_project_names_the_outer_one(folder, capsys, monkeypatch):
+    monkeypatch.chdir(folder / "docs")
+    assert cli.main(["init"]) == 0
+    assert f"inside the project {folder};" in capsys.readouterr().out
+    assert (folder / "docs" / "Pulumi.yaml").exists()
 
 
 def test_private_requirements_stay_private(folder):
