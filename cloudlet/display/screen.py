@@ -11,7 +11,15 @@ from rich.spinner import Spinner
 from rich.text import Text
 
 from cloudlet.pulumi_run.events import Event
-from cloudlet.toolchain.terminal import DONE_MARK, FAILED_MARK, clock, plain, row_width, wrapped
+from cloudlet.toolchain.terminal import (
+    DONE_MARK,
+    FAILED_MARK,
+    NAME_WIDTH,
+    clock,
+    plain,
+    row_width,
+    wrapped,
+)
 
 from .board import Board
 from .folding import fit
@@ -100,7 +108,7 @@ class Screen:
         columns, rows = self._console.size
         width = row_width(columns)
         lines = fit(self.board.lines(now), rows - _OTHER_LINES)
-        names = min(max((cell_len(plain(it.name)) for it in lines), default=0), width // 3)
+        names = min(max([NAME_WIDTH, *(cell_len(plain(it.name)) for it in lines)]), width // 3)
         title = Text.assemble((plain(self._title), "bold"))
         if self.board.ending:
             title.append(": ").append(*_ENDINGS[self.board.ending])

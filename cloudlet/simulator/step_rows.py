@@ -8,12 +8,11 @@ from threading import Lock
 
 from cloudlet.simulator.system import Notice
 from cloudlet.toolchain import progress
-from cloudlet.toolchain.terminal import say
+from cloudlet.toolchain.terminal import NAME_WIDTH, say
 
 # Takes a row's name, its text during the step, and its text afterwards.
 Step = Callable[[str, str, str], AbstractContextManager[object]]
 DOCKER_STEP = ("Docker", "starting", "ready")
-_NAME_WIDTH = 9
 
 
 def no_step(*_texts: str) -> AbstractContextManager[object]:
@@ -47,7 +46,7 @@ class StepRows:
 
     @contextmanager
     def step(self, name: str, doing: str, done: str) -> Generator[None]:
-        name = name.ljust(_NAME_WIDTH)
+        name = name.ljust(NAME_WIDTH)
         self._counter = counter = progress.ProgressCounter(what=f"{name}  {doing}")
         has_failed = True
         try:

@@ -16,6 +16,8 @@ if TYPE_CHECKING:
 # The marks of progress rows: a symbol, the symbol in ASCII, and its style.
 DONE_MARK: Final = ("✔", "+", "green")
 FAILED_MARK: Final = ("✘", "x", "bold red")
+# The least width of a row's name, so that the simulator's rows line up with Pulumi's.
+NAME_WIDTH: Final = 9
 
 _ESCAPES: Final = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]|\x1b\][^\x07\x1b\n]*(?:\x07|\x1b\\)")
 # Includes Unicode's bidirectional control characters.

@@ -17,6 +17,7 @@ from cloudlet.display.lines import DisplayLine, Ending, RowKind, RowState
 from cloudlet.display.running import closing_messages
 from cloudlet.display.screen import Screen
 from cloudlet.pulumi_run.events import parse
+from cloudlet.simulator.step_rows import StepRows
 from cloudlet.toolchain import terminal
 from components.compose.identifiers import OWNER_STOPPED_LABEL
 
@@ -215,3 +216,14 @@ def test_a_stacks_row_shows_its_import_until_its_services_begin():
     for event in events[first:]:
         board.take(parse(event), event["at"])
     assert results(board)["go_coffee"] == "8 services deployed"
+
+
+def test_the_simulators_row_lines_up_with_short_names(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr("cloudlet.toolchain.progress.has_bars", lambda: True)
+    rows = StepRows(tmp_path / "log")
+    with rows.step("simulator", "removing", "removed"):
+        rows.log("phone-1")
+    phone = DisplayLine(part=RowKind.PHONE, name="phone-1", state=RowState.DONE, text="removed")
+    monkeypatch.setattr(Board, "lines", lambda *_: [phone])
+    _, row = Screen(Board("destroy"), "down dev", Console(width=80))._frame()
+    assert row.plain.index("removed") == capsys.readouterr().err.splitlines()[-1].index("removed")
