@@ -3,7 +3,7 @@
 import os
 import re
 import shutil
-from contextlib import chdir
+from contextlib import chdir, nullcontext
 from dataclasses import replace
 from types import SimpleNamespace
 from unittest.mock import patch
@@ -20,6 +20,7 @@ from cloudlet import cli
 from cloudlet.cli import prepare
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.files import copying
+from cloudlet.operations.phones import packages
 from cloudlet.operations.volumes import homes, set_aside_files
 from components.compose.data_folders import KEEP_FILE
 from components.compose.translation.filler import read_script
@@ -28,7 +29,9 @@ from components.moving_in.review import review
 from components.project import run_options
 from components.remote.ssh import PhoneError
 from tests.advised import advised, arguments
+from tests.unit import operations_samples
 from tests.unit.moving_in.test_releases import ReleasedApp
+from tests.unit.operations.phones.test_upgrade import Phones, with_swarm
 
 pytestmark = [pytest.mark.integration, pytest.mark.parametrize("phone", ["busybox"], indirect=True)]
 PHOTOS = {f"d/media/{number} a.jpg": b"photo %d" % number for number in range(12)}
@@ -358,6 +361,37 @@ def test_an_old_docker_gets_a_mirror_in_place_of_a_release(app):
     role = re.search(r"write x-cloudlet-role: (\w+) at each mount", refusal)[1]
     app.describe(chosen(role, "./d", read_only=True))
     assert (app.up(), app.is_equal(), count(app.volume())) == ("", True, 13)
+
+
+APK_WITH_NEW_DOCKER = """
+case $* in
+"upgrade --simulate") echo "(1/1) Upgrading docker-engine (25.0.5-r1 -> 26.1.0-r0)" ;;
+upgrade*) printf 26.1.0 >"$STATE/engine" ;;
+esac
+"""
+
+
+def test_an_old_docker_gets_the_release_after_an_upgrade(app, phone, tmp_path, monkeypatch):
+    swarm = with_swarm(Phones(tmp_path), monkeypatch)
+    swarm.lab = operations_samples.lab(tmp_path, {"phone-1": "manager"})
+    monkeypatch.setattr(prepare, "lab", lambda *_, **__: swarm.lab)
+    monkeypatch.setattr(packages, "connect", nullcontext)
+    monkeypatch.setattr(packages, "run_script", lambda _, *words: phone.succeeds(*words))
+    monkeypatch.setattr(packages, "POLL_SECONDS", 0.05)
+    phone.program("apk", APK_WITH_NEW_DOCKER)
+    (version := phone.state / "engine").write_text("25.0.5")
+    code = ReleasedApp(app.folder)
+    code.describe("./src:/src:ro")
+    code.write({"src/main.py": b"1", "src/util.py": b"2"})
+
+    def refusal():
+        about = {"Engine": {"EngineVersion": version.read_text()}}
+        engine = SimpleNamespace(get=lambda _: [{"ID": "1", "Spec": {}, "Description": about}])
+        folders = code.plan().data_folders
+        return releases.check(folders, {}, lambda: nullcontext(engine), code.receipts)
+
+    assert cli.main(arguments(*advised(refusal(), "need 26.1; run ``"))) == 0
+    assert (refusal(), release(app, code)) == ("", (2, ""))
 
 
 def test_a_servers_folder_that_is_moved_away_leaves_an_empty_volume_for_its_dump(app):

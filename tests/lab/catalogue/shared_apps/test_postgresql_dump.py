@@ -1,5 +1,5 @@
-"""The manual's steps for a new major version of PostgreSQL. The lab has only one version, so both
-volumes get the same image."""
+"""The manual's steps for a dump of PostgreSQL: for a new major version, and from another server.
+The lab has only one version, so both volumes get the same image."""
 
 import subprocess
 
@@ -52,3 +52,19 @@ def test_a_dump_brings_the_rows_into_a_new_volume_and_the_old_one_leads_back(lab
     assert written.split() == ["Größe", "later"]
     run_with(own_stack, "old", replicas=1)
     assert in_db(own_stack, f"{psql} -At", rows).split() == ["Größe"]
+
+
+def test_a_dump_takes_the_place_of_another_servers_folder(lab, own_stack):
+    folder = lab.folder / f"{own_stack.name}-db"
+    folder.mkdir()
+    # The server would not start on this file.
+    (folder / "PG_VERSION").write_text("9.6\n")
+    db = DB | {"volumes": [f"./{folder.name}:/var/lib/postgresql/data"]}
+    own_stack.write(yaml.safe_dump({"services": {"db": db}}), "compose")
+    assert "move the folder away, and import a dump" in lab.pulumi("preview").ok().output
+    folder.rename(folder.with_suffix(".old"))
+    lab.up().ok()
+    psql = "psql -U notes -v ON_ERROR_STOP=1 notes"
+    in_db(own_stack, psql, "create table notes(id int);\ncopy notes from stdin;\n1\n2\n3\n\\.\n")
+    lab.up().ok()
+    assert in_db(own_stack, f"{psql} -At", "select count(*) from notes").split() == ["3"]

@@ -85,11 +85,16 @@ class Phones:
 @pytest.fixture
 def phones(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Phones:
     made = Phones(tmp_path)
-    monkeypatch.setattr(upgrade, "list_nodes", made.listed)
     monkeypatch.setattr(upgrade.packages, "upgradable", made.waiting)
     monkeypatch.setattr(upgrade.packages, "install", made.install)
     monkeypatch.setattr(upgrade.packages, "is_unfinished", lambda host: host.name in made.marked)
     monkeypatch.setattr(upgrade.packages, "finish", lambda host: made.marked.remove(host.name))
+    return with_swarm(made, monkeypatch)
+
+
+def with_swarm(made: Phones, monkeypatch: pytest.MonkeyPatch) -> Phones:
+    """Imitates every step of an upgrade but those of the package manager."""
+    monkeypatch.setattr(upgrade, "list_nodes", made.listed)
     monkeypatch.setattr(upgrade.reboot, "drill", made.drill)
     monkeypatch.setattr(upgrade, "_check", made.check)
     monkeypatch.setattr(upgrade, "_condition", lambda *_: {})
