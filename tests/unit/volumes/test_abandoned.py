@@ -39,3 +39,24 @@ def test_a_former_volume_is_stale_only_if_it_has_data(is_empty):
     volumes = {"old": used_by("s_db"), "new": used_by("s_db", is_empty=is_empty)}
     (found,) = abandoned.find([DB], [running], volumes, ["s_db"])
     assert found.is_stale != is_empty
+
+
+def test_a_renamed_stacks_service_is_not_offered_the_data_of_its_neighbour():
+    record = {**used_by("t_cache", "redis:7").record}
+    record["t_db"] = History(target="/elsewhere", runs=(ImageRun(image=DB.image),))
+    volumes = {"old": VolumeState(record=record), "new": VolumeState(is_empty=True)}
+    assert not [*abandoned.find([DB], [], volumes, [])]
+
+
+def test_a_renamed_stack_is_recognized_with_an_underscore_in_a_services_name():
+    web = PlannedService(service="s_web", image="nginx:1", mounts={})
+    record = {**used_by("t_main_db", DB.image).record, **used_by("t_web", web.image).record}
+    volumes = {"old": VolumeState(record=record), "new": VolumeState(is_empty=True)}
+    assert [it.old for it in abandoned.find([DB, web], [], volumes, [])] == ["old"]
+
+
+def test_a_volume_that_the_service_fills_at_another_path_is_not_stale():
+    mounts = {"old": "/d", "new": "/next"}
+    running = DeployedService(service="s_db", stack="s", image=DB.image, mounts=mounts)
+    volumes = {"old": used_by("s_db"), "new": used_by("s_db")}
+    assert not [*abandoned.find([DB], [running], volumes, ["s_db"])]

@@ -229,6 +229,50 @@ def test_a_backup_file_gives_way_to_a_newer_scheduled_backup(tmp_path):
     assert "is newer" in found.left[0]
 
 
+OUTDATED = Copy(volume="shop_data", phone="phone-2", generation=50, written=4000)
+ON_PHONE_3 = {"wanted": "shop_data", "homes": {"shop_data": ["phone-3"]}}
+
+
+@pytest.mark.parametrize(
+    ("copies", "silent", "reason"),
+    [
+        ([OUTDATED], ["phone-3"], "no phone that may have it answers"),
+        ([replace(OUTDATED, written=6000)], [], "is newer"),
+        ([OUTDATED, replace(OUTDATED, phone="phone-3", generation=100)], [], "it is on phone-3"),
+    ],
+)
+def test_a_former_phones_copy_is_not_reported_as_the_volume(tmp_path, copies, silent, reason):
+    found = planned(tmp_path, *copies, silent=silent, **ON_PHONE_3)
+    assert not found.places
+    assert reason in found.left[0]
+
+
+def test_a_backup_file_does_not_stand_in_for_a_silent_standby(tmp_path):
+    old = replace(OUTDATED, phone="phone-1", kind=Kind.SNAPSHOT, stack="shop", generation=100)
+    records = {"phone-1": "200 phone-3 phone-2 -"}
+    found = planned(tmp_path, old, records=records, stack="shop", silent=["phone-2"], **ON_PHONE_3)
+    assert found.lines() == [
+        "- shop_data is not restored, because no phone that may have it answers"
+    ]
+
+
+def test_the_scan_gains_only_the_backups_outside_the_lost_lab(tmp_path, monkeypatch):
+    away = Copy(volume="shop_data", phone="phone-3", kind=Kind.SCHEDULED, written=9000)
+    monkeypatch.setattr(restore_plan, "backup_args", lambda *_: {"phone-1": None})
+    monkeypatch.setattr(restore_plan.copies, "install", lambda *_: None)
+    monkeypatch.setattr(
+        inventory, "newest_scheduled", lambda *_, only_away: away if only_away else OUTDATED
+    )
+    own = lab(tmp_path, PHONES)
+    before = replace(scan(phones=PHONES), stored=StoredHomes(homes=ON_PHONE_3["homes"]))
+    found = restore_plan.with_external_backups(own, before, own.host("phone-1"), KNOWN, pytest.fail)
+    assert found.archived == [away]
+
+
+def test_a_file_without_volumes_restores_the_lab_whichever_volumes_are_chosen(tmp_path):
+    assert plan(lab(tmp_path, PHONES), a_backup(), "shop", scan(phones=PHONES)) == RestorePlan()
+
+
 def test_a_backup_file_does_not_stand_in_for_a_silent_phone(tmp_path):
     assert not planned(
         tmp_path, wanted="shop_data", homes={"shop_data": ["phone-3"]}, silent=["phone-3"]
