@@ -11,6 +11,8 @@ from hypothesis import strategies as st
 from components.compose import published
 from tests.unit.compose_goldens import cases
 
+# The same characters as Hypothesis' default, for which a new clone needs seconds.
+_UTF8 = st.characters(exclude_categories=["Cs"])
 _SCHEMA = published.schema()["$defs"]
 SERVICE_PARTS: dict[str, Any] = {
     key: part
@@ -68,11 +70,11 @@ def holding(path: tuple[str, ...], value: Any) -> Any:
 scalars = st.one_of(
     st.sampled_from(WORDS),
     st.sampled_from(NUMBERS),
-    st.text(max_size=8),
+    st.text(_UTF8, max_size=8),
     st.integers(),
     st.floats(),
 )
-names = st.one_of(st.sampled_from([*_TOP, *WORDS]), st.text(max_size=5))
+names = st.one_of(st.sampled_from([*_TOP, *WORDS]), st.text(_UTF8, max_size=5))
 anything = st.recursive(
     scalars,
     lambda inner: st.one_of(st.lists(inner, max_size=4), st.dictionaries(names, inner, max_size=4)),
@@ -149,19 +151,22 @@ def damaged(draw: st.DrawFn) -> str:
         start = draw(st.integers(0, len(text)))
         end = min(len(text), start + draw(st.integers(0, 30)))
         put = draw(
-            st.one_of(st.just(text[start:end] * 2), st.sampled_from(WORDS), st.text(max_size=4))
+            st.one_of(
+                st.just(text[start:end] * 2), st.sampled_from(WORDS), st.text(_UTF8, max_size=4)
+            )
         )
         text = text[:start] + put + text[end:]
     return text
 
 
-texts = st.one_of(documents, damaged(), st.text(max_size=60))
+texts = st.one_of(documents, damaged(), st.text(_UTF8, max_size=60))
 variables = st.dictionaries(
-    st.sampled_from(["A", "B", "C", "TAG"]), st.one_of(st.sampled_from(WORDS), st.text(max_size=5))
+    st.sampled_from(["A", "B", "C", "TAG"]),
+    st.one_of(st.sampled_from(WORDS), st.text(_UTF8, max_size=5)),
 )
 contents = st.one_of(
     st.binary(max_size=30),
-    st.text(max_size=30),
+    st.text(_UTF8, max_size=30),
     st.sampled_from(
         [
             FileNotFoundError(2, "No such file or directory"),
