@@ -76,7 +76,8 @@ def _warnings(folder: DataFolder, found: Source, root: Path) -> Iterator[str]:
     for server in (_SERVERS[name] for name in sorted(names & _SERVERS.keys())):
         yield (
             f"has the files of {server}, which may be unusable on a different kind of processor; "
-            "if the old server's differs from the phone's, move the folder away, and import a dump"
+            "if the old server's differs from the phone's, move the folder away, and import a "
+            "dump. If `up` has already copied the folder, also mount one with a new name instead"
         )
     if found.special:
         yield f"has sockets, pipes or devices, which are not copied, such as {found.special[0]}"

@@ -9,7 +9,7 @@ def reason(error: BaseException) -> str:
     if isinstance(inner := getattr(error, "reason", None), OSError):
         return reason(inner)
     if isinstance(error, socket.gaierror):
-        return "host name not found; check that this computer is online"
+        return "host name not found; check the name, and that this computer is online"
     if text := str(error).strip():
         return text
     return "no answer in time" if isinstance(error, TimeoutError) else type(error).__name__

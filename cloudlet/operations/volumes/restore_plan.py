@@ -150,9 +150,10 @@ def _why_not_restored(volume: BackupVolume, scan: VolumeScan) -> str:
     ):
         return f"{volume.name} stays as it is on {', '.join(verdict.homes or holders)}"
     if best and best.kind is not Kind.BACKUP:
+        then = "prints the next steps" if verdict.needs_user else "uses that one"
         return (
             f"{volume.name} is not restored, because {advice.describe(best)}, is newer; "
-            f"`{hint('up')}` uses that one"
+            f"`{hint('up')}` {then}"
         )
     if volume.name not in scan.stored.homes:
         # An older lab has no primary phones, so its volume is restored on any reachable phone.

@@ -403,6 +403,16 @@ def test_a_servers_folder_that_is_moved_away_leaves_an_empty_volume_for_its_dump
     assert (app.up(), count(app.volume("db")), count(away)) == ("", 0, 2)
 
 
+def test_a_servers_folder_that_is_imported_gives_way_to_one_with_a_new_name(app):
+    app.describe("./db:/var/lib/postgresql/data")
+    app.write({"db/PG_VERSION": b"16", "db/base/1": b"rows"})
+    app.up()
+    assert "mount one with a new name" in "".join(review({"app": app.plan()}, app.folder).warnings)
+    (app.folder / "db").rename(app.folder.with_name("old"))
+    app.describe("./new:/var/lib/postgresql/data")
+    assert (app.up(), count(app.volume("new")), count(app.volume("db"))) == ("", 0, 2)
+
+
 def test_the_import_of_a_named_volume_is_corrected_and_then_removed(app):
     def describe(path):
         web = {"image": "web:1", "volumes": ["dir-d:/d"]}

@@ -129,5 +129,5 @@ def test_without_dns_the_warning_says_what_to_check(lab, monkeypatch):
 
     monkeypatch.setattr(socket, "getaddrinfo", fail)
     told = lab.add("notes")
-    assert "check that this computer is online" in told
+    assert "that this computer is online" in told
     assert "Errno" not in told

@@ -237,7 +237,7 @@ ON_PHONE_3 = {"wanted": "shop_data", "homes": {"shop_data": ["phone-3"]}}
     ("copies", "silent", "reason"),
     [
         ([OUTDATED], ["phone-3"], "no phone that may have it answers"),
-        ([replace(OUTDATED, written=6000)], [], "is newer"),
+        ([replace(OUTDATED, written=6000)], [], "up` prints the next steps"),
         ([OUTDATED, replace(OUTDATED, phone="phone-3", generation=100)], [], "it is on phone-3"),
     ],
 )
