@@ -17,6 +17,8 @@ KEPT_RESULTS=10
 HOLD=drained-by-cloudlet
 DOCKER_SECONDS=20
 RETRY_SECONDS=10
+# A longer update of a dependency may never end, so jobs stop waiting for it.
+UPDATE_SECONDS=1800
 # A clock that goes back further was wrong before, so jobs follow the new time at once.
 CORRECTION_SECONDS=10800
 # The due jobs whose dependencies have been ready in this round.
@@ -94,6 +96,13 @@ tasks_of() {
 		NF > 2 && $2 ~ /^node=/ { $2 = $2 in status ? status[$2] : "None"; print }'
 }
 
+# age_of TIME: prints the seconds since a time in Docker's JSON
+age_of() {
+	local at
+	at=$(date -u -d "$(echo "$1" | cut -c 2-20 | tr T ' ')" +%s) || return
+	echo $(($(date +%s) - at))
+}
+
 # has_run_for SECONDS TASKS: whether one of the tasks has been running for so long. Swarm calls a task with a health
 # check running only when it is healthy.
 has_run_for() {
@@ -101,14 +110,28 @@ has_run_for() {
 	for task in $(printf '%s\n' "$2" | awk '$2 $3 $4 == "ReadyRunningRunning" { print $1 }'); do
 		[ "$1" -gt 0 ] || return 0
 		since=$(swarm inspect --type task --format '{{json .Status.Timestamp}}' "$task") || continue
-		since=$(date -u -d "$(echo "$since" | cut -c 2-20 | tr T ' ')" +%s) || continue
-		since=$(($(date +%s) - since))
+		since=$(age_of "$since") || continue
 		# The task's phone may have had a wrong clock.
 		if [ "$since" -ge "$1" ] || [ "$since" -lt "-$CORRECTION_SECONDS" ]; then
 			return 0
 		fi
 	done
 	return 1
+}
+
+# is_settled SERVICE TASKS: fails during an update or a rollback, when a task that runs may be the next to stop
+is_settled() {
+	local update since
+	# A phone that is down keeps an update from ending.
+	case $2 in
+	*' Down '*) return 0 ;;
+	esac
+	update=$(swarm service inspect --format '{{with .UpdateStatus}}{{.State}} {{json .StartedAt}}{{end}}' "$1") || return
+	case ${update%% *} in
+	updating | rollback_started) since=$(age_of "${update#* }") || return 0 ;;
+	*) return 0 ;;
+	esac
+	[ "${since#-}" -ge "$UPDATE_SECONDS" ]
 }
 
 # is_ready SERVICE SECONDS|done: whether a job may start that depends on the service
@@ -122,7 +145,7 @@ is_ready() {
 	elif [ "$2" = 'done' ]; then
 		[ -z "$tasks" ]
 	else
-		has_run_for "$2" "$tasks"
+		has_run_for "$2" "$tasks" && is_settled "$1" "$tasks"
 	fi
 }
 

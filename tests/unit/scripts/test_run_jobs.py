@@ -19,6 +19,7 @@ case "$1 $2" in
 'service inspect')
     case $4 in
     *.ID*) cat "$STATE/jobs" ;;
+    *.UpdateStatus*) echo "$(cat "$STATE/rollout") $(cat "$STATE/since")" ;;
     *) for label in needs results timeout ended; do
         case $4 in *.$label*) cat "$STATE/$label" ;; esac
     done ;;
@@ -43,6 +44,7 @@ def starts(manager, *, hold="free", last=NOW - 60, task="", when="* * * * *", **
     rounds = f"start_due_jobs {NOW} || " * more.pop("rounds", 2)
     files = dict.fromkeys(["updates", "needs", "results", "timeout", "ended", "db"], "") | {
         "leads": "true",
+        "rollout": "",
         "jobs": f"job {hold} {last} UTC {cron.timetable(when)}",
         "job": task,
         "since": f'"{since:%Y-%m-%dT%H:%M:%S.%fZ}"',
@@ -131,6 +133,12 @@ RUNS = "node=up Running Running 2 minutes ago"
         ("0", {"db": "node=off Running Running now"}, False),
         ("0", {"db": "node=up Ready Ready now\nnode=up Shutdown Complete now"}, False),
         ("0", {}, False),
+        ("0", {"db": RUNS, "rollout": "updating"}, False),
+        ("0", {"db": RUNS, "rollout": "rollback_started"}, False),
+        ("0", {"db": RUNS, "rollout": "paused"}, True),
+        ("0", {"db": RUNS, "rollout": "updating", "age": 1800}, True),
+        ("0", {"db": f"{RUNS}\nnode=off Running Assigned now", "rollout": "updating"}, True),
+        ("0", {"db": RUNS, "rollout": "rollback_completed"}, True),
         ("300", {"db": RUNS, "age": 5}, False),
         ("300", {"db": RUNS, "age": 300}, True),
         ("30", {"ended": "yes"}, True),
