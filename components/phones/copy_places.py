@@ -42,14 +42,14 @@ class Snapshot:
     @classmethod
     def parse(cls, line: str) -> Self:
         """Parses a line of ``read_copies.sh list``."""
-        time, maker, _, _, _, _, size, files, _, _, _, made_on, *marks = line.split()
+        time, maker, _, _, _, _, size, files, _, _, _, made_on, *rest = line.split()
         return cls(
             time=time,
             maker=maker,
             size=int(size),
             files=files,
             machine=made_on,
-            is_behind=bool(marks),
+            is_behind="behind" in rest,
         )
 
 

@@ -54,7 +54,9 @@ class Listing:
     def last(self, until: datetime | None) -> Snapshot:
         """Returns the newest backup made up to ``until``, or else the newest that is not behind.
         Raises OperationError without one."""
-        for one in self.copies:
+        # After a wrong clock, the backups are not in the order of their dates.
+        by_date = sorted(self.copies, key=lambda one: parse_time(one.time), reverse=True)
+        for one in by_date if until else self.copies:
             if parse_time(one.time) <= until if until else not one.is_behind:
                 return one
         lines = self.lines(datetime.now(UTC))

@@ -15,12 +15,12 @@ all_snapshots() {
 	while read -r name url; do
 		[ -n "$url" ] || continue
 		snapshots "$url/$1" "${2-}" | NAME=$name awk '$1 == "unread" { $1 = "unread " ENVIRON["NAME"] ":" } 1'
-	done | sort -r
+	done | in_order -r
 }
 
 # mark_behind <SNAPSHOTS: appends the word `behind` to each backup whose data lacks an earlier backup
 mark_behind() {
-	sort | awk "$LACKS"'
+	in_order | awk "$LACKS"'
 	NF && $1 != "unread" {
 		origin = $10 "-" $11
 		while ($10 != "-" && checked[origin] < count) {
@@ -31,7 +31,7 @@ mark_behind() {
 		branches[count] = $11 + 0
 		if (origin in is_behind) $0 = $0 " behind"
 	}
-	NF' | sort -r
+	NF' | in_order -r
 }
 
 # newest_lacking ORIGIN <SNAPSHOTS: prints the time of the newest backup that data with this origin lacks

@@ -108,7 +108,7 @@ renew() {
 }
 
 # parse_snapshots REPOSITORY <JSON: prints a line for each copy: time, phone, user:group, mode, snapshot, repository,
-# bytes, files, Unix time, the two numbers of its origin, machine. Older releases wrote fewer tags.
+# bytes, files, Unix time, the two numbers of its origin, machine, order, fingerprint. Older releases wrote fewer tags.
 # Phones have no jq, so this splits restic's JSON at its quotes: a value is two fields after its key.
 parse_snapshots() {
 	tr '{' '\n' | REPOSITORY=$1 awk -F '"' '
@@ -129,7 +129,8 @@ parse_snapshots() {
 				time = $(i + 2)
 				owner = ""
 				bytes = 0
-				files = machine = "-"
+				files = machine = fingerprint = "-"
+				order = unix_time(time)
 				origin = "- 0"
 			}
 			if ($i == "hostname") phone = $(i + 2)
@@ -142,16 +143,25 @@ parse_snapshots() {
 					sub(/-/, " ", origin)
 					machine = substr($(i + 10), 9)
 				}
+				if ($(i + 12) ~ /^order=/) {
+					order = substr($(i + 12), 7)
+					fingerprint = substr($(i + 14), 13)
+				}
 			}
 			if ($i == "total_bytes_processed") {
 				bytes = $(i + 1)
 				gsub(/[^0-9]/, "", bytes)
 			}
 			if ($i == "id" && owner ~ /^[0-9]+:[0-9]+$/)
-				print time, phone, owner, mode, $(i + 2), ENVIRON["REPOSITORY"], bytes, files, unix_time(time), origin, machine
+				print time, phone, owner, mode, $(i + 2), ENVIRON["REPOSITORY"], bytes, files, unix_time(time), origin, machine,
+					order, fingerprint
 		}
 	}'
 }
+
+# in_order [-r] <SNAPSHOTS: sorts the copies as they were made, with `unread` last. Any clock may be wrong, so each copy
+# has an order: its Unix time, or more if it must exceed that of an existing copy (a Lamport timestamp).
+in_order() { awk 'NF { print ($1 == "unread" ? $1 : sprintf("%012.0f", $13)), $0 }' | sort "$@" | cut -d ' ' -f 2-; }
 
 # snapshots REPOSITORY [PHONE]: prints its copies, the newest first. If some cannot be read, also `unread REASON`.
 snapshots() {
@@ -175,5 +185,5 @@ snapshots() {
 	case $answer in
 	*Ignoring* | *'could not load snapshots'*) echo "unread a copy there is damaged" ;;
 	esac
-	printf '%s\n' "$answer" | parse_snapshots "$1" | sort -r
+	printf '%s\n' "$answer" | parse_snapshots "$1" | in_order -r
 }

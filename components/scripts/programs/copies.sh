@@ -12,10 +12,19 @@ RETRY_SECONDS=900
 OLDER=3
 # Docker names a volume that has no name by so many hex digits.
 ANONYMOUS_NAME_LENGTH=64
-# A time that is further ahead comes from a wrong clock.
-MAX_AHEAD_SECONDS=86400
 
-latest_plausible() { echo $(($(date +%s) + MAX_AHEAD_SECONDS)); }
+# A later time shows that a clock was wrong, or that this one is.
+latest_plausible() { echo $(($(date +%s) + CLOCK_SKEW_SECONDS)); }
+
+# fingerprint FOLDER: differs after a change, even if the clock has gone back
+fingerprint() { find "$1/" -exec stat -c %Z {} + 2>/dev/null | sort | sha256sum | cut -c 1-16; }
+
+# After compare, prints the order of a new copy.
+next_order() {
+	printf '%s\n' "$listing" | awk -v n="$(date +%s)" '
+	NF && $1 != "unread" && $13 >= n + 0 { n = $13 + 1 }
+	END { printf "%.0f\n", n }'
+}
 
 # open_repository REPOSITORY [OTHER]: makes it if needed, so that OTHER's data can be copied into it
 open_repository() {
@@ -68,7 +77,7 @@ copy() {
 	local tags
 	export WITH_IMAGES=yes
 	tags=$(stat -c '%u:%g,%a' "$2"),files=$(find "$2" -type f -size +0 -print0 2>/dev/null | tr -dc '\000' | wc -c)
-	tags=$tags,origin=$origin,machine=$MACHINE
+	tags=$tags,origin=$origin,machine=$MACHINE,order=$order,fingerprint=$(fingerprint "$2")
 	if ! choose_method "$1" "$2"; then
 		echo "Docker on $PHONE does not answer"
 		return 1
@@ -85,7 +94,7 @@ copy() {
 # Nobody can see here whether a database is damaged, so the first copies of some days, weeks and months stay.
 plan_retention() {
 	# awk gets the copies phone by phone, the newest first. It knows a copy by the number of its line.
-	grep -v '^unread ' | sort -k 2,2 -k 1,1r | awk -v keep="$KEEP" -v older="$OLDER" -v own="$PHONE" '
+	grep -v '^unread ' | sort -k 2,2 -k 13,13nr -k 1,1r | awk -v keep="$KEEP" -v older="$OLDER" -v own="$PHONE" '
 	function is_half(new, old) {
 		return 2 * bytes[new] < bytes[old] + 0 || (files[new] != "-" && 2 * files[new] < files[old] + 0)
 	}
@@ -127,8 +136,10 @@ thin_out() {
 	if [ -n "$newer$(printf '%s\n' "$found" | newest_lacking "$origin")" ]; then
 		found=$(printf '%s\n' "$found" | awk -v origin="$origin" '$10 "-" $11 == origin')
 	fi
-	# Backups with a future date stay, but must not push the new ones out.
-	verdicts=$(printf '%s\n' "$found" | awk -v latest="$(latest_plausible)" '$9 + 0 <= latest + 0' | plan_retention)
+	# Backups with a future date stay, as this clock may be the wrong one. Neither they, nor those that next_order could
+	# not read, may push the new one out.
+	verdicts=$(printf '%s\n' "$found" |
+		awk -v latest="$(latest_plausible)" -v order="$order" '$9 + 0 <= latest + 0 && $13 + 0 <= order + 0' | plan_retention)
 	unwanted=$(printf '%s\n' "$verdicts" | sed -n 's/^forget //p')
 	if [ -n "$unwanted" ]; then
 		# shellcheck disable=SC2086 # a list of snapshots
@@ -161,7 +172,8 @@ save() {
 	local failed=''
 	local shrank=''
 	local folder="$3"
-	local name url why times now made
+	local name url why times now made order
+	order=$(next_order)
 	kilobytes=$(copy_kilobytes "$folder")
 	while read -r name url; do
 		[ -n "$url" ] || continue
@@ -239,14 +251,24 @@ is_due() {
 # is_ahead NAME FOLDER: after compare, whether too few places have the last change of a volume that no container uses
 is_ahead() {
 	local count=0
-	local later url
-	later=$(printf '%s\n' "$listing" | awk -v changed="$(last_change "$2")" '$1 != "unread" && $9 > changed + 0')
-	# Then this is a leftover, and the volume lives on a different phone.
-	if printf '%s\n' "$later" | awk -v own="$PHONE" 'NF && $2 != own { found = 1 } END { exit !found }'; then
+	local changed current url
+	changed=$(last_change "$2")
+	# Then this is a leftover, and the volume lives on a different phone. A backup's date does not show that if this
+	# phone has made one since, or if it is a future date of an older branch.
+	if printf '%s\n' "$listing" | awk -v own="$PHONE" -v changed="$changed" -v branch="${origin#*-}" -v latest="$(latest_plausible)" '
+		$1 == "unread" || ($9 > latest + 0 && $10 != "-" && $11 < branch + 0) { next }
+		$2 == own { is_followed = 1 }
+		!is_followed && $9 > changed + 0 { found = 1 }
+		END { exit !found }'; then
 		return 1
 	fi
+	# The newest backup of each place counts. A fingerprint misses a second write within the second of the backup.
+	current=$(printf '%s\n' "$listing" | awk -v own="$PHONE" -v changed="$changed" -v present="$(fingerprint "$2")" -v latest="$(latest_plausible)" '
+		$1 == "unread" || $2 != own || seen[$6]++ { next }
+		$14 == present "" && $9 != changed + 0 { print }
+		$14 == "-" && $9 > changed + 0 && $9 <= latest + 0 { print }')
 	for url in $(targets | cut -d ' ' -f 2); do
-		if printf '%s\n' "$later" | grep -F " $url/$1 " | grep -qF " ${origin%-*} ${origin#*-} "; then
+		if printf '%s\n' "$current" | grep -F " $url/$1 " | grep -qF " ${origin%-*} ${origin#*-} "; then
 			count=$((count + 1))
 		fi
 	done

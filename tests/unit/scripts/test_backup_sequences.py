@@ -324,3 +324,36 @@ def test_backups_go_on_and_stay_after_a_clock_was_far_ahead(new_phone):
     write(phone, 101)
     phone.round(EVERY - years)
     assert 101 in all_rows(phone)
+
+
+@pytest.mark.parametrize("error", [12 * EVERY, 100_000_000], ids=["hours", "years"])
+class TestAWrongClock:
+    @pytest.mark.parametrize("is_released", [False, True])
+    def test_that_was_ahead_hides_no_later_write(self, new_phone, error, is_released):
+        phone = back_up(new_phone(keep=1), 1)
+        write(phone, 20)
+        phone.round(error)
+        ahead = phone.backups(DATA).copies[0].time
+        if is_released:
+            for file in phone.servers.rglob("*.json"):
+                file.write_text(re.sub(r',"order=[^]]*', "", file.read_text()))
+        (phone.servers / "clock").write_text(str(phone.now - error))
+        phone.runs()
+        back_up(phone, 300).round()
+        assert (rows(phone), rows(phone, ahead), all_rows(phone)) == (300, 20, [300, 20, 1])
+        newest = inventory.newest_scheduled({phone.name: phone.host}, phone.name, DATA)
+        recovery._stage(phone.host, newest, "app")
+        assert (phone.data(DATA).parent / "cloudlet.new/rows").read_text() == "300"
+
+    def test_that_is_behind_now_loses_no_backup(self, new_phone, error):
+        phone = back_up(new_phone(), 1, 2, 3)
+        (phone.servers / "clock").write_text(str(phone.now - error))
+        assert rows(phone) == 3
+        assert all_rows(back_up(phone, 4, 5)) == [5, 4, 3, 2, 1]
+
+    def test_does_not_make_a_leftover_the_newest_backup(self, new_phone, error):
+        former = back_up(new_phone(), 1)
+        back_up(new_phone(name="phone-2"), 2)
+        former.runs()
+        former.round(-error)
+        assert all_rows(former) == [2, 1]

@@ -132,7 +132,9 @@ def test_the_size_of_a_scheduled_copy_is_read_from_restic(phone):
         f'"summary":{{"total_bytes_processed":{SIZE}}},"id":"abc"}}]'
     )
     parsed = call(phone, "read_copies.sh", f"echo '{snapshot}' | parse_snapshots place")
-    assert parsed == f"2040-01-12T16:53:20Z phone-1 0:0 755 abc place {SIZE} 2 2210000000 - 0 -"
+    assert parsed == (
+        f"2040-01-12T16:53:20Z phone-1 0:0 755 abc place {SIZE} 2 2210000000 - 0 - 2210000000 -"
+    )
 
 
 def test_the_newest_scheduled_copy_is_the_one_after_2038(phone):
