@@ -122,9 +122,9 @@ has_run_for() {
 # is_settled SERVICE TASKS: fails during an update or a rollback, when a task that runs may be the next to stop
 is_settled() {
 	local update since
-	# A phone that is down keeps an update from ending.
+	# A task that must run on a phone that is down keeps an update from ending.
 	case $2 in
-	*' Down '*) return 0 ;;
+	*' Down Running '* | *' Down Ready '*) return 0 ;;
 	esac
 	update=$(swarm service inspect --format '{{with .UpdateStatus}}{{.State}} {{json .StartedAt}}{{end}}' "$1") || return
 	case ${update%% *} in

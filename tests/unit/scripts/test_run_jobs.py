@@ -138,6 +138,7 @@ RUNS = "node=up Running Running 2 minutes ago"
         ("0", {"db": RUNS, "rollout": "paused"}, True),
         ("0", {"db": RUNS, "rollout": "updating", "age": 1800}, True),
         ("0", {"db": f"{RUNS}\nnode=off Running Assigned now", "rollout": "updating"}, True),
+        ("0", {"db": f"{RUNS}\nnode=off Shutdown Running now", "rollout": "updating"}, False),
         ("0", {"db": RUNS, "rollout": "rollback_completed"}, True),
         ("300", {"db": RUNS, "age": 5}, False),
         ("300", {"db": RUNS, "age": 300}, True),
