@@ -29,7 +29,8 @@ COPIES = 2
 class Snapshot:
     """One scheduled backup of a volume. ``time`` is restic's timestamp, and ``places`` the number
     of destinations that have it. ``files`` (a count) and ``machine`` are ``-`` if unknown. It
-    ``is_behind`` if its data lacks that of an earlier backup."""
+    ``is_behind`` if its data lacks that of an earlier backup. Once restored, it contains the
+    backups up to the Unix time ``as_of``."""
 
     time: str
     maker: str
@@ -37,19 +38,21 @@ class Snapshot:
     files: str
     machine: str
     is_behind: bool
+    as_of: int
     places: int = 1
 
     @classmethod
     def parse(cls, line: str) -> Self:
         """Parses a line of ``read_copies.sh list``."""
-        time, maker, _, _, _, _, size, files, _, _, _, made_on, *rest = line.split()
+        time, maker, _, _, _, _, size, files, _, _, _, made_on, _, _, as_of, *marks = line.split()
         return cls(
             time=time,
             maker=maker,
             size=int(size),
             files=files,
             machine=made_on,
-            is_behind="behind" in rest,
+            is_behind=bool(marks),
+            as_of=int(as_of),
         )
 
 

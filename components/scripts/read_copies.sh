@@ -1,7 +1,7 @@
 # As root. Reads the copies that programs/copies.sh has made.
 #   report                     prints what the phone knows about copies, for `make status`
 #   compare_restored           compares restored volumes with their copies, and prints that part of the report
-#   newest NAME [PHONE]        prints the newest copy that is not behind, a line of parse_snapshots for each place
+#   newest NAME [PHONE]        prints the newest copy that is not behind, a line of list for each place
 #                              that has it. NAME is the volume's, with @PHONE for a service
 #                              that runs on every phone. The second PHONE, here and below, asks for the newest copy
 #                              that this phone made. Prints nothing only if there surely is no copy: if it finds none

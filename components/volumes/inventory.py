@@ -338,4 +338,5 @@ def newest_scheduled(
         written=Timestamp(parse_time(snapshot.time).timestamp()),
         size=snapshot.size,
         is_orphan=bool(key) and snapshot.machine not in ("-", machine(key)),
+        as_of=snapshot.as_of,
     )

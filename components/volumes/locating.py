@@ -46,6 +46,7 @@ class Copy:
     (bytes) are set only after a measurement. ``users`` are the services that run on the copy. For a
     snapshot on a phone that never became the standby, ``seeded_by`` is its sender. A
     scheduled backup ``is_orphan`` if the phone that now has its maker's name is another machine.
+    Its ``as_of`` is for :func:`origins.begin`.
     """
 
     volume: str
@@ -61,6 +62,7 @@ class Copy:
     users: frozenset[str] = frozenset()
     seeded_by: str = ""
     is_orphan: bool = False
+    as_of: int = 0
 
     @property
     def is_writable(self) -> bool:

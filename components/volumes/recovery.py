@@ -52,7 +52,7 @@ def _stage(host: Host, copy: Copy, stack: str) -> None:
     time = f"{datetime.fromtimestamp(copy.written, UTC):%Y-%m-%dT%H:%M:%S}"
     bring = (READ_SCRIPT, "bring", copy.volume, stack, copy.phone, time)
     on_phones.run(host, *bring, seconds=on_phones.FILES_SECONDS)
-    origins.begin(host, copy.volume, copy.written)
+    origins.begin(host, copy.volume, copy.as_of)
 
 
 def stale_data_warnings(

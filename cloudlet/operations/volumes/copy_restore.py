@@ -165,7 +165,7 @@ def restore(
         host, name = lab.hosts[each.phone], each.volume.name
         # The user has asked for the newest backup, which an unread destination may have.
         if each in unsure:
-            origins.begin(host, name, parse_time(copy.time).timestamp())
+            origins.begin(host, name, copy.as_of)
         else:
             origins.accept(host, name)
         echo(f"restored {each.volume.name} on {each.phone}")
@@ -223,7 +223,7 @@ def _stage_lost(lab: DeployedLab, chosen: Mapping[PhoneVolume, Snapshot]) -> Non
     """Records the origins at once, so that a newer backup counts even if the restore fails."""
     _stage(lab, chosen)
     for held, copy in chosen.items():
-        origins.begin(lab.hosts[held.phone], held.volume.name, parse_time(copy.time).timestamp())
+        origins.begin(lab.hosts[held.phone], held.volume.name, copy.as_of)
 
 
 def _find(lab: DeployedLab, wanted: str) -> tuple[VolumeInventory, set[str]]:

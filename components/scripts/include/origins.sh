@@ -9,6 +9,9 @@ LACKS="function lacks(as_of, branch, made, other) {
 	return other != branch && made > as_of && (other > branch || made <= branch + $CLOCK_SKEW_SECONDS)
 }"
 
+# A later time shows that a clock was wrong, or that this one is.
+latest_plausible() { echo $(($(date +%s) + CLOCK_SKEW_SECONDS)); }
+
 # all_snapshots NAME [PHONE] <PLACES: as snapshots, for these places. First come the lines `unread PLACE: REASON`.
 all_snapshots() {
 	local name url
@@ -18,9 +21,10 @@ all_snapshots() {
 	done | in_order -r
 }
 
-# mark_behind <SNAPSHOTS: appends the word `behind` to each backup whose data lacks an earlier backup
+# mark_behind <SNAPSHOTS: appends to each backup its AS_OF for a restore, and `behind` if it lacks an earlier backup.
+# AS_OF is the backup's date, or the later one that a wrong clock gave to an earlier backup, once that date has come.
 mark_behind() {
-	in_order | awk "$LACKS"'
+	in_order | awk -v latest="$(latest_plausible)" "$LACKS"'
 	NF && $1 != "unread" {
 		origin = $10 "-" $11
 		while ($10 != "-" && checked[origin] < count) {
@@ -29,6 +33,8 @@ mark_behind() {
 		}
 		made[++count] = $9 + 0
 		branches[count] = $11 + 0
+		if ($9 + 0 > reached + 0 && $9 + 0 <= latest + 0) reached = $9
+		$0 = $0 " " (reached + 0 > $9 + 0 ? reached : $9)
 		if (origin in is_behind) $0 = $0 " behind"
 	}
 	NF' | in_order -r

@@ -13,9 +13,6 @@ OLDER=3
 # Docker names a volume that has no name by so many hex digits.
 ANONYMOUS_NAME_LENGTH=64
 
-# A later time shows that a clock was wrong, or that this one is.
-latest_plausible() { echo $(($(date +%s) + CLOCK_SKEW_SECONDS)); }
-
 # fingerprint FOLDER: differs after a change, even if the clock has gone back
 fingerprint() { find "$1/" -exec stat -c %Z {} + 2>/dev/null | sort | sha256sum | cut -c 1-16; }
 

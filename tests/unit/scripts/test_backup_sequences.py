@@ -345,6 +345,23 @@ class TestAWrongClock:
         recovery._stage(phone.host, newest, "app")
         assert (phone.data(DATA).parent / "cloudlet.new/rows").read_text() == "300"
 
+    def test_that_was_ahead_hides_no_backup_of_recovered_data(self, new_phone, error, monkeypatch):
+        dead = new_phone()
+        write(dead, 20)
+        dead.round(error)
+        (dead.servers / "clock").write_text(str(dead.now - error))
+        back_up(dead, 300)
+        (dead.servers / "clock").write_text(str(dead.now + error))
+        phone = new_phone()
+        write(phone, 300)
+        monkeypatch.setattr(on_phones, "next_generation", lambda _: phone.now)
+        newest = inventory.newest_scheduled({phone.name: phone.host}, phone.name, DATA)
+        recovery._stage(phone.host, newest, "app")
+        shutil.rmtree(phone.data(DATA).with_name("cloudlet.new"))
+        assert (rows(back_up(phone, 301)), kinds(phone)) == (301, [])
+        restored = phone.backups(DATA).copies[1]
+        assert restored.as_of == newest.as_of
+
     def test_that_is_behind_now_loses_no_backup(self, new_phone, error):
         phone = back_up(new_phone(), 1, 2, 3)
         (phone.servers / "clock").write_text(str(phone.now - error))

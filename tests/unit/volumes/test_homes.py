@@ -76,8 +76,8 @@ class Phones:
             raise PhoneError("cannot read the copies")
         if task.startswith("newest") and self.copy_by and arguments[1] in ("", self.copy_by):
             made = datetime.now(UTC) - timedelta(hours=3, minutes=5)
-            rest = f"70:70 700 abc sftp://x {self.size} 1 0 - 0 {self.machine}"
-            return f"{made:%Y-%m-%dT%H:%M:%S}.5Z {self.copy_by} {rest}"
+            rest = f"70:70 700 abc sftp://x {self.size} 1 0 - 0 {self.machine} 0 -"
+            return f"{made:%Y-%m-%dT%H:%M:%S}.5Z {self.copy_by} {rest} {made.timestamp():.0f}"
         if task == "room":
             free = self.room[host.name][0] * 1024
             return f"0 {free} {free} no"
