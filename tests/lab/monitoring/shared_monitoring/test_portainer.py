@@ -33,7 +33,7 @@ volumes: {data: {}}
 # In the lab dev, `down` asks nothing, because it removes only simulated phones.
 BEFORE_DOWN = """
 from cloudlet.cli import prepare, questions
-questions.DEFAULT_STACK = None
+questions.is_simulated = lambda _: False
 questions.before_down(prepare.stack("dev"), yes=True)
 """
 
