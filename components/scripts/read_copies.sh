@@ -83,6 +83,7 @@ report() {
 		fi
 	done
 	each_origin print_comparison
+	cat "$PLACE/declared" "$PLACE/in_use" 2>/dev/null | awk 'NF { print "needed\t" $2 }'
 	for folder in "$KEPT"/*/snapshots; do
 		newest=$(find "$folder" -type f -exec stat -c %Y {} + 2>/dev/null | unwrap_times | sort -n | tail -n 1)
 		if [ -n "$newest" ]; then

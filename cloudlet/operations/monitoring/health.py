@@ -88,7 +88,7 @@ def _collect(lab: RecordedLab) -> HealthReport:
         running=found,
         reports=reports,
         pages=pages(),
-        copied=copies.newest(kept()),
+        copied=copies.newest(kept(), lab.hosts),
         protected=protected(),
         in_doubt=in_doubt(),
         compared=copies.comparisons(kept(), lab.recorded.volumes.get("homes") or {}),

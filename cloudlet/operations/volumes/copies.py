@@ -49,11 +49,13 @@ class LastCopy:
 @dataclass(frozen=True, kw_only=True)
 class CopyReport:
     """One phone's report on scheduled backups. ``kept`` has, by volume, the time of the newest
-    backup that this phone stores."""
+    backup that this phone stores. ``needed`` are the volumes that it uses, or knows as the lab's.
+    """
 
     copied: Sequence[LastCopy]
     kept: Mapping[str, int]
     compared: Sequence[origins.Comparison] = ()
+    needed: Sequence[str] = ()
 
 
 def collect_reports(lab: DeployedLab) -> dict[str, CopyReport]:
@@ -81,10 +83,13 @@ def parse(phone: str, text: str) -> CopyReport:
     """Parses the output of ``read_copies.sh report``."""
     copied: list[LastCopy] = []
     kept: dict[str, int] = {}
+    needed: list[str] = []
     for line in text.splitlines():
         kind, name, *rest = line.split("\t")
         if kind == "kept":
             kept[name] = int(rest[0])
+        elif kind == "needed":
+            needed.append(name)
         elif kind == "shrank":
             copied[-1] = replace(copied[-1], shrank=(rest[0], rest[1]))
         elif kind == "made":
@@ -100,11 +105,14 @@ def parse(phone: str, text: str) -> CopyReport:
                     used=used == "yes",
                 )
             )
-    return CopyReport(copied=copied, kept=kept, compared=[*origins.parse(phone, text)])
+    return CopyReport(
+        copied=copied, kept=kept, compared=[*origins.parse(phone, text)], needed=needed
+    )
 
 
-def newest(reports: Mapping[str, CopyReport]) -> list[LastCopy]:
-    """Returns each volume's latest scheduled backup among all phones' reports."""
+def newest(reports: Mapping[str, CopyReport], phones: Iterable[str]) -> list[LastCopy]:
+    """Returns each volume's latest scheduled backup among the reports of the lab's ``phones``."""
+    is_one_silent = any(it not in reports for it in phones)
     found: dict[str, LastCopy] = {}
     for one in (each for report in reports.values() for each in report.copied):
         if one.volume not in found or found[one.volume].tried < one.tried:
@@ -117,9 +125,16 @@ def newest(reports: Mapping[str, CopyReport]) -> list[LastCopy]:
         last = max(times.values())
         known = found.get(volume)
         if known is None or (not known.used and known.tried + CLOCK_SKEW < last):
-            # The source phone is off, but the phones that store its copy know the copy's age.
+            # The source phone is off or gone, or its backup was interrupted.
+            used = is_one_silent or any(volume in it.needed for it in reports.values())
             found[volume] = LastCopy(
-                volume=volume, phone="", tried=last, made=last, places=[*times], failed=""
+                volume=volume,
+                phone="",
+                tried=last,
+                made=last,
+                places=[*times],
+                failed="",
+                used=used,
             )
     return sorted(found.values(), key=lambda one: one.volume)
 
@@ -209,7 +224,7 @@ def check(lab: DeployedLab, echo: Callable[[str], None]) -> None:
     if lab.configured.backup is None:
         raise OperationError("there are no backups to test, because cloudlet:backup is missing")
     reports = collect_reports(lab)
-    found, unknown = newest(reports), [*unknown_on(lab, reports)]
+    found, unknown = newest(reports, lab.hosts), [*unknown_on(lab, reports)]
     if not found:
         raise OperationError("\n".join(unknown) or NOTHING_YET)
     for line in unknown:
@@ -225,9 +240,10 @@ def check(lab: DeployedLab, echo: Callable[[str], None]) -> None:
 
 
 def _test(lab: DeployedLab, one: LastCopy) -> str:
-    if not one.phone:
+    if one.used and not one.phone:
         raise PhoneError("not tested, because the phone that has this volume does not answer")
-    printed = run(lab.hosts[one.phone], "check", one.volume, seconds=FILES_SECONDS)
+    host = lab.hosts[one.phone or one.places[0]]
+    printed = run(host, "check", one.volume, seconds=FILES_SECONDS)
     files, kilobytes, made, _ = printed.split()
     return (
         f"{one.volume}: the backup from {age(made, datetime.now(UTC))} ago is complete: {files} "

@@ -20,7 +20,7 @@ _ANONYMOUS = re.compile("[0-9a-f]{64}")
 def listing(lab: DeployedLab) -> str:
     """Returns the output of `cloudlet volumes`."""
     homes = find_homes(lab, measured=inventory.ALL)
-    copied = copies.newest(copies.collect_reports(lab)) if lab.configured.backup else []
+    copied = copies.newest(copies.collect_reports(lab), lab.hosts) if lab.configured.backup else []
     archives = set_aside_files.find(homes.answering)
     text = report(homes, copied, incomplete.find(homes.answering), archives)
     if not lab.configured.backup and homes.groups:

@@ -326,6 +326,32 @@ def test_backups_go_on_and_stay_after_a_clock_was_far_ahead(new_phone):
     assert 101 in all_rows(phone)
 
 
+def test_an_interrupted_first_backup_is_late_only_while_the_lab_has_the_volume(
+    new_phone, monkeypatch
+):
+    phone = back_up(new_phone(), 7)
+    (phone.fake.root / PLACE.lstrip("/") / "status" / DATA).unlink()
+
+    def reports(*_):
+        return {phone.name: phone.report(), "keeper": copies.parse("keeper", f"kept\t{DATA}\t1")}
+
+    lab = Mock(hosts=dict.fromkeys(reports(), phone.host))
+
+    def problems():
+        found = copies.newest(reports(), lab.hosts)
+        return [it.kind for it in copies.problems(EVERY, found, phone.now)]
+
+    assert problems() == ["copy-late"]
+    phone.fake.write(f"{PLACE}/declared", "")
+    phone.runs()
+    phone.round()
+    assert problems() == []
+    monkeypatch.setattr(copies, "collect_reports", reports)
+    monkeypatch.setattr(copies, "run", lambda host, *it, **_: phone.run(host, READ_SCRIPT, *it))
+    copies.check(lab, (told := []).append)
+    assert "is complete: 1 file" in told[0]
+
+
 @pytest.mark.parametrize("error", [12 * EVERY, 100_000_000], ids=["hours", "years"])
 class TestAWrongClock:
     @pytest.mark.parametrize("is_released", [False, True])

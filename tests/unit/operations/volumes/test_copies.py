@@ -29,7 +29,7 @@ def shown(every: int = 6, **phones: str) -> list[str]:
     reports = {
         name.replace("_", "-"): parse(name.replace("_", "-"), text) for name, text in phones.items()
     }
-    copied = newest(reports)
+    copied = newest(reports, ["phone-1", *reports])
     wrong = [problem.message for problem in problems(every * HOUR, copied, NOW)]
     return [*report(copied, NOW).splitlines(), *wrong, *shrink_warnings(copied, NOW)]
 
