@@ -240,10 +240,11 @@ def check(lab: DeployedLab, echo: Callable[[str], None]) -> None:
 
 
 def _test(lab: DeployedLab, one: LastCopy) -> str:
-    if one.used and not one.phone:
+    if not one.phone and not one.used:
+        return f"{one.volume}: not tested, because the lab no longer uses this volume"
+    if not one.phone:
         raise PhoneError("not tested, because the phone that has this volume does not answer")
-    host = lab.hosts[one.phone or one.places[0]]
-    printed = run(host, "check", one.volume, seconds=FILES_SECONDS)
+    printed = run(lab.hosts[one.phone], "check", one.volume, seconds=FILES_SECONDS)
     files, kilobytes, made, _ = printed.split()
     return (
         f"{one.volume}: the backup from {age(made, datetime.now(UTC))} ago is complete: {files} "

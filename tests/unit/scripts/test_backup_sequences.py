@@ -347,9 +347,8 @@ def test_an_interrupted_first_backup_is_late_only_while_the_lab_has_the_volume(
     phone.round()
     assert problems() == []
     monkeypatch.setattr(copies, "collect_reports", reports)
-    monkeypatch.setattr(copies, "run", lambda host, *it, **_: phone.run(host, READ_SCRIPT, *it))
     copies.check(lab, (told := []).append)
-    assert "is complete: 1 file" in told[0]
+    assert "the lab no longer uses this volume" in told[0]
 
 
 @pytest.mark.parametrize("error", [12 * EVERY, 100_000_000], ids=["hours", "years"])
