@@ -169,8 +169,10 @@ def test_a_key_with_the_mode_777_changes_nothing_on_the_phone(lab, reader):
     key.chmod(0o777)
     try:
         with adopting(reader, status=FAILED) as terminal:
-            terminal.until("has the mode 777")
-        assert "has the mode 777" in reader.run(UP, status=FAILED)
+            pass
+        for screen in (terminal.screen, reader.run(UP, status=FAILED)):
+            # The length of the key's path decides where the line breaks.
+            assert "has the mode 777" in " ".join(screen.split())
     finally:
         key.chmod(0o600)
     lab.on(PHONE, "test ! -e /var/lib/cloudlet && test ! -e /home/user/.ssh")
