@@ -45,7 +45,11 @@ def copy_files(
     lab: DeployedLab, request: CopyRequest, phone: str, echo: Callable[[str], None], *, yes: bool
 ) -> None:
     """Runs `cp`. Raises OperationError or PhoneError; no file is left half written."""
-    if request.volume.endswith(kept_files.SUFFIX) and not request.is_upload:
+    if request.is_upload:
+        # An error about a phone or a volume would hide a mistyped source.
+        with on_computer.reporting_errors(request.local):
+            on_computer.resolved(request.local).stat()
+    elif request.volume.endswith(kept_files.SUFFIX):
         request, phone = only_kept(Receipts(lab_folder(), lab.stack.name), request, phone)
     found = place.find(lab, request, phone)
 
@@ -96,8 +100,7 @@ class FileCopy:
     yes: bool
 
     def run(self) -> None:
-        # make does not expand a tilde.
-        local = Path(posixpath.realpath(posixpath.expanduser(self.request.local)))
+        local = on_computer.resolved(self.request.local)
         if self.request.is_upload:
             self._upload(local)
         else:

@@ -2,6 +2,7 @@
 
 import hashlib
 import os
+import posixpath
 import stat
 from collections.abc import Generator, Iterable, Iterator
 from contextlib import contextmanager, suppress
@@ -22,6 +23,11 @@ def reporting_errors(path: Path | str) -> Generator[None]:
         is_pattern = isinstance(error, FileNotFoundError) and "*" in name
         advice = "; `cp` takes no wildcards, so name the folder" if is_pattern else ""
         raise OperationError(f"{shown(name)}: {error.strerror}{advice}") from None
+
+
+def resolved(argument: str) -> Path:
+    """Returns an argument's real path. Expands a tilde, because make does not."""
+    return Path(posixpath.realpath(posixpath.expanduser(argument)))
 
 
 def entry_of(path: Path) -> FileEntry:

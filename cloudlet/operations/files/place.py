@@ -90,14 +90,14 @@ def _serving(volume: str, scan: VolumeScan, group: VolumeGroup | None) -> list[C
     # A global service's volume has no primary phone: each task has its own data.
     if not group and len(used) > 1:
         return used
+    if not group and verdict.outcome in (DataState.NEW, DataState.UNSURE):
+        # If no phone has the volume, this raises an error with the name that may be meant.
+        named_copies(volume, "", scan)
     if verdict.needs_user:
         lines = choosing.explain(group, scan) if group else advice.explain(verdict, scan)
         raise OperationError("\n".join(lines))
     if verdict.outcome is DataState.WAITS:
         raise OperationError(doubts.why_waiting(verdict, scan))
-    if verdict.outcome is DataState.NEW and not group:
-        # This call raises an error that names the volume that the user may have meant.
-        named_copies(volume, "", scan)
     if verdict.outcome is not DataState.SERVES or not verdict.best:
         raise OperationError(f"no phone serves {volume} yet; run `{hint('up')}` first")
     if verdict.best.stack and not verdict.best.is_open:

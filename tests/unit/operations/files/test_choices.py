@@ -6,6 +6,7 @@ from volume_scans import GROUP, IN_USE, VOLUME, live, plain, scan, set_aside, sn
 from cloudlet.cli import root
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.files.arguments import parse
+from cloudlet.operations.files.copying import copy_files
 from cloudlet.operations.files.place import choose
 from cloudlet.operations.files.plan import owner_for
 from components.project.hints import copy_hint
@@ -71,6 +72,16 @@ def test_a_volume_that_no_phone_serves_is_refused(found, words, writes):
 def test_a_misspelt_volume_gets_the_right_name():
     with pytest.raises(OperationError, match="did you mean s_one"):
         choose("s_onee", scan(plain("a")), None, "", writes=True)
+
+
+def test_an_unknown_volume_gets_no_recovery_steps_while_a_phone_is_silent():
+    with pytest.raises(OperationError, match=r"no phone that answers has .*a does not answer"):
+        choose("s_onee", scan(silent="a"), None, "", writes=True)
+
+
+def test_a_missing_source_is_named_before_the_lab_is_read(tmp_path):
+    with pytest.raises(OperationError, match="sogn: No such file"):
+        copy_files(None, parse(str(tmp_path / "sogn"), "music:/"), "", print, yes=True)
 
 
 def test_a_set_aside_copy_is_only_read():
