@@ -106,8 +106,8 @@ def _data(node: YamlNode, source: str, variables: Mapping[str, str], read: Read)
     value = variables.get(node.name())
     if value is None:
         node.problem(
-            f"variable {node.shown} is not defined; write it under the stack's variables, or "
-            f"{as_secret(_plain_name(node))}"
+            f"variable {node.shown} is not defined; write it under the stack's variables or in "
+            f"the .env of a compose: folder, or {as_secret(_plain_name(node))}"
         )
         return None
     return value.encode()

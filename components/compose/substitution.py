@@ -103,6 +103,7 @@ def _undefined(missing: Missing, further: int) -> str:
     reason = f" ({missing.message})" if missing.message else ""
     more = f" ({further} more place{'s use' if further > 1 else ' uses'} it)" if further else ""
     return (
-        f"variable {name} {what}{reason}{more}; write it under the stack's variables, give a "
-        f"default here, as in ${{{name}:-…}}, or {as_secret(name)}"
+        f"variable {name} {what}{reason}{more}; write it under the stack's variables or in the "
+        f".env of a compose: folder, give a default here, as in ${{{name}:-…}}, or "
+        f"{as_secret(name)}"
     )

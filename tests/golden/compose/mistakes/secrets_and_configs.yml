@@ -65,7 +65,7 @@
     
     secrets: {tls: {environment: TLS_KEY}}
   problems:
-    - "secrets.tls.environment: variable \"TLS_KEY\" is not defined; write it under the stack's variables, or run `make secret SET=TLS_KEY STACK=<lab>` for a secret"
+    - "secrets.tls.environment: variable \"TLS_KEY\" is not defined; write it under the stack's variables or in the .env of a compose: folder, or run `make secret SET=TLS_KEY STACK=<lab>` for a secret"
 
 - about: a secret in the file
   file: |

@@ -36,7 +36,7 @@
   second: |
     services: {web: {image: 'shop:${GONE}'}}
   problems:
-    - "second.yml: services.web.image: variable GONE is not defined; write it under the stack's variables, give a default here, as in ${GONE:-…}, or run `make secret SET=GONE STACK=<lab>` for a secret. Without it \"shop:${GONE}\" is not an image"
+    - "second.yml: services.web.image: variable GONE is not defined; write it under the stack's variables or in the .env of a compose: folder, give a default here, as in ${GONE:-…}, or run `make secret SET=GONE STACK=<lab>` for a secret. Without it \"shop:${GONE}\" is not an image"
 
 - about: versions that differ
   file: |

@@ -5,7 +5,7 @@
         image: shop
         hostname: ${GONE:?which one}
   problems:
-    - "services.web.hostname: variable GONE is not defined (which one); write it under the stack's variables, give a default here, as in ${GONE:-…}, or run `make secret SET=GONE STACK=<lab>` for a secret"
+    - "services.web.hostname: variable GONE is not defined (which one); write it under the stack's variables or in the .env of a compose: folder, give a default here, as in ${GONE:-…}, or run `make secret SET=GONE STACK=<lab>` for a secret"
 
 - about: an empty variable
   file: |
@@ -14,7 +14,7 @@
         image: shop
         hostname: ${EMPTY:?}
   problems:
-    - "services.web.hostname: variable EMPTY is empty; write it under the stack's variables, give a default here, as in ${EMPTY:-…}, or run `make secret SET=EMPTY STACK=<lab>` for a secret"
+    - "services.web.hostname: variable EMPTY is empty; write it under the stack's variables or in the .env of a compose: folder, give a default here, as in ${EMPTY:-…}, or run `make secret SET=EMPTY STACK=<lab>` for a secret"
 
 - about: a lone dollar
   file: |
@@ -69,7 +69,7 @@
         ports: ['${GONE}:80']
         deploy: {replicas: '${GONE}'}
   problems:
-    - "services.web.deploy.replicas: variable GONE is not defined; write it under the stack's variables, give a default here, as in ${GONE:-…}, or run `make secret SET=GONE STACK=<lab>` for a secret"
+    - "services.web.deploy.replicas: variable GONE is not defined; write it under the stack's variables or in the .env of a compose: folder, give a default here, as in ${GONE:-…}, or run `make secret SET=GONE STACK=<lab>` for a secret"
 
 - about: several mistakes at once
   file: |
@@ -87,7 +87,7 @@
   file: |
     services: {web: {image: '${GONE}'}}
   problems:
-    - "services.web.image: variable GONE is not defined; write it under the stack's variables, give a default here, as in ${GONE:-…}, or run `make secret SET=GONE STACK=<lab>` for a secret"
+    - "services.web.image: variable GONE is not defined; write it under the stack's variables or in the .env of a compose: folder, give a default here, as in ${GONE:-…}, or run `make secret SET=GONE STACK=<lab>` for a secret"
 
 - about: a password's hash
   file: |
