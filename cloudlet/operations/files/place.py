@@ -90,8 +90,8 @@ def _serving(volume: str, scan: VolumeScan, group: VolumeGroup | None) -> list[C
     # A global service's volume has no primary phone: each task has its own data.
     if not group and len(used) > 1:
         return used
-    if not group and verdict.outcome in (DataState.NEW, DataState.UNSURE):
-        # If no phone has the volume, this raises an error with the name that may be meant.
+    if not group and (verdict.outcome is DataState.NEW or not _has_trace(volume, scan)):
+        # This call raises an error that names the volume that the user may have meant.
         named_copies(volume, "", scan)
     if verdict.needs_user:
         lines = choosing.explain(group, scan) if group else advice.explain(verdict, scan)
@@ -107,6 +107,13 @@ def _serving(volume: str, scan: VolumeScan, group: VolumeGroup | None) -> list[C
     if len(verdict.homes) > 1:
         return [copy for copy in verdict.copies if copy.is_writable and copy.phone in verdict.homes]
     return [verdict.best]
+
+
+def _has_trace(volume: str, scan: VolumeScan) -> bool:
+    """Whether a copy, the state or an unreadable backup suggests that the volume exists."""
+    stored = scan.stored
+    records = (scan.unreadable, stored.homes, stored.in_doubt, *stored.seen.values())
+    return bool(scan.copies(volume)) or any(volume in names for names in records)
 
 
 def _services(found: homes.Homes, volume: str) -> list[ServiceSpec]:

@@ -79,6 +79,19 @@ def test_an_unknown_volume_gets_no_recovery_steps_while_a_phone_is_silent():
         choose("s_onee", scan(silent="a"), None, "", writes=True)
 
 
+@pytest.mark.parametrize(
+    "found",
+    [
+        scan(set_aside("b"), silent="a"),
+        scan(state=("a", 1)),
+        scan(unreadable={VOLUME: "the NAS is off"}),
+    ],
+)
+def test_a_removed_stacks_volume_gets_recovery_steps(found):
+    with pytest.raises(OperationError, match="Next steps"):
+        choose(VOLUME, found, None, "", writes=False)
+
+
 def test_a_missing_source_is_named_before_the_lab_is_read(tmp_path):
     with pytest.raises(OperationError, match="sogn: No such file"):
         copy_files(None, parse(str(tmp_path / "sogn"), "music:/"), "", print, yes=True)
