@@ -165,7 +165,7 @@ class Report:
         plain = "; write $$ for a plain $" if any(self.unset.values()) else ""
         return (
             f"{self.source}: {what} no value, so cloudlet leaves {them} out; write {them} under "
-            f'the stack\'s variables, "" for an empty one, or '
+            f'the stack\'s variables or in the .env of a compose: folder, "" for an empty one, or '
             f"{as_secret(names[0] if len(names) == 1 else 'NAME')}{plain}"
         )
 
