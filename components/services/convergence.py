@@ -60,6 +60,7 @@ class Progress:
     - ``phones`` is the number of phones that a global service should run on. Swarm does not count a
       phone where its task has failed permanently.
     - ``placed`` has the id and node of the newest task of each replica with the current spec.
+    - ``outdated`` has the ids of the tasks that a running or paused update replaces.
     - ``failed`` maps the ids of failed tasks to their errors. ``given_up``: the service's restart
       policy does not restart one of them.
     - ``waiting`` is the scheduler's reason if a task cannot be scheduled.
@@ -81,6 +82,7 @@ class Progress:
     starting_tasks: frozenset[str] = frozenset()
     listed: frozenset[str] = frozenset()
     placed: frozenset[tuple[str, str]] = field(default=frozenset(), compare=False)
+    outdated: frozenset[str] = field(default=frozenset(), compare=False)
     watched_seconds: float = 0.0
     failed: Mapping[str, str] = field(default_factory=dict[str, str])
     given_up: bool = False
@@ -183,6 +185,11 @@ def assess(
         ),
         listed=frozenset(task["ID"] for task in tasks),
         placed=frozenset((task["ID"], node) for task in last if (node := task.get("NodeID"))),
+        outdated=frozenset(
+            task["ID"]
+            for task in tasks
+            if state in ("updating", "paused") and not same_spec(task["Spec"], template)
+        ),
         updating=state == "rollback_started" or (state == "updating" and not is_blocked),
         watched_seconds=_watched_seconds(service["Spec"]) if is_blocked else 0.0,
         failed=_failures(tasks, template, rolled_back=state in _ROLLED_BACK)

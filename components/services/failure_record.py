@@ -33,6 +33,8 @@ _HEALTH_ADVICE = (
 # Swarm deletes a failed task and its log after a quarter of a second, often before the log is read.
 # The next task fails within seconds, so the explanation waits this long for a log.
 LOG_TIMEOUT_SECONDS = 15.0
+# A stack trace arrives line by line, and may end with the error.
+_REST_OF_LOG_SECONDS = 1.0
 _LOG_LINES = 8
 
 
@@ -42,7 +44,8 @@ class FailureRecord:
     health check output, so these are read as soon as a task fails.
 
     ``errors`` are by task id. ``unhealthy`` counts failed health checks since the first poll.
-    Once a task has ended, the log is followed until ``streams`` closes.
+    Once a task has ended, the log is followed until ``streams`` closes. It omits the tasks that an
+    update replaces, because their lines would pass for those of the failed task.
     """
 
     manager: Engine
@@ -58,6 +61,7 @@ class FailureRecord:
     _check_read_at: float = float("-inf")
     _starting: frozenset[str] = frozenset()
     _placed: frozenset[tuple[str, str]] = frozenset()
+    _outdated: frozenset[str] = frozenset()
     _prober: Prober = field(default_factory=Prober)
 
     def probe(self, progress: Progress) -> Progress:
@@ -67,6 +71,7 @@ class FailureRecord:
 
     def add(self, progress: Progress) -> None:
         now = clock.now()
+        self._outdated |= progress.outdated
         # Swarm lists a failed task only briefly.
         vanished = dict.fromkeys(self._starting - progress.listed, ENDED_EARLY)
         failed = {**vanished, **progress.failed}
@@ -101,7 +106,10 @@ class FailureRecord:
         # polls. In all other cases, several logs have been read already.
         ran = not self.errors or not all(map(never_ran, self.errors.values()))
         timeout = LOG_TIMEOUT_SECONDS if progress.stop_message and ran else 0
+        had_lines = bool(self._followed)
         wait_until(self._read_log, timeout, every=0.1)
+        if self._followed and not had_lines:
+            clock.sleep(_REST_OF_LOG_SECONDS)
         check = self._check
         if progress.starting:
             found = self._prober.failure(self.manager) or last_failed_check(self.manager, self.name)
@@ -118,7 +126,7 @@ class FailureRecord:
     def _follow_log(self) -> None:
         self._followed = deque()
         with suppress(PhoneError):
-            log = follow_log(self.manager, f"/services/{self.name}", SEARCHED_LINES)
+            log = follow_log(self.manager, f"/services/{self.name}", SEARCHED_LINES, self._outdated)
             self._followed = self.streams.enter_context(log)
 
     def _read_log(self) -> bool:
@@ -127,6 +135,6 @@ class FailureRecord:
         if self._followed:
             return True
         with suppress(PhoneError):
-            lines = read_log(self.manager, f"/services/{self.name}", SEARCHED_LINES)
+            lines = read_log(self.manager, f"/services/{self.name}", SEARCHED_LINES, self._outdated)
             self._log = excerpt(lines, _LOG_LINES) or self._log
         return bool(self._log)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import nullcontext
+from io import BytesIO
 from typing import Any
 
 import pulumi
@@ -14,7 +15,7 @@ from cloudlet.program import checks
 from components.compose.model import ENDLESS
 from components.project.errors import CloudletError
 from components.remote.ssh import PhoneError
-from components.services import failure_record
+from components.services import failure_record, log_stream
 from components.services import waiting as converging
 from components.services.activity import busy, idle_seconds
 from components.services.verdict import REASON_TIMEOUT_SECONDS, STEADY_SECONDS
@@ -359,6 +360,46 @@ def test_a_paused_update_shows_the_log_even_if_swarm_never_listed_the_failed_tas
     with pytest.raises(PhoneError, match="the last lines of the log:\n  wrong key") as raised:
         converging.wait_converged(manager, "app")
     assert "health check" not in str(raised.value)
+
+
+@pytest.mark.parametrize("kind", ["polled", "followed", "terminal"])
+def test_the_old_versions_log_does_not_hide_why_the_new_one_fails(clock, monkeypatch, kind):
+    manager = after_update("paused", app(clock, error="exit (1)"))
+    old = {"ID": "old", "Slot": 2, "DesiredState": "running", "Status": {"State": "running"}}
+    old["Spec"] = {"ContainerSpec": {"Image": "app:old"}}
+    manager.answers["/tasks"] = [*manager.get("/tasks"), old]
+    fails_again = clock.now + (0 if kind == "followed" else DELAY)
+
+    def log(query):
+        lines = [("t1", "wrong key")] * (clock.now >= fails_again) + [("old", "GET /")] * 200
+        for task, line in lines:
+            details = f"com.docker.swarm.node.id=n,com.docker.swarm.task.id={task},tag=a+b "
+            text = f"{details if query.get('details') else ''}{line}\n".encode()
+            header = b"\1\0\0\0" + len(text).to_bytes(4, "big")
+            yield text if kind == "terminal" else header + text
+
+    if kind == "followed":
+        monkeypatch.setattr(log_stream, "in_background", lambda read: read())
+        manager.stream = lambda _path, **query: BytesIO(b"".join(log(query)))
+    else:
+        manager.request = lambda _method, _path, query: b"".join(log(query))
+    with pytest.raises(PhoneError, match=r"the last lines of the log:\n  wrong key$"):
+        converging.wait_converged(manager, "app")
+
+
+def test_a_stack_trace_that_is_just_arriving_is_shown_to_its_end(clock, monkeypatch):
+    arrivals = {"Traceback": clock.now + 12, "KeyError": clock.now + 12.5}
+
+    class Arriving:
+        def __iter__(self):
+            return (line for line, at in arrivals.items() if at <= clock.now)
+
+        def __bool__(self):
+            return any(self)
+
+    monkeypatch.setattr(failure_record, "follow_log", lambda *_: nullcontext(Arriving()))
+    with pytest.raises(PhoneError, match="log:\n  Traceback\n  KeyError"):
+        converging.wait_converged(after_update("paused", app(clock, error="exit (1)")), "app")
 
 
 def test_the_error_has_the_log_of_tasks_that_swarm_deletes_before_each_poll(clock, monkeypatch):

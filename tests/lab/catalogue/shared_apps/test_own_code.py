@@ -106,7 +106,8 @@ class TestReleases:
         with book.visited():
             failed = lab.up()
         assert "the old version runs again" in failed.output, failed.output
-        assert "No module named 'humanise'" in failed.output
+        assert "  ModuleNotFoundError: No module named 'humanise'" in failed.output, failed.output
+        assert "Booting worker" not in failed.output, failed.output
         assert book.ask()["title"] == "Guestbook"
 
     def test_a_new_dependency_is_installed(self, lab, book):
