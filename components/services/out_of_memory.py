@@ -1,0 +1,45 @@
+"""Finds out whether a task ran out of memory, and says so.
+
+The managers know only the exit code, and 137 stands for any SIGKILL. The task's phone has the fact
+for as long as it keeps the stopped container.
+"""
+
+from components.compose.units import format_exact_size
+from components.remote.engine_api import Engine
+from components.remote.ssh import PhoneError
+from components.remote.swarm_objects import TaskObject
+
+
+def was_killed(phone: Engine, container: str) -> bool:
+    """Returns whether Docker reports that the kernel killed a process of the container for lack of
+    memory. Returns False if the phone does not answer, or no longer has the container."""
+    if not container:
+        return False
+    try:
+        return bool(phone.get(f"/containers/{container}/json")["State"].get("OOMKilled"))
+    except PhoneError:
+        return False
+
+
+def limit_of(task: TaskObject) -> int:
+    """Returns the task's memory limit in bytes, or 0 if it has none."""
+    resources = task["Spec"].get("Resources") or {}
+    limits = resources.get("Limits") or {}
+    return limits.get("MemoryBytes", 0)
+
+
+def describe(limit: int) -> str:
+    """Returns the error of a task that ran out of memory. ``limit`` is 0 if it had none."""
+    if not limit:
+        return "out of memory (no limit)"
+    return f"out of memory (limit {format_exact_size(limit)})"
+
+
+def advice(limit: int) -> str:
+    """Returns what to do about a task that ran out of memory. ``limit`` is 0 if it had none."""
+    if not limit:
+        return "its phone's memory was full, so move or limit some of that phone's services"
+    return (
+        "write more memory under mem_limit or deploy.resources.limits, or under the stack's limits "
+        "in the lab's file"
+    )
