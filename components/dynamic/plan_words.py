@@ -65,6 +65,12 @@ def swarm_changes(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[
     for key in ("heartbeat", "certificate_expiry"):
         one, other = (int(each[key]) / SECOND for each in (olds, news))
         yield from difference(f"{key.replace('_', ' ')} in seconds", one, other)
+    yield from difference("task history", task_history(olds), task_history(news))
+
+
+def task_history(settings: Mapping[str, Any]) -> int:
+    """Returns how many tasks the swarm keeps of a replica. A state without the key stands for 1."""
+    return int(settings.get("task_history", 1))
 
 
 def connection_changes(olds: Any, news: Any) -> Iterator[str]:

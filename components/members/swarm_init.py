@@ -37,6 +37,10 @@ from . import addresses, quorum, taking_over
 RENEWAL_TIMEOUT_SECONDS = 60.0
 _HOUR = 3600 * SECOND
 FAULT_TOLERANT_MANAGERS = 3
+# How many tasks Swarm keeps of each replica, with their containers and logs. A rollback needs
+# three: the task that failed, the one that was to replace it, and the one of the old version.
+# Each further container would hold its files and its image on a phone's small disk.
+TASK_HISTORY = 3
 # Marks swarms that cloudlet created or adopted. cloudlet deletes no other swarm.
 MANAGED_LABEL = "cloudlet.swarm"
 # Settings that a swarm cannot change later, each with its key in the lab's config file.
@@ -81,6 +85,8 @@ class SwarmSettings:
             "certificate_expiry": str(self.certificate_expiry),
             "heartbeat": str(self.heartbeat),
             "data_path_port": self.data_path_port,
+            # An input, so that `up` updates a swarm that has a different limit.
+            "task_history": TASK_HISTORY,
         }
 
 
@@ -90,6 +96,7 @@ class _SettingsProps(TypedDict):
     certificate_expiry: str
     heartbeat: str
     data_path_port: float
+    task_history: NotRequired[float]
 
 
 class _Inputs(TypedDict):
@@ -375,7 +382,10 @@ def _renew_certificate(client: Engine) -> None:
 
 def _spec(settings: _SettingsProps, current: dict[str, Any]) -> dict[str, Any]:
     return {
-        "Orchestration": {**current.get("Orchestration", {}), "TaskHistoryRetentionLimit": 1},
+        "Orchestration": {
+            **current.get("Orchestration", {}),
+            "TaskHistoryRetentionLimit": TASK_HISTORY,
+        },
         "Dispatcher": {"HeartbeatPeriod": int(settings["heartbeat"])},
         "CAConfig": {
             **current.get("CAConfig", {}),

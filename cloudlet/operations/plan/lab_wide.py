@@ -5,6 +5,7 @@ from typing import Any, Final
 
 from cloudlet.pulumi_run.events import section
 from components.compose.units import SECOND, format_exact_duration
+from components.dynamic.plan_words import task_history
 from components.project import typed_passwords
 from components.project.redaction import SECRET
 
@@ -114,6 +115,7 @@ def _swarm(props: Props) -> Props:
         "heartbeat": duration("heartbeat"),
         "certificateExpiry": duration("certificate_expiry"),
         "tokenEpoch": props.get("token_epoch"),
+        "task history": task_history(props["settings"]),
     }
 
 

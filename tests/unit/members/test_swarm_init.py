@@ -53,7 +53,7 @@ def swarm(monkeypatch: pytest.MonkeyPatch) -> Swarm:
         }
     )
     made.spec = {
-        "Orchestration": {"TaskHistoryRetentionLimit": 1},
+        "Orchestration": {"TaskHistoryRetentionLimit": swarm_init.TASK_HISTORY},
         "Dispatcher": {"HeartbeatPeriod": 20_000_000_000},
         "CAConfig": {"NodeCertExpiry": 31_536_000_000_000_000},
     }
@@ -87,6 +87,20 @@ def test_a_swarm_with_few_managers_renews_the_first_certificate_for_its_full_exp
     PROVIDER.create(props("m1"))
     assert swarm.log == ["m1: POST /swarm/init", "m1: POST /swarm/update"]
     assert swarm.bodies[1]["CAConfig"] == {"NodeCertExpiry": 1, "ForceRotate": 1}
+
+
+def test_a_plain_up_makes_a_released_swarm_keep_its_failed_tasks(
+    swarm: Swarm, capsys: pytest.CaptureFixture[str]
+) -> None:
+    news = props(settings=swarm_init.SwarmSettings(heartbeat=20_000_000_000).to_inputs())
+    plan = PROVIDER.diff(SWARM, props(), news)
+    assert plan.changes
+    assert not plan.replaces
+    assert "swarm: task history 1 → 3" in capsys.readouterr().out
+    updated = PROVIDER.update(SWARM, props(), news)
+    assert swarm.log == ["m1: POST /swarm/update"]
+    assert swarm.bodies[0]["Orchestration"] == {"TaskHistoryRetentionLimit": 3}
+    assert not PROVIDER.diff(SWARM, updated.outs, news).changes
 
 
 def test_managers_of_two_swarms_are_named(swarm: Swarm) -> None:
