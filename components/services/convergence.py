@@ -43,7 +43,8 @@ ENDS = (
 )
 # Swarm rejects a task with this error, for example after its node is demoted.
 _NO_LONGER_FITS = "no longer meets constraints"
-_JOBS = {"ReplicatedJob", "GlobalJob"}
+# The states of an update that has neither completed nor been rolled back.
+IN_PROGRESS = ("updating", "paused")
 _ROLLED_BACK = ("rollback_completed", "rollback_paused", "rollback_started")
 
 
@@ -134,80 +135,125 @@ def assess(
     if schedule_of(service["Spec"]):
         # Nothing waits for the runs of a scheduled job.
         return Progress(running=0, desired=0, updating=False)
-    periodic = is_periodic(service["Spec"])
     waits_for_down_nodes = _waits_only_for({*down, *absent}, tasks)
     service, tasks = _without_nodes(service, tasks, absent)
-    if "Global" in service["Spec"]["Mode"]:
-        # Nothing replaces such a task, so Swarm lists it forever.
-        tasks = [task for task in tasks if _NO_LONGER_FITS not in task["Status"].get("Err", "")]
-    template = service["Spec"]["TaskTemplate"]
-    job = bool(_JOBS & service["Spec"]["Mode"].keys())
-    if job:
-        run = iteration(service.get("JobStatus"))
-        tasks = [task for task in tasks if iteration(task) == run]
-    current = [
-        task
-        for task in tasks
-        if task["DesiredState"] == (COMPLETED if job else "running")
-        and same_spec(task["Spec"], template)
-    ]
-    last = [task for task in last_of_each(tasks) if same_spec(task["Spec"], template)]
-    ended = sum(is_completed(task, job=job) for task in last)
-    desired = _count_desired(service, tasks, ended)
-    ended = min(ended, desired)
-    running = sum(task["Status"]["State"] == "running" for task in current)
-    update = service.get("UpdateStatus") or {}
-    state = update.get("State", "")
-    resting = sum(
-        task["DesiredState"] == task["Status"]["State"] == "ready" for task in last if periodic
-    )
-    if state == "paused" and (ended == desired or (periodic and len(last) >= desired)):
+    tasks = _relevant_tasks(service, tasks)
+    spec = service["Spec"]
+
+    current = _current_tasks(spec, tasks)
+    newest = _with_current_spec(spec, last_of_each(tasks))
+    completed = sum(is_completed(task, job=_is_job(spec)) for task in newest)
+    desired = _count_desired(service, tasks, completed)
+    ended = min(completed, desired)
+    resting = _count_resting(spec, newest)
+
+    state = update_state(service)
+    if state == "paused" and _ends_as_intended(spec, newest, ended=ended, desired=desired):
         # Swarm pauses an update if its tasks end early, even if they should end.
         state = "completed"
     is_blocked = state == "updating" and waits_for_down_nodes
-    is_stopping = any(
-        task["DesiredState"] in ("shutdown", "remove") and task["Status"]["State"] == "running"
-        for task in tasks
-    )
+
     return Progress(
-        # For a moment, more tasks may run: an update may start the new ones first.
-        running=running + min(ended + resting, max(0, desired - running)),
+        running=_count_running(current, idle=ended + resting, desired=desired),
         desired=desired,
         ended=ended,
         resting=resting,
         serving=sum(is_serving(task) and task.get("NodeID") not in down for task in tasks),
-        job=job,
+        job=_is_job(spec),
         version=_version(state),
         phones=_count_phones(service, tasks, desired),
-        preparing=sum(task["Status"]["State"] == "preparing" for task in current),
-        starting_tasks=frozenset(
-            task["ID"] for task in current if task["Status"]["State"] == "starting"
-        ),
+        preparing=len(_ids_in_state(current, "preparing")),
+        starting_tasks=_ids_in_state(current, "starting"),
         listed=frozenset(task["ID"] for task in tasks),
-        placed=frozenset((task["ID"], node) for task in last if (node := task.get("NodeID"))),
-        outdated=frozenset(
-            task["ID"]
-            for task in tasks
-            if state in ("updating", "paused") and not same_spec(task["Spec"], template)
-        ),
-        updating=state == "rollback_started" or (state == "updating" and not is_blocked),
-        watched_seconds=_watched_seconds(service["Spec"]) if is_blocked else 0.0,
-        failed=_failures(tasks, template, rolled_back=state in _ROLLED_BACK)
-        | ({} if job or periodic else _unexpected_exits(tasks, template)),
-        given_up=state in ("", "completed") and any(map(is_given_up, last)),
-        waiting=next(
-            (
-                _with_ports(reason, service["Spec"])
-                for task in current
-                if task["Status"]["State"] == "pending"
-                and (reason := task["Status"].get("Err"))
-                # The old task may keep the port for its whole stop_grace_period.
-                and not (is_stopping and _HOST_PORT in reason)
-            ),
-            "",
-        ),
-        stop_message=_stop_message(state, update.get("Message", "")),
+        placed=frozenset((task["ID"], node) for task in newest if (node := task.get("NodeID"))),
+        outdated=_outdated(spec, tasks) if state in IN_PROGRESS else frozenset(),
+        updating=state in ("updating", "rollback_started") and not is_blocked,
+        watched_seconds=_watched_seconds(spec) if is_blocked else 0.0,
+        failed=_errors(spec, tasks, rolled_back=state in _ROLLED_BACK),
+        given_up=state in ("", "completed") and any(map(is_given_up, newest)),
+        waiting=_scheduling_error(spec, tasks),
+        stop_message=_stop_message(state, service),
     )
+
+
+def update_state(service: ServiceObject) -> str:
+    """Returns the state of the service's last update; empty if that replaced no task."""
+    status = service.get("UpdateStatus") or {}
+    return status.get("State", "")
+
+
+def _is_job(spec: ServiceSpec) -> bool:
+    return "ReplicatedJob" in spec["Mode"] or "GlobalJob" in spec["Mode"]
+
+
+def _relevant_tasks(service: ServiceObject, tasks: Sequence[TaskObject]) -> Sequence[TaskObject]:
+    if "Global" in service["Spec"]["Mode"]:
+        # Nothing replaces such a task, so Swarm lists it forever.
+        return [task for task in tasks if _NO_LONGER_FITS not in task["Status"].get("Err", "")]
+    if _is_job(service["Spec"]):
+        latest_run = iteration(service.get("JobStatus"))
+        return [task for task in tasks if iteration(task) == latest_run]
+    return tasks
+
+
+def _with_current_spec(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> list[TaskObject]:
+    return [task for task in tasks if same_spec(task["Spec"], spec["TaskTemplate"])]
+
+
+def _current_tasks(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> list[TaskObject]:
+    """Returns the tasks with the current spec that Swarm wants to run now."""
+    desired_state = COMPLETED if _is_job(spec) else "running"
+    wanted = [task for task in tasks if task["DesiredState"] == desired_state]
+    return _with_current_spec(spec, wanted)
+
+
+def _outdated(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> frozenset[str]:
+    template = spec["TaskTemplate"]
+    return frozenset(task["ID"] for task in tasks if not same_spec(task["Spec"], template))
+
+
+def _ids_in_state(tasks: Sequence[TaskObject], state: str) -> frozenset[str]:
+    return frozenset(task["ID"] for task in tasks if task["Status"]["State"] == state)
+
+
+def _count_resting(spec: ServiceSpec, newest: Sequence[TaskObject]) -> int:
+    if not is_periodic(spec):
+        return 0
+    return sum(task["DesiredState"] == task["Status"]["State"] == "ready" for task in newest)
+
+
+def _count_running(current: Sequence[TaskObject], *, idle: int, desired: int) -> int:
+    """Counts the running tasks. ``idle`` ones, which have ended or rest, make up for the others."""
+    running = sum(task["Status"]["State"] == "running" for task in current)
+    if running >= desired:
+        # For a moment, more tasks may run: an update may start the new ones first.
+        return running
+    return min(running + idle, desired)
+
+
+def _ends_as_intended(
+    spec: ServiceSpec, newest: Sequence[TaskObject], *, ended: int, desired: int
+) -> bool:
+    """Returns whether all replicas have completed, or all of a periodic service are updated."""
+    if ended == desired:
+        return True
+    return is_periodic(spec) and len(newest) >= desired
+
+
+def _scheduling_error(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> str:
+    for task in _current_tasks(spec, tasks):
+        reason = task["Status"].get("Err")
+        if task["Status"]["State"] != "pending" or not reason:
+            continue
+        if _HOST_PORT in reason and any(map(_is_stopping, tasks)):
+            # The old task may keep the port for its whole stop_grace_period.
+            continue
+        return _with_ports(reason, spec)
+    return ""
+
+
+def _is_stopping(task: TaskObject) -> bool:
+    return task["DesiredState"] in ("shutdown", "remove") and task["Status"]["State"] == "running"
 
 
 def _without_nodes(
@@ -314,7 +360,14 @@ def _count_phones(service: ServiceObject, tasks: Sequence[TaskObject], desired: 
 def _version(state: str) -> str:
     if state in _ROLLED_BACK:
         return "the old version"
-    return "the new version" if state in ("updating", "paused") else ""
+    return "the new version" if state in IN_PROGRESS else ""
+
+
+def _errors(spec: ServiceSpec, tasks: Sequence[TaskObject], *, rolled_back: bool) -> dict[str, str]:
+    errors = _failures(tasks, spec["TaskTemplate"], rolled_back=rolled_back)
+    if not _is_job(spec) and not is_periodic(spec):
+        errors.update(_unexpected_exits(tasks, spec["TaskTemplate"]))
+    return errors
 
 
 def _failures(
@@ -340,7 +393,9 @@ def _unexpected_exits(tasks: Sequence[TaskObject], template: TaskSpec) -> dict[s
     }
 
 
-def _stop_message(state: str, message: str) -> str:
+def _stop_message(state: str, service: ServiceObject) -> str:
+    status = service.get("UpdateStatus") or {}
+    message = status.get("Message", "")
     if state in _ROLLED_BACK:
         return f"the update failed and was rolled back ({message}); {retry_hint()}"
     if state == "paused":

@@ -27,7 +27,14 @@ from components.remote.swarm_api import (
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 
 from .activity import Work, busy, idle_seconds
-from .convergence import Progress, assess, first_start_seconds, retry_hint
+from .convergence import (
+    IN_PROGRESS,
+    Progress,
+    assess,
+    first_start_seconds,
+    retry_hint,
+    update_state,
+)
 from .convergence import start_seconds as healthy_after
 from .explanation import explain
 from .failure_record import FailureRecord
@@ -62,7 +69,6 @@ FRESH_SECONDS = 20.0
 ROLLBACK_TIMEOUT_SECONDS = 120.0
 # Tests shorten the timeout of a rollout with this.
 _TIMEOUT_VARIABLE = "CLOUDLET_ROLLOUT_TIMEOUT"
-_IN_PROGRESS = ("updating", "paused")
 _ROLLED_BACK = ("rollback_completed", "rollback_paused")
 # Part of the scheduler's error for a node that is not ready.
 _UNAVAILABLE = "not available"
@@ -193,7 +199,7 @@ class _Observer:
         self.service = inspect_service(manager, name)
         self.failures = FailureRecord(manager=manager, name=name, streams=logs)
         self._work = work
-        has_stopped = _update_state(self.service) in ("paused", *_ROLLED_BACK)
+        has_stopped = update_state(self.service) in ("paused", *_ROLLED_BACK)
         self._ignores_update = ignores_earlier_update and has_stopped
         self._placed: frozenset[tuple[str, str]] = frozenset()
         self._ever_placed: set[tuple[str, str]] = set()
@@ -246,7 +252,7 @@ def resume(manager: Engine, name: str, *, as_seen: bool, rolls_back: bool) -> No
         PhoneError: the last update was rolled back, so the old version runs instead of the new one.
     """
     service = inspect_service(manager, name)
-    state = _update_state(service)
+    state = update_state(service)
     if state == "paused" and rolls_back and not as_seen and _can_roll_back(service):
         return
     if state == "paused" or (as_seen and state in _ROLLED_BACK):
@@ -280,9 +286,9 @@ def roll_back(manager: Engine, name: str) -> str:
     """
     service = inspect_service(manager, name)
     # Swarm completes an update regardless of a health check that is hidden from it.
-    is_unchecked = _update_state(service) == "completed" and _can_roll_back(service)
+    is_unchecked = update_state(service) == "completed" and _can_roll_back(service)
     is_unchecked = is_unchecked and bool(hidden_test(service["Spec"]["TaskTemplate"]))
-    if (is_unchecked or _update_state(service) in _IN_PROGRESS) and service.get("PreviousSpec"):
+    if (is_unchecked or update_state(service) in IN_PROGRESS) and service.get("PreviousSpec"):
         manager.post(
             f"/services/{name}/update",
             service["Spec"],
@@ -291,11 +297,11 @@ def roll_back(manager: Engine, name: str) -> str:
         )
 
     def has_settled() -> bool:
-        return _update_state(inspect_service(manager, name)) != "rollback_started"
+        return update_state(inspect_service(manager, name)) != "rollback_started"
 
     wait_until(has_settled, ROLLBACK_TIMEOUT_SECONDS, every=0.5)
     service = inspect_service(manager, name)
-    state = _update_state(service)
+    state = update_state(service)
     if state not in (*_ROLLED_BACK, "rollback_started"):
         return ""
     if state != "rollback_completed":
@@ -330,8 +336,3 @@ def _explain_old_version(manager: Engine, name: str, state: str, logs: ExitStack
 def _can_roll_back(service: ServiceObject) -> bool:
     before = service.get("PreviousSpec")
     return bool(before) and before["TaskTemplate"] != service["Spec"]["TaskTemplate"]
-
-
-def _update_state(service: ServiceObject) -> str:
-    status = service.get("UpdateStatus") or {}
-    return status.get("State", "")
