@@ -97,7 +97,7 @@ class Comparison:
             sent=sent,
             removed=[it for it in databases.outermost(removed) if it not in self.wanted],
             blocking=sorted(removed.intersection(sent)),
-            set_aside=sorted({*sent, *removed} & at_risk),
+            set_aside=sorted({*sent, *removed} & (at_risk | same)),
             kept=dict(sorted(kept.items())),
             spared=left,
             written=written | {path: self.written.get(path, {UNFINISHED}) for path in waiting},

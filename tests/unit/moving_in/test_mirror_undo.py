@@ -32,3 +32,30 @@ def test_the_old_code_returns_and_the_next_up_goes_on(phone, tmp_path, monkeypat
         app.write({"d/main.py": b"mended"})
         assert app.up() == ""
         assert files_in(app.volume()) == files_in(app.folder / "d") | {"rows": b"ada"}
+
+
+@pytest.fixture
+def app(phone, tmp_path, monkeypatch):
+    with on_phone(phone, tmp_path, monkeypatch) as made:
+        monkeypatch.setattr(mirror_undo, "connect", importer.connect)
+        made.describe(chosen("mirror", "./d"))
+        yield made
+
+
+def undo(app):
+    storage = json.dumps(last_deployment.storage_of(app.deployed, "web", {}, app.edits))
+    (line,) = mirror_undo.undo(json.loads(storage), {"phone-7": app.wired.host})
+    return line
+
+
+@pytest.mark.parametrize("read_only", [False, True])
+def test_a_file_whose_mode_alone_has_changed_survives_the_undo(app, read_only):
+    app.describe(chosen("mirror", "./d", read_only=read_only))
+    app.write({"d/main.py": b"good", "d/run.sh": b"run", "d/logo.png": LARGE})
+    app.up()
+    before = files_in(app.volume())
+    (app.folder / "d/run.sh").chmod(0o755)
+    app.write({"d/main.py": b"typo"})
+    app.up()
+    undo(app)
+    assert files_in(app.volume()) == before
