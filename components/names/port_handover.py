@@ -18,12 +18,12 @@ from components.pulumi_compat import recorded_inputs
 from components.remote.engine_api import EngineError
 from components.remote.swarm_api import Access, inspect_service, manager_of, update_spec
 from components.remote.swarm_objects import PortSpec, ServiceSpec
-from components.services import stopping, updating
+from components.services import holds, stopping
+from components.services.holds import Hold
 
 from .proxy import PORTS, STACK
 
 _PROXY = f"{STACK}_proxy"
-_LABEL = "cloudlet.stopped-for-ports"
 # Pulumi may delete the service that has the port at the same time.
 _PORT_PAUSES = (2, 4, 8, 16)
 
@@ -98,14 +98,14 @@ def _stop_proxy(props: _Inputs) -> dict[str, str]:
 
 
 def _without_ports(spec: ServiceSpec) -> None:
-    updating.stop(spec, has_ended=False, label=_LABEL)
+    holds.begin(spec, Hold.PORTS)
     # Swarm refuses a port of the routing mesh even if a service without tasks has it.
     spec.get("EndpointSpec", {}).pop("Ports", None)
 
 
 def _with_ports(spec: ServiceSpec) -> None:
-    if _LABEL in spec["Labels"]:
-        updating.resume(spec, "", _LABEL)
+    if Hold.PORTS in holds.of(spec):
+        holds.end(spec, Hold.PORTS)
         spec.setdefault("EndpointSpec", {})["Ports"] = [
             PortSpec(Protocol="tcp", TargetPort=it, PublishedPort=it, PublishMode="host")
             for it in PORTS

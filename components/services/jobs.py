@@ -35,8 +35,6 @@ from .docker_spec import constraints_of, set_constraints
 from .task_records import COMPLETED, FAILED, created_at, is_wanted
 
 RunResult = Literal["waiting", "running", "unreachable", "succeeded", "failed"]
-# The labels with which `update`, `move` and the like stop a service begin with this.
-_HOLD_LABELS = "cloudlet.stopped-for-"
 _KEPT_RESULTS = 10
 _ERRORS = {
     "succeeded": "",
@@ -215,7 +213,6 @@ def hold(spec: ServiceSpec) -> None:
 
 
 def release(spec: ServiceSpec) -> None:
-    """Lets a held job run on its schedule again, unless a label of another hold remains."""
-    if not any(label.startswith(_HOLD_LABELS) for label in spec["Labels"]):
-        spec["Mode"] = {"Replicated": {"Replicas": 0}}
-        set_constraints(spec, [it for it in constraints_of(spec) if it != NOWHERE])
+    """Lets a held job run on its schedule again."""
+    spec["Mode"] = {"Replicated": {"Replicas": 0}}
+    set_constraints(spec, [it for it in constraints_of(spec) if it != NOWHERE])

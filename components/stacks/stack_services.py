@@ -14,7 +14,7 @@ from components.images.update_record import Stage, Update
 from components.moving_in.last_deployment import storage_of
 from components.project.own_program import is_in_code
 from components.remote.swarm_objects import ServiceSpec
-from components.services import idle, spec_changes, spec_secrets, updating
+from components.services import holds, idle, spec_changes, spec_secrets, updating
 from components.services.adoption import idle_service
 from components.services.docker_spec import (
     ServiceReferences,
@@ -230,7 +230,7 @@ def _adapt_to_update(update: Update | None, name: str, service: Service) -> tupl
     if update is None:
         return service, ""
     if update.holds_services:
-        return updating.held(service), updating.HELD
+        return holds.for_update(service), updating.HELD
     if update.stage is not Stage.TRYING:
         return service, updating.STARTING
     if name in update.health_checked:

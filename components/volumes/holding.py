@@ -13,18 +13,15 @@ from components.remote.engine_api import Engine
 from components.remote.ssh import Host
 from components.remote.swarm_api import update_spec
 from components.remote.swarm_objects import ServiceSpec
-from components.services import updating
+from components.services import holds
+from components.services.holds import Hold
 
 from . import image_records, in_swarm
 from .image_history import is_same_image
 from .version_messages import describe_held_service
 from .version_model import Downgrade, PlannedService
 
-# Stores a held service's replica count. Only the downgrade check of `up` removes the label.
-HELD_LABEL = "cloudlet.stopped-for-newer-data"
-# Likewise for `up --renew`, which removes it unless it is killed.
-RENEWAL_LABEL = "cloudlet.stopped-for-renewal"
-_LABELS = {HELD_LABEL, RENEWAL_LABEL}
+_ENDED_BY_ADMISSION = (Hold.NEWER_DATA, Hold.RENEWAL)
 
 
 def before_labels(
@@ -59,7 +56,7 @@ def hold(manager: Engine, findings: Iterable[Downgrade], echo: Callable[[str], N
     """Scales services whose image is too old for their data to zero replicas, until :func:`release`
     is called or `up` changes their image."""
     for finding in findings:
-        change = partial(updating.stop, has_ended=False, label=HELD_LABEL)
+        change = partial(holds.begin, hold=Hold.NEWER_DATA)
         update_spec(manager, f"/services/{finding.service}", change)
         reason = describe_held_service(finding)
         echo(f"{reason}, so it stays stopped until `{hint('up')}` deploys a version")
@@ -71,18 +68,17 @@ def admitted(planned: Iterable[PlannedService], specs: Collection[ServiceSpec]) 
     images = {
         spec["Name"]: spec["TaskTemplate"]["ContainerSpec"]["Image"]
         for spec in specs
-        if _LABELS.intersection(spec.get("Labels") or ())
+        if any(reason in _ENDED_BY_ADMISSION for reason in holds.of(spec))
     }
     held = (it for it in planned if it.service in images)
     return [it.service for it in held if is_same_image(images[it.service], it.image)]
 
 
 def release(manager: Engine, service: str) -> None:
-    """Restores the replica count of an :func:`admitted` service."""
+    """Starts an :func:`admitted` service, unless a different command holds it, too."""
 
     def change(spec: ServiceSpec) -> None:
-        for label in _LABELS.intersection(spec["Labels"]):
-            updating.resume(spec, "", label)
-            spec["Labels"].pop(label, None)
+        for reason in _ENDED_BY_ADMISSION:
+            holds.end(spec, reason)
 
     update_spec(manager, f"/services/{service}", change)

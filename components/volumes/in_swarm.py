@@ -13,12 +13,10 @@ from components.remote.engine_api import Engine, suppress_status
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id, update_node, update_spec
 from components.remote.swarm_objects import NodeSpec, ServiceSpec
-from components.services import updating
+from components.services import holds
 from components.services.disk_marks import mounts_of
 from components.services.docker_spec import constraints_of, set_constraints
-
-# Stores the replica count of a service that `move`, `restore` or `cp` has stopped.
-STOPPED_LABEL = "cloudlet.stopped-for-move"
+from components.services.holds import Hold
 
 
 class RecordChangedError(PhoneError):
@@ -82,30 +80,34 @@ def services_of(manager: Engine, volumes: Collection[str]) -> dict[str, ServiceS
     }
 
 
-def stopped(manager: Engine, volumes: Collection[str], label: str = STOPPED_LABEL) -> list[str]:
+def stopped(manager: Engine, volumes: Collection[str], hold: Hold = Hold.MOVE) -> list[str]:
     """Returns the services that cloudlet has stopped to work on the data in ``volumes``."""
     found = services_of(manager, volumes)
-    return sorted(name for name, spec in found.items() if label in spec["Labels"])
+    return sorted(name for name, spec in found.items() if hold in holds.of(spec))
 
 
 def resume(
-    manager: Engine, volumes: Collection[str], label: str = STOPPED_LABEL, *, pins: bool = False
+    manager: Engine, volumes: Collection[str], hold: Hold = Hold.MOVE, *, pins: bool = False
 ) -> list[str]:
-    """Restarts the :func:`stopped` services, and returns their names. With ``pins``, it ties them
-    to the volumes' primary phones: one of an older release, or made by hand, is not tied yet."""
+    """Ends the hold on the :func:`stopped` services, and returns those that have no other, and so
+    start. With ``pins``, it ties them to the volumes' primary phones: one of an older release, or
+    made by hand, is not tied yet."""
 
     def change(spec: ServiceSpec) -> None:
-        updating.resume(spec, "", label)
-        spec["Labels"].pop(label, None)
+        holds.end(spec, hold)
         if pins and "Replicated" in spec["Mode"]:
             own = constraints_of(spec)
             own += [it for it in map(home_constraint, mounted(spec, volumes)) if it not in own]
             set_constraints(spec, own)
 
-    services = stopped(manager, volumes, label)
-    for service in services:
-        update_spec(manager, f"/services/{service}", change)
-    return services
+    started: list[str] = []
+    for name, spec in sorted(services_of(manager, volumes).items()):
+        before = holds.of(spec)
+        if hold in before:
+            update_spec(manager, f"/services/{name}", change)
+        if before == [hold]:
+            started.append(name)
+    return started
 
 
 def mounted(spec: ServiceSpec, volumes: Collection[str]) -> list[str]:

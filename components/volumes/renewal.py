@@ -15,11 +15,11 @@ from components.remote import host_cache
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_objects import ServiceSpec
-from components.services import job_runs, stopping, updating
+from components.services import holds, job_runs, stopping
 from components.services.disk_marks import mounts_of
+from components.services.holds import Hold
 
 from . import in_swarm, replacing
-from .holding import RENEWAL_LABEL
 
 
 def _stack_of(spec: ServiceSpec) -> str:
@@ -58,7 +58,7 @@ def renew(manager: Engine, spec: ServiceSpec) -> bool:
     any; the caller must then send ``spec``, all within :func:`resuming_users`."""
     if not (volumes := wanted(spec)):
         return False
-    stop = partial(updating.stop, has_ended=False, label=RENEWAL_LABEL)
+    stop = partial(holds.begin, hold=Hold.RENEWAL)
     for name, user in in_swarm.services_of(manager, volumes).items():
         job_runs.stop(manager, name, stop)
         stopping.await_no_tasks(manager, user)
@@ -82,7 +82,7 @@ def resuming_users(manager: Engine, spec: ServiceSpec) -> Generator[None]:
         if volumes:
             # A second failure must not hide the first.
             with suppress(PhoneError):
-                in_swarm.resume(manager, volumes, RENEWAL_LABEL)
+                in_swarm.resume(manager, volumes, Hold.RENEWAL)
         raise
     if volumes:
-        in_swarm.resume(manager, volumes, RENEWAL_LABEL)
+        in_swarm.resume(manager, volumes, Hold.RENEWAL)

@@ -11,7 +11,7 @@ from components.images import image_lock, tag_versions
 from components.images.lock_file import StackLock
 from components.remote.swarm_objects import ContainerSpec, ServiceSpec
 from components.services.docker_spec import constraints_of
-from components.services.updating import STOPPED_LABEL
+from components.services.holds import Hold
 
 from .image_history import OTHER_DATA, ImageOrigin, is_same_tag
 from .version_model import DeployedService, PlannedService
@@ -57,7 +57,7 @@ def deployed(specs: Iterable[ServiceSpec]) -> list[DeployedService]:
             service = DeployedService(
                 service=spec["Name"],
                 stack=stack,
-                image="" if STOPPED_LABEL in labels else image,
+                image="" if Hold.UPDATE in labels else image,
                 mounts={**mounts, OTHER_DATA + stack: ""},
                 is_running=spec["Mode"].get("Replicated", {}).get("Replicas") != 0,
                 is_as_written=is_same_tag(labels.get(IMAGE_LABEL, ""), image),

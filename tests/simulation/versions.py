@@ -9,7 +9,7 @@ from functools import partial
 
 from cloudlet.operations.errors import OperationError
 from components.images.update_record import Update
-from components.services.updating import STOPPED_LABEL
+from components.services.holds import Hold
 from components.volumes import image_records
 from components.volumes.admission import DowngradeCheck, Policy
 from components.volumes.image_history import ImageOrigin
@@ -114,7 +114,7 @@ class Versions:
             self.admit_unless_refused()
         is_held = bool(files.pending and files.pending.holds_services)
         is_current = swarm.version == files.version and swarm.service["Name"] == files.service
-        if not is_current or files.pending or STOPPED_LABEL in swarm.service["Labels"]:
+        if not is_current or files.pending or Hold.UPDATE in swarm.service["Labels"]:
             self._manager()
             self.start(files.version, is_held=is_held)
             if not is_held:
@@ -124,7 +124,7 @@ class Versions:
         if version != self._accepting:
             self._accepting = 0
         spec = partial(service_spec, self.files.service, version)
-        self._lab.swarm.service = spec(0, {STOPPED_LABEL: "1"}) if is_held else spec()
+        self._lab.swarm.service = spec(0, {Hold.UPDATE: "1"}) if is_held else spec()
         self._lab.swarm.stir()
 
     def try_renamed_volume(self):

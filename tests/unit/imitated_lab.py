@@ -37,7 +37,8 @@ from components.placement.groups import volume_groups
 from components.placement.pipeline import Ingress, place
 from components.remote import engine_api, scripts, ssh, swarm_api
 from components.remote.ssh import Host, PhoneError, UnreachableError
-from components.services import updating
+from components.services import holds
+from components.services.holds import Hold
 from components.volumes import writers
 from components.volumes.admission import DowngradeCheck, Policy
 from components.volumes.folder_record import FolderRecord
@@ -312,7 +313,7 @@ class ImitatedLab:
             name: services.RunningService(
                 stack=spec["Labels"][NAMESPACE_LABEL],
                 image=spec["TaskTemplate"]["ContainerSpec"]["Image"],
-                is_stopped=updating.STOPPED_LABEL in spec["Labels"],
+                is_stopped=Hold.UPDATE in spec["Labels"],
             )
             for name, spec in self.swarm.items()
         }
@@ -529,5 +530,5 @@ class ImitatedLab:
                     "TaskTemplate": wanted,
                 }
             if update and update.holds_services:
-                updating.stop(self.swarm[name], has_ended=False)
+                holds.begin(self.swarm[name], Hold.UPDATE)
             self.rolled_out[name] = self.planned[name]

@@ -35,8 +35,9 @@ from components.project.own_program import record_in_code
 from components.remote import logins, streams
 from components.remote.ssh import Host, PhoneError
 from components.run import begin_run
-from components.services import updating, waiting
+from components.services import holds, waiting
 from components.services.docker_spec import ServiceReferences, service_spec
+from components.services.holds import Hold
 from components.volumes import admission, volume_labels, writers
 from components.volumes.admission import Policy
 from components.volumes.volume_homes import VolumesProvider
@@ -374,7 +375,7 @@ class ScriptedLab(ImitatedLab):
             name = f"{spec.name}_{key}"
             wanted = service_spec(service, self.planned[name], [], around)
             if update and update.holds_services:
-                updating.stop(wanted, has_ended=False)
+                holds.begin(wanted, Hold.UPDATE)
             # Pulumi does not see what others have done to an unchanged service.
             if update or name not in self.swarm or self._sent.get(name) != wanted:
                 self._sent[name], self.swarm[name] = wanted, copy.deepcopy(wanted)

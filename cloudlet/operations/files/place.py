@@ -15,6 +15,7 @@ from components.project.hints import hint, option_hint
 from components.remote.ssh import Host
 from components.remote.swarm_api import NoManagerError
 from components.remote.swarm_objects import ServiceSpec
+from components.services.holds import Hold
 from components.transfer.entries import ROOT_USER
 from components.volumes import advice, choosing, in_swarm, inventory
 from components.volumes.decision import DataState, decide
@@ -51,7 +52,7 @@ def find(lab: DeployedLab, request: CopyRequest, phone: str) -> CopyTarget:
         host=found.hosts[copy.phone],
         copy=copy,
         user=_service_user(specs),
-        is_interrupted=any(in_swarm.STOPPED_LABEL in spec["Labels"] for spec in specs),
+        is_interrupted=any(Hold.MOVE in spec["Labels"] for spec in specs),
     )
 
 

@@ -15,8 +15,9 @@ from components.images.image_lock import Lock, Locked, find
 from components.images.update_record import Versions
 from components.remote.engine_api import Engine, EngineError, engine
 from components.remote.swarm_api import inspect_service, name_of, nodes_by_id, update_spec
-from components.services import job_runs, one_time, stopping, updating
+from components.services import holds, job_runs, one_time, stopping, updating
 from components.services.convergence import assess
+from components.services.holds import Hold
 from components.services.task_records import tasks_by_service
 from components.services.verdict import PULL_TIMEOUT_SECONDS
 from components.volumes import in_swarm
@@ -56,7 +57,7 @@ def read(manager: Engine) -> dict[str, RunningService]:
             stack=labels[NAMESPACE_LABEL],
             image=container["Image"],
             has_ended=has_ended,
-            is_stopped=updating.STOPPED_LABEL in labels,
+            is_stopped=Hold.UPDATE in labels,
             is_serving=progress.running > 0 and not progress.ended and not progress.job,
             phones=sorted(phone for phone in nodes.values() if phone in phones),
         )
@@ -90,7 +91,7 @@ def stop(manager: Engine, stack: str, changing: Collection[str]) -> None:
     own = {name: it for name, it in read(manager).items() if it.stack == stack}
     names = [name for name, it in own.items() if not it.has_ended or name in changing]
     for name in names:
-        change = partial(updating.stop, has_ended=own[name].has_ended)
+        change = partial(holds.begin, hold=Hold.UPDATE, has_ended=own[name].has_ended)
         job_runs.stop(manager, name, change)
     for name in names:
         stopping.await_no_tasks(manager, inspect_service(manager, name)["Spec"])

@@ -7,10 +7,12 @@ from cloudlet.operations.errors import OperationError
 from components.compose.units import SECOND
 from components.project.polling import wait_until
 from components.remote.ssh import Host
-from components.services import job_runs, jobs, stopping, updating
+from components.remote.swarm_api import update_spec
+from components.services import holds, job_runs, jobs, stopping
+from components.services.holds import Hold
 from components.services.task_records import is_wanted
 from components.volumes import in_swarm, on_phones, unnamed
-from components.volumes.in_swarm import STOPPED_LABEL, services_of
+from components.volumes.in_swarm import services_of
 
 from .homes import Homes
 
@@ -50,8 +52,12 @@ def stop(found: Homes, holders: Holders, echo: Callable[[str], None]) -> None:
                 tasks = manager.get("/tasks", filters={"service": [name]})
                 if any(map(is_wanted, tasks)) or jobs.schedule_of(spec):
                     echo(f"stopping {name}")
-                    change = partial(updating.stop, has_ended=False, label=STOPPED_LABEL)
+                    change = partial(holds.begin, hold=Hold.MOVE)
                     job_runs.stop(manager, name, change, echo)
+                elif holds.of(spec):
+                    # The other hold may end before the work on the volume does.
+                    change = partial(holds.begin, hold=Hold.MOVE)
+                    update_spec(manager, f"/services/{name}", change)
                 if jobs.schedule_of(spec):
                     # A run that has just begun has no container yet.
                     stopping.await_no_tasks(manager, spec)
@@ -72,7 +78,7 @@ def stopped(found: Homes, volumes: Collection[str]) -> list[str]:
 
 
 def resume(found: Homes, volumes: Collection[str]) -> list[str]:
-    """Starts the :func:`stopped` services, and returns their names."""
+    """Starts the :func:`stopped` services that nothing else holds, and returns their names."""
     if not found.swarm_id:
         return []
     with found.manager() as manager:

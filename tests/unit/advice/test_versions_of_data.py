@@ -235,3 +235,11 @@ def test_a_built_service_keeps_the_newer_version_as_its_image(lab):
     web[new] = image
     lab.type("make up")
     assert state(lab) == NEW
+
+
+def test_an_undo_after_an_interrupted_move_never_starts_the_new_version_on_the_old_data(lab):
+    update(lab)
+    lab.machines["a"].fails = "commit"
+    lab.refuses("make move VOLUME=app_data PHONE=a")
+    lab.type("make update APP=app UNDO=1")
+    assert state(lab) == OLD

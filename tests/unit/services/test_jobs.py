@@ -15,9 +15,19 @@ from cloudlet.operations.services import ps, run_job
 from cloudlet.operations.swarm import carry_over
 from cloudlet.operations.volumes import mounted
 from components.project.polling import Deadline
-from components.services import failure_record, idle, job_runs, jobs, sending, updating, waiting
+from components.services import (
+    failure_record,
+    holds,
+    idle,
+    job_runs,
+    jobs,
+    sending,
+    updating,
+    waiting,
+)
 from components.services.convergence import assess
 from components.services.drift import changed_keys
+from components.services.holds import Hold
 from components.services.spec_settings import settings
 from components.volumes import in_swarm
 from tests.unit.home_lab import on_phones, read, spec_of, warned, web_of
@@ -177,8 +187,8 @@ def test_a_missed_run_outlasts_an_edit_unless_the_schedule_is_new(tmp_path, edit
 def test_a_job_is_held_until_the_last_command_has_left_its_volume(tmp_path):
     job = deployed(tmp_path)
     spec, before = job["Spec"], deepcopy(job["Spec"])
-    updating.stop(spec, has_ended=False)
-    updating.stop(spec, has_ended=False, label=in_swarm.STOPPED_LABEL)
+    holds.begin(spec, Hold.UPDATE)
+    holds.begin(spec, Hold.MOVE)
     updating.resume(spec, "")
     with pytest.raises(OperationError, match="holds the volume"):
         run_job.run_once(manager_with(job), "app_web", print)
@@ -189,7 +199,7 @@ def test_a_job_is_held_until_the_last_command_has_left_its_volume(tmp_path):
 def test_up_also_starts_a_global_service_that_a_killed_move_has_stopped(tmp_path):
     agent = deployed(tmp_path, "deploy: {mode: global}")
     before = deepcopy(agent["Spec"])
-    updating.stop(agent["Spec"], has_ended=False, label=in_swarm.STOPPED_LABEL)
+    holds.begin(agent["Spec"], Hold.MOVE)
     in_swarm.resume(manager_with(agent), ["app_data"], pins=True)
     assert not changed_keys(before, agent["Spec"])
 
@@ -202,7 +212,7 @@ def test_recover_starts_no_run_when_it_repeats_a_missed_update(tmp_path):
 
 def test_an_up_during_an_update_keeps_the_job_held(tmp_path):
     lab = read(tmp_path, HOURLY)
-    lab.stacks["app"].services["web"] = updating.held(web_of(lab))
+    lab.stacks["app"].services["web"] = holds.for_update(web_of(lab))
     assert jobs.is_held(spec_of(lab))
 
 

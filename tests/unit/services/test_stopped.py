@@ -12,8 +12,9 @@ from cloudlet.operations.services import ps, service_lookup
 from cloudlet.program import outputs
 from components.compose.identifiers import NOWHERE
 from components.placement.groups import volume_groups
-from components.services import jobs, updating
+from components.services import holds, jobs, updating
 from components.services.docker_spec import constraints_of
+from components.services.holds import Hold
 from components.services.spec_settings import settings
 from tests.unit.home_lab import read, spec_of
 from tests.unit.swarm_answers import service, swarm
@@ -39,7 +40,7 @@ def test_no_kind_of_service_runs_or_is_missed(tmp_path, web):
 def test_a_restore_does_not_start_it(tmp_path):
     spec = spec_of(read(tmp_path, "deploy: {mode: global}", stack=STOPPED))
     before = deepcopy(spec)
-    updating.stop(spec, has_ended=False)
+    holds.begin(spec, Hold.UPDATE)
     updating.resume(spec, "")
     assert spec == before
 

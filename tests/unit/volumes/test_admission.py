@@ -13,7 +13,7 @@ from components.images.lock_file import StackLock
 from components.images.update_record import Stage, Update
 from components.placement.pipeline import Ingress, place
 from components.remote.ssh import PhoneError
-from components.services.updating import STOPPED_LABEL
+from components.services.holds import Hold
 from components.volumes import admission, holding, image_history, image_records, in_swarm, writers
 from components.volumes.admission import DowngradeCheck, Policy, Ruling
 from components.volumes.image_records import SwarmView
@@ -202,7 +202,7 @@ def test_a_rollback_starts_the_old_version_only_after_its_data_is_back(lab):
     lab.up(OLD)
     copy = dict(lab.disks["b"])
     lab.up(NEW, update=replace(UPDATE, stage=Stage.TRYING))
-    lab.runs(NEW, **{STOPPED_LABEL: "1"})
+    lab.runs(NEW, **{Hold.UPDATE: "1"})
     restarting = replace(UPDATE, stage=Stage.RESTARTING)
     assert lab.up(OLD, update=restarting).refusal
     lab.disks["b"] = copy

@@ -4,8 +4,8 @@ from copy import deepcopy
 
 import pytest
 
-from components.services import updating
-from components.volumes.in_swarm import STOPPED_LABEL
+from components.services import holds
+from components.services.holds import Hold
 from tests.unit.scripted_lab import IMAGE, ScriptedLab
 
 pytestmark = pytest.mark.integration
@@ -20,7 +20,7 @@ def test_a_move_starts_a_global_service_but_does_not_wait_for_all_its_phones(tmp
     agent = deepcopy(lab.swarm["app_web"]) | {"Name": "app_agent", "Mode": {"Global": {}}}
     agent["TaskTemplate"]["Placement"] = {"Constraints": []}
     # It has no task in this lab, so the move would not stop it.
-    updating.stop(agent, has_ended=False, label=STOPPED_LABEL)
+    holds.begin(agent, Hold.MOVE)
     lab.swarm["app_agent"] = agent
     assert "app_agent runs on" not in lab.type("make move VOLUME=app_data PHONE=a")
     assert "stopped" not in str(lab.swarm["app_agent"])

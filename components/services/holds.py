@@ -1,0 +1,116 @@
+"""Stops a deployed service for a while, and starts it when its last hold ends. Does no I/O.
+
+Each hold is a label of the service, whose value is the number of replicas to start again. So a hold
+outlives an interrupted command, and several holds may overlap.
+
+A rollout sends a whole new spec, which ends all holds but the one that :func:`for_update` puts into
+that spec. So `up` finishes moves and checks versions before its rollouts.
+"""
+
+from dataclasses import replace
+from enum import StrEnum
+
+from components.compose import Service
+from components.compose.identifiers import NOWHERE, OWNER_STOPPED_LABEL
+from components.remote.swarm_objects import ServiceSpec
+
+from . import jobs
+from .docker_spec import constraints_of, set_constraints
+
+
+class Hold(StrEnum):
+    """Why cloudlet has stopped a service. Swarm stores these values, as the names of labels."""
+
+    UPDATE = "cloudlet.stopped-for-update"
+    """`update` copies or restores the stack's data. Only that update ends the hold."""
+    MOVE = "cloudlet.stopped-for-move"
+    """`move`, `restore` or `cp` works on a volume. If it is interrupted, `up` may end the hold."""
+    NEWER_DATA = "cloudlet.stopped-for-newer-data"
+    """The image is older than the data. Only the downgrade check of `up` ends the hold."""
+    RENEWAL = "cloudlet.stopped-for-renewal"
+    """`up --renew` empties a volume. If it is killed, the next `up` ends the hold."""
+    PORTS = "cloudlet.stopped-for-ports"
+    """The proxy has handed its ports to a service, and waits for its deletion."""
+
+
+def of(spec: ServiceSpec) -> list[Hold]:
+    """Returns the holds that keep a service stopped."""
+    labels = spec.get("Labels") or {}
+    return [hold for hold in Hold if hold in labels]
+
+
+def begin(spec: ServiceSpec, hold: Hold, *, has_ended: bool = False) -> None:
+    """Changes a service's spec to run no tasks. A one-time service that ``has_ended`` does not
+    run again when the hold ends."""
+    labels = spec.setdefault("Labels", {})
+    if OWNER_STOPPED_LABEL in labels:
+        # Without the update's label, its image would count as having run on restored data.
+        if hold is Hold.UPDATE:
+            labels[hold.value] = "0"
+        return
+    if jobs.schedule_of(spec):
+        jobs.hold(spec)
+    replicas = _saved_replicas(spec)
+    if not replicas and not has_ended:
+        replicas = _wanted_replicas(spec)
+    labels[hold.value] = str(replicas)
+    _stop(spec)
+
+
+def end(spec: ServiceSpec, hold: Hold) -> None:
+    """Removes a hold from a service's spec, and starts the service unless another hold remains."""
+    if hold not in of(spec):
+        return
+    labels, replicas = spec["Labels"], _saved_replicas(spec)
+    is_job = jobs.schedule_of(spec) is not None
+    if OWNER_STOPPED_LABEL in labels:
+        del labels[hold]
+        return
+    if hold is Hold.UPDATE and not replicas and not is_job:
+        # Nothing starts. Until the next rollout, the label says that this image has not run.
+        return
+    del labels[hold]
+    if remaining := of(spec):
+        for other in remaining:
+            labels[other.value] = str(replicas)
+    elif is_job:
+        jobs.release(spec)
+    elif replicas:
+        _start(spec, replicas)
+
+
+def for_update(service: Service) -> Service:
+    """Returns a compose service as `up` must deploy it while an update holds it."""
+    if service.stopped:
+        return replace(service, labels={**service.labels, Hold.UPDATE.value: "0"})
+    labels = {**service.labels, Hold.UPDATE.value: str(service.replicas)}
+    if service.mode == "replicated" and not service.schedule:
+        return replace(service, labels=labels, replicas=0)
+    placement = replace(service.placement, constraints=(*service.placement.constraints, NOWHERE))
+    return replace(service, labels=labels, placement=placement)
+
+
+def _saved_replicas(spec: ServiceSpec) -> int:
+    # An older cloudlet saves the number only in the first hold's label, and 0 in the later ones.
+    return max((int(spec["Labels"][hold]) for hold in of(spec)), default=0)
+
+
+def _wanted_replicas(spec: ServiceSpec) -> int:
+    """Returns the replica count; in a mode without one, 1 if the service may run."""
+    if "Replicated" in spec["Mode"]:
+        return (spec["Mode"]["Replicated"] or {}).get("Replicas", 1)
+    return 0 if NOWHERE in constraints_of(spec) else 1
+
+
+def _stop(spec: ServiceSpec) -> None:
+    if "Replicated" in spec["Mode"]:
+        spec["Mode"]["Replicated"] = {"Replicas": 0}
+    elif NOWHERE not in constraints_of(spec):
+        set_constraints(spec, [*constraints_of(spec), NOWHERE])
+
+
+def _start(spec: ServiceSpec, replicas: int) -> None:
+    if "Replicated" in spec["Mode"]:
+        spec["Mode"]["Replicated"] = {"Replicas": replicas}
+    elif NOWHERE in constraints_of(spec):
+        set_constraints(spec, [rule for rule in constraints_of(spec) if rule != NOWHERE])
