@@ -97,42 +97,73 @@ def _next_steps(
     blank: Sequence[str],
     waiting: Sequence[VolumeVerdict],
 ) -> Iterator[str]:
-    volume, best = verdict.volume, verdict.best
-    # A user who removed a phone from the lab's config file has usually tried to switch it on.
-    given_up = [phone for phone in verdict.silent if phone not in scan.nodes and best]
+    given_up = _given_up_phones(verdict, scan)
     for phone in verdict.silent:
-        if phone not in given_up or verdict.outcome is DataState.UNSURE:
+        if phone not in given_up:
             yield scan.why_silent(phone)
-    if volume in scan.unreadable and verdict.outcome is DataState.UNSURE:
-        if all(own.fault for own in scan.inventories.values()):
-            yield f"`{hint('up')}` starts Docker, and looks for the backups"
-        elif NO_SETTINGS in scan.unreadable[volume]:
-            yield (
-                "write cloudlet:backup and its backupPassword into the lab's file again; "
-                f"`{hint('up')}` then reads the backups"
-            )
-        else:
-            yield (
-                "repair the backup destination: an SFTP server must accept the keys that "
-                f"`{hint('backup', keys=True)}` prints"
-            )
-    may_take_over = protected and verdict.outcome is not DataState.DIVERGED
-    others = [copy for copy in verdict.copies if copy != best and not copy.is_empty]
-    for copy in [best, *others] if best else others:
-        if may_take_over and copy == best and copy.kind is Kind.SNAPSHOT:
-            yield f"`{hint('failover', app=protected)}` lets {copy.phone} take over"
-        elif step := _step_for_copy(copy, scan, waiting):
-            yield step
-    if verdict.outcome is not DataState.UNSURE:
-        yield from map(scan.why_silent, given_up)
+    if verdict.outcome is DataState.UNSURE and verdict.volume in scan.unreadable:
+        yield _step_to_read_backups(verdict.volume, scan)
+    yield from _steps_for_copies(verdict, scan, protected, waiting)
+    for phone in given_up:
+        yield scan.why_silent(phone)
+    # Of two diverged copies, one has the right data.
     if verdict.outcome is not DataState.DIVERGED:
-        # A backup may be newer than the copy that a move has set aside.
-        if not best or best.name:
-            restore = hint("restore", file="<file>", volumes=" ".join(it.volume for it in waiting))
-            yield f"if you have a backup, `{restore}` restores it"
-        taken = {copy.phone for copy in verdict.copies if copy.is_on_phone and not copy.name}
-        free = [phone for phone in blank if phone not in taken]
-        yield f"`{choose_hint(volume, *free[:1])}` starts with an empty volume"
+        yield from _last_resorts(verdict, blank, waiting)
+
+
+def _given_up_phones(verdict: VolumeVerdict, scan: VolumeScan) -> list[str]:
+    """Returns the unreachable phones whose return is worse advice than using a remaining copy. A
+    user who removed a phone from the lab's config file has usually tried to switch it on."""
+    if verdict.best is None or verdict.outcome is DataState.UNSURE:
+        return []
+    return [phone for phone in verdict.silent if phone not in scan.nodes]
+
+
+def _step_to_read_backups(volume: str, scan: VolumeScan) -> str:
+    if all(inventory.fault for inventory in scan.inventories.values()):
+        return f"`{hint('up')}` starts Docker, and looks for the backups"
+    if NO_SETTINGS in scan.unreadable[volume]:
+        return (
+            "write cloudlet:backup and its backupPassword into the lab's file again; "
+            f"`{hint('up')}` then reads the backups"
+        )
+    return (
+        "repair the backup destination: an SFTP server must accept the keys that "
+        f"`{hint('backup', keys=True)}` prints"
+    )
+
+
+def _steps_for_copies(
+    verdict: VolumeVerdict, scan: VolumeScan, protected: str, waiting: Sequence[VolumeVerdict]
+) -> Iterator[str]:
+    """Yields how to use the best copy, and then each other copy that has data."""
+    best = verdict.best
+    if best:
+        may_take_over = protected and verdict.outcome is not DataState.DIVERGED
+        if may_take_over and best.kind is Kind.SNAPSHOT:
+            yield f"`{hint('failover', app=protected)}` lets {best.phone} take over"
+        elif step := _step_for_copy(best, scan, waiting):
+            yield step
+    for copy in verdict.copies:
+        if copy == best or copy.is_empty:
+            continue
+        if step := _step_for_copy(copy, scan, waiting):
+            yield step
+
+
+def _last_resorts(
+    verdict: VolumeVerdict, blank: Sequence[str], waiting: Sequence[VolumeVerdict]
+) -> Iterator[str]:
+    """Yields how to go on with none of the listed copies: from a backup file, or without data."""
+    # A backup may be newer than the copy that a move has set aside. Only such a copy has a name.
+    if verdict.best is None or verdict.best.name:
+        volumes = " ".join(linked.volume for linked in waiting)
+        restore = hint("restore", file="<file>", volumes=volumes)
+        yield f"if you have a backup, `{restore}` restores it"
+    # On a phone with a copy, the same command would choose that copy.
+    with_copy = {copy.phone for copy in verdict.copies if copy.is_on_phone and not copy.name}
+    target = next((phone for phone in blank if phone not in with_copy), "<phone>")
+    yield f"`{choose_hint(verdict.volume, target)}` starts with an empty volume"
 
 
 def _step_for_copy(copy: Copy, scan: VolumeScan, waiting: Sequence[VolumeVerdict]) -> str:

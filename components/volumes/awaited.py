@@ -13,7 +13,7 @@ from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, connect
 
 from . import on_phones
-from .locating import Awaited, VolumeScan
+from .locating import Awaited, Copy, VolumeScan
 
 # In messages, for a note that names no phone.
 _SOME_PHONE = "another phone"
@@ -27,29 +27,67 @@ def missing(
     ``labels`` has the volumes' phones according to the swarm; ``None`` if it has no leader to ask.
     ``used`` names the volumes in the compose files. Does no I/O.
     """
-    present = scan.nodes.keys() & scan.inventories.keys()
-    # Without both records, a volume that nobody has may be new, or on a phone that is off.
-    unplaced = used if labels is None and not present & scan.stored.seen.keys() else ()
-    stored = {volume: phones for volume, phones in scan.stored.homes.items() if phones}
-    homes: dict[str, Sequence[str]] = {**dict.fromkeys(unplaced, ()), **stored, **(labels or {})}
-    found: dict[str, Awaited] = {}
-    for volume, phones in homes.items():
-        copies = [it for it in scan.copies(volume) if it.is_on_phone and it.phone in present]
-        generation = scan.stored.generations.get(volume, NO_GENERATION)
-        # The swarm is right if the state is outdated.
-        is_elsewhere = volume in (labels or ()) and not present & {*phones}
-        is_here = any(
-            it.is_writable and (it.generation >= generation or it.phone in phones) for it in copies
-        )
-        may_be_deleted = volume not in used and present & {*phones}
+    notes: dict[str, Awaited] = {}
+    for volume, homes in _recorded_homes(scan, labels, used).items():
+        has_label = labels is not None and volume in labels
+        if _is_missing(scan, volume, homes, has_label=has_label, is_used=volume in used):
+            notes[volume] = _note(scan, volume, homes)
+    return notes
+
+
+def _recorded_homes(
+    scan: VolumeScan, labels: Mapping[str, Sequence[str]] | None, used: Collection[str]
+) -> dict[str, Sequence[str]]:
+    """Returns each volume's phones according to the swarm, or else to Pulumi's state."""
+    homes: dict[str, Sequence[str]] = {}
+    state_knows_phones = any(_is_present(scan, phone) for phone in scan.stored.seen)
+    if labels is None and not state_knows_phones:
+        # With neither record, a volume that nobody has may be new, or on a phone that is off.
+        homes = dict.fromkeys(used, ())
+    # A deleted volume stays in the state, without phones.
+    homes.update({volume: phones for volume, phones in scan.stored.homes.items() if phones})
+    homes.update(labels or {})
+    return homes
+
+
+def _is_missing(
+    scan: VolumeScan, volume: str, homes: Sequence[str], *, has_label: bool, is_used: bool
+) -> bool:
+    copies = _present_copies(scan, volume)
+    if any(copy.stack for copy in copies):
         # With failover, the phones' own records name the primary phone.
-        if (is_here and not is_elsewhere) or may_be_deleted or any(it.stack for it in copies):
-            continue
-        # The next real generation is at least two higher.
-        newest = max([generation, 1, *(it.generation + 1 for it in copies)])
-        named = tuple(it for it in phones if it != _SOME_PHONE)
-        found[volume] = Awaited(generation=Generation(newest), phones=named)
-    return found
+        return False
+    is_home_present = any(_is_present(scan, phone) for phone in homes)
+    if is_home_present and not is_used:
+        # The user may have deleted the volume.
+        return False
+    if has_label and not is_home_present:
+        # The swarm is right, even if a present copy has the generation of an outdated state.
+        return True
+    generation = scan.stored.generations.get(volume, NO_GENERATION)
+    writable = [copy for copy in copies if copy.is_writable]
+    return not any(copy.phone in homes or copy.generation >= generation for copy in writable)
+
+
+def _note(scan: VolumeScan, volume: str, homes: Sequence[str]) -> Awaited:
+    """Returns a note that outranks each present copy of the volume."""
+    stored = scan.stored.generations.get(volume, NO_GENERATION)
+    copies = _present_copies(scan, volume)
+    highest_present = max((copy.generation for copy in copies), default=NO_GENERATION)
+    # The next real generation is at least two higher, and so outranks the note.
+    generation = Generation(max(stored, highest_present + 1))
+    phones = tuple(phone for phone in homes if phone != _SOME_PHONE)
+    return Awaited(generation=generation, phones=phones)
+
+
+def _is_present(scan: VolumeScan, phone: str) -> bool:
+    """Returns whether the phone is in the lab's config file, and has answered."""
+    return phone in scan.nodes and phone in scan.inventories
+
+
+def _present_copies(scan: VolumeScan, volume: str) -> list[Copy]:
+    copies = scan.copies(volume)
+    return [copy for copy in copies if copy.is_on_phone and _is_present(scan, copy.phone)]
 
 
 def valid_notes(scan: VolumeScan) -> dict[str, Awaited]:

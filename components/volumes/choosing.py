@@ -135,31 +135,53 @@ def notes(choice: Choice, scan: VolumeScan) -> Iterator[str]:
 
 
 def _phones_with_data(choice: Choice, scan: VolumeScan) -> list[str]:
-    """Returns the phones that have all of the volumes' data. An empty volume does not count."""
-    group = choice.group
-
-    def ties(verdict: VolumeVerdict) -> bool:
-        held = [copy for copy in verdict.copies if copy.phone in verdict.homes]
-        has_data = any(it.stack or (it.is_writable and not it.is_empty) for it in held)
-        return has_data or verdict.outcome is DataState.WAITS
-
-    filled = {volume: it.homes for volume, it in choice.verdicts.items() if ties(it)}
+    """Returns the phones that have all of the volumes' data, and suit their services. An empty
+    volume does not count. Raises HomeError if there is data, but no such phone."""
+    filled = [verdict for verdict in choice.verdicts.values() if _may_have_data(verdict)]
     if not filled:
         return []
-    common = sorted(set[str].intersection(*(set(phones) for phones in filled.values())))
-    if not common:
-        places = ", ".join(f"{name} is on {phones[0]}" for name, phones in filled.items())
-        # A failover store can move to a plain volume's phone, but not the reverse.
-        is_stored = {name: bool(it.best and it.best.stack) for name, it in choice.verdicts.items()}
-        plain = [phones[0] for name, phones in filled.items() if not is_stored[name]]
-        target = plain[:1] if any(is_stored.values()) else []
-        raise HomeError(
-            f"{group.users} must have all volumes on one phone, but {places}. Bring them together "
-            f"with `{_move_hint(group, scan.nodes, *target)}`"
-        )
-    if staying := [phone for phone in common if not separation_problem(group, phone, scan.nodes)]:
-        return staying
-    raise HomeError(separation_problem(group, common[0], scan.nodes))
+    with_all_data = sorted(
+        phone for phone in filled[0].homes if all(phone in verdict.homes for verdict in filled)
+    )
+    if not with_all_data:
+        raise HomeError(_scattered_problem(choice, filled, scan.nodes))
+    suitable = [
+        phone for phone in with_all_data if not separation_problem(choice.group, phone, scan.nodes)
+    ]
+    if not suitable:
+        raise HomeError(separation_problem(choice.group, with_all_data[0], scan.nodes))
+    return suitable
+
+
+def _may_have_data(verdict: VolumeVerdict) -> bool:
+    """Returns whether the volume ties its services to its phone. A volume in a failover store does
+    so even while it is empty."""
+    if verdict.outcome is DataState.WAITS:
+        return True
+    at_home = [copy for copy in verdict.copies if copy.phone in verdict.homes]
+    if any(copy.stack for copy in at_home):
+        return True
+    return any(copy.is_writable and not copy.is_empty for copy in at_home)
+
+
+def _scattered_problem(
+    choice: Choice, filled: Sequence[VolumeVerdict], nodes: Mapping[str, Node]
+) -> str:
+    """Explains how to bring together the ``filled`` volumes, which are on different phones."""
+    places = ", ".join(f"{verdict.volume} is on {verdict.homes[0]}" for verdict in filled)
+    plain = [verdict for verdict in filled if not _is_in_store(verdict)]
+    target = ""
+    # A failover store can move to a plain volume's phone, but not the reverse.
+    if plain and any(_is_in_store(verdict) for verdict in choice.verdicts.values()):
+        target = plain[0].homes[0]
+    return (
+        f"{choice.group.users} must have all volumes on one phone, but {places}. Bring them "
+        f"together with `{_move_hint(choice.group, nodes, target)}`"
+    )
+
+
+def _is_in_store(verdict: VolumeVerdict) -> bool:
+    return bool(verdict.best and verdict.best.stack)
 
 
 def best_phone(

@@ -283,40 +283,65 @@ def _with_scheduled_copies(
     copies: bool,
     away: bool,
 ) -> VolumeScan:
-    def kept_on(phone: str) -> set[str]:
+    """Adds each volume's newest scheduled backup to the scan, or why its backups are unreadable."""
+    readers = _phones_with_docker(scan)
+    keepers = _backup_keepers(hosts, readers, volumes, has_backups=copies)
+    is_any_phone_off = any(phone not in scan.inventories for phone in scan.nodes)
+    is_any_phone_gone = any(scan.is_gone(phone) for phone in hosts)
+
+    archived = list(scan.archived)
+    unreadable = dict(scan.unreadable)
+    for volume in volumes:
+        may_have_had_data = bool(scan.stored.homes.get(volume)) or is_any_phone_gone
+        # A phone that is off may keep a backup, but must not block a new volume.
+        may_miss_keeper = copies and is_any_phone_off and may_have_had_data
+        may_be_in_lab = bool(keepers[volume]) or may_miss_keeper
+        if not may_be_in_lab and not away:
+            continue
+        if readers:
+            reader = _best_reader(keepers[volume] or readers, scan)
+            try:
+                if backup := newest_scheduled(hosts, reader, volume, only_away=not may_be_in_lab):
+                    archived.append(backup)
+            except PhoneError as error:
+                unreadable[volume] = str(error)
+        elif may_have_had_data:
+            unreadable[volume] = (
+                f"Scheduled backups of {volume} may exist, but no phone can read them yet"
+            )
+    return replace(scan, archived=archived, unreadable=unreadable)
+
+
+def _phones_with_docker(scan: VolumeScan) -> list[str]:
+    """Returns the configured phones whose Docker responds."""
+    answering = [phone for phone in scan.nodes if phone in scan.inventories]
+    return [phone for phone in answering if not scan.inventories[phone].fault]
+
+
+def _backup_keepers(
+    hosts: Mapping[str, Host], phones: Sequence[str], volumes: Collection[str], *, has_backups: bool
+) -> dict[str, list[str]]:
+    """Returns, for each volume, those of the ``phones`` that may keep a scheduled backup of it."""
+
+    def kept_on(phone: str) -> Collection[str]:
         try:
             return copied_volumes(on_phones.run(hosts[phone], READ_SCRIPT, "report"))
         except UnreachableError:
             raise
         except PhoneError:
-            # It may keep any of them.
-            return {*volumes} if copies else set()
+            # A phone that cannot list its backups may keep any of them.
+            return volumes if has_backups else ()
 
-    answering = [phone for phone in scan.nodes if phone in scan.inventories]
-    phones = [phone for phone in answering if not scan.inventories[phone].fault]
     kept = dict(zip(phones, map_all(kept_on, phones), strict=True))
-    archived, unreadable = [*scan.archived], dict(scan.unreadable)
-    for volume in volumes:
-        keepers = [phone for phone in phones if volume in kept[phone]]
-        is_lost = bool(scan.stored.homes.get(volume)) or any(map(scan.is_gone, hosts))
-        may_miss_keeper = copies and is_lost and len(answering) < len(scan.nodes)
-        if not (keepers or away or may_miss_keeper):
-            continue
-        if not phones:
-            if is_lost:
-                unreadable[volume] = (
-                    f"Scheduled backups of {volume} may exist, but no phone can read them yet"
-                )
-            continue
+    return {volume: [phone for phone in phones if volume in kept[phone]] for volume in volumes}
+
+
+def _best_reader(phones: Sequence[str], scan: VolumeScan) -> str:
+    for phone in phones:
         # A replaced phone gets the addresses of the backup repositories only during `up`.
-        asked = min(keepers or phones, key=lambda phone: phone in scan.replaced)
-        try:
-            # A phone that is off must not block a new volume.
-            only_away = not (keepers or may_miss_keeper)
-            archived += filter(None, [newest_scheduled(hosts, asked, volume, only_away=only_away)])
-        except PhoneError as error:
-            unreadable[volume] = str(error)
-    return replace(scan, archived=archived, unreadable=unreadable)
+        if phone not in scan.replaced:
+            return phone
+    return phones[0]
 
 
 def newest_scheduled(

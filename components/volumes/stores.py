@@ -48,20 +48,45 @@ def phones_with(scan: VolumeScan, stack: str) -> list[str]:
 def outdated(scan: VolumeScan, stack: str, verdicts: Collection[VolumeVerdict]) -> list[str]:
     """Returns the phones that still have a btrfs disk image or a record of the primary phone for a
     stack that now uses plain Docker volumes. Such leftovers could bring stale data back."""
-    # A store also stays for a volume that has left the compose file.
-    in_use = [decide(copy.volume, scan) for copy in scan.in_stores(stack) if copy.is_open]
-    for verdict in (*verdicts, *(each for each in in_use if each.record.is_on)):
-        is_in_store = verdict.best and verdict.best.stack and verdict.outcome is DataState.SERVES
-        if verdict.needs_user or verdict.outcome is DataState.WAITS or is_in_store:
-            return []
-        # The primary phone is just moving the volumes into its store.
-        if verdict.record.is_on and verdict.outcome is DataState.SERVES:
-            return []
+    if any(_may_need_store(verdict) for verdict in verdicts):
+        return []
+    if _has_open_store_in_use(scan, stack):
+        return []
     homes = {phone for verdict in verdicts for phone in verdict.homes}
-    # After failover is disabled, the primary phone may still be moving unused volumes out.
-    busy = [phone for phone in homes if scan.own_record(phone, stack)[1:3] == (phone, OFF)]
-    busy = [it.phone for it in scan.in_stores(stack) if it.phone in busy and it.kind is Kind.LIVE]
-    return [phone for phone in phones_with(scan, stack) if phone not in busy]
+    moving_out = [phone for phone in homes if _is_still_moving_out(scan, stack, phone)]
+    return [phone for phone in phones_with(scan, stack) if phone not in moving_out]
+
+
+def _may_need_store(verdict: VolumeVerdict) -> bool:
+    """Returns whether a store has, may have, or is about to get the volume's current data."""
+    if verdict.needs_user or verdict.outcome is DataState.WAITS:
+        return True
+    if verdict.outcome is not DataState.SERVES:
+        return False
+    if verdict.best and verdict.best.stack:
+        return True
+    # With failover on, the primary phone is just moving this plain volume into its store.
+    return verdict.record.is_on
+
+
+def _has_open_store_in_use(scan: VolumeScan, stack: str) -> bool:
+    """Returns whether failover still protects a volume in an open store. This also finds a volume
+    that has left the compose file, and so has no verdict of its own."""
+    for copy in scan.in_stores(stack):
+        if copy.is_open:
+            verdict = decide(copy.volume, scan)
+            if verdict.record.is_on and _may_need_store(verdict):
+                return True
+    return False
+
+
+def _is_still_moving_out(scan: VolumeScan, stack: str, phone: str) -> bool:
+    """Returns whether ``phone`` is the primary phone of a stack whose failover was disabled, and
+    has yet to move some volumes out of its store."""
+    record = scan.own_record(phone, stack)
+    if record.home != phone or record.standby != OFF:
+        return False
+    return any(copy.phone == phone and copy.kind is Kind.LIVE for copy in scan.in_stores(stack))
 
 
 def outrank_outdated(
