@@ -5,7 +5,7 @@ application migrates its database without mounting the database's volume.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import product
 
 from components.images.release_order import (
@@ -44,6 +44,21 @@ from .version_model import (
 _RECENT_RUNS = 3
 
 
+@dataclass(frozen=True, kw_only=True)
+class _VolumeChange:
+    """What starting a stack's planned services means for one volume."""
+
+    volume: str
+    before: ImageRecord
+    after: ImageRecord
+    changing: Sequence[PlannedService]
+    """The planned services that do not yet run with their image on this volume."""
+    former_names: Mapping[str, list[str]]
+    """The names that each planned service has in ``before``."""
+    mounted_by: Collection[str]
+    """The services of all stacks that mount the volume afterwards."""
+
+
 def check(
     planned: Sequence[PlannedService],
     deployed: Sequence[DeployedService],
@@ -58,34 +73,70 @@ def check(
     neither declared nor planned may be the former name of a planned service. ``facts`` are those
     of the images that :func:`undecided` names.
     """
-    declared = {*declared, *(it.service for it in planned)}
-    written = sorted({name for it in planned for name in it.mounts})
+    declared = {*declared, *(service.service for service in planned)}
+    written = sorted({name for service in planned for name in service.mounts})
     volumes = {**dict.fromkeys(written, VolumeState(is_empty=True)), **volumes}
-    facts = {**(facts or {}), **facts_in(it.record for it in volumes.values())}
-    starting = [replace(it, facts=facts.get(it.image, NO_FACTS)) for it in planned if it.image]
+    facts = {**(facts or {}), **facts_in(volume.record for volume in volumes.values())}
+    starting = [
+        replace(service, facts=facts.get(service.image, NO_FACTS))
+        for service in planned
+        if service.image
+    ]
+
     findings: list[Finding] = []
     observed: dict[str, ImageRecord] = {}
     admitted: dict[str, ImageRecord] = {}
     for name in written:
         volume = volumes[name]
         record = with_facts(observe(name, volume.record, deployed), facts)
-        running = [it for it in users(name, deployed) if it.is_running]
-        changing = [it for it in starting if not _runs_already(it, name, running)]
-        former = {it.service: [it.service] for it in starting}
-        former |= {it.service: _former_names(it, starting, record, declared) for it in changing}
-        after = _admit(name, starting, record, former)
+        change = _change_of(name, record, starting, deployed, declared)
+        # No image has migrated an empty volume.
         if not volume.is_empty:
-            findings += _downgrades(name, changing, record, former)
-            findings += _behind_peers(name, changing, record, former)
-            findings += _unordered(name, changing, record, former)
-            staying = {it.service for it in (*running, *starting) if name in it.mounts} & declared
-            findings += _overtaken(name, changing, record, {key: after[key] for key in staying})
+            findings += _version_conflicts(change)
         if volume.is_reachable:
-            observed[name], admitted[name] = record, after
+            observed[name] = change.before
+            admitted[name] = change.after
         else:
             findings += _unverified(name, starting, record)
     findings += abandoned.find(starting, deployed, volumes, declared)
     return VersionVerdict(findings=findings, observed=observed, admitted=admitted)
+
+
+def _change_of(
+    volume: str,
+    record: ImageRecord,
+    starting: Sequence[PlannedService],
+    deployed: Sequence[DeployedService],
+    declared: Collection[str],
+) -> _VolumeChange:
+    running = [service for service in users(volume, deployed) if service.is_running]
+    changing: list[PlannedService] = []
+    former_names: dict[str, list[str]] = {}
+    for service in starting:
+        if _runs_already(service, volume, running):
+            former_names[service.service] = [service.service]
+        else:
+            changing.append(service)
+            former_names[service.service] = _former_names(service, starting, record, declared)
+    # `up` removes a running service that no compose file declares.
+    staying = [service for service in (*running, *starting) if service.service in declared]
+    return _VolumeChange(
+        volume=volume,
+        before=record,
+        after=_admit(volume, starting, record, former_names),
+        changing=changing,
+        former_names=former_names,
+        mounted_by={service.service for service in staying if volume in service.mounts},
+    )
+
+
+def _version_conflicts(change: _VolumeChange) -> Iterator[Finding]:
+    volume, changing, before = change.volume, change.changing, change.before
+    yield from _downgrades(volume, changing, before, change.former_names)
+    yield from _behind_peers(volume, changing, before, change.former_names)
+    yield from _unordered(volume, changing, before, change.former_names)
+    staying = {service: change.after[service] for service in change.mounted_by}
+    yield from _overtaken(volume, changing, before, staying)
 
 
 def undecided(

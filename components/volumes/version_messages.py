@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from components.project.hints import hint
 from components.project.own_program import is_in_code
 
-from .image_history import OTHER_DATA, ImageOrigin
+from .image_history import OTHER_DATA, ImageOrigin, ImageRun
 from .version_model import Abandoned, Downgrade, Finding, Overtaken, Unordered, Unverified
 
 _SHORT_DIGEST = len("sha256:") + 12
@@ -111,32 +111,50 @@ def _downgrade(findings: Sequence[Downgrade]) -> str:
 
 
 def _next_steps(stack: str, findings: Sequence[Finding]) -> Iterator[str]:
-    downgrades = [it for it in findings if isinstance(it, Downgrade)]
-    later = [run for it in downgrades if not it.peer for run in it.later]
-    # Without a refresh, Pulumi does not see a manual change, and would not revert it.
-    is_drift = any(run.origin in (ImageOrigin.MANUAL, ImageOrigin.UNKNOWN) for run in later)
-    force = hint("refresh up", force=stack) if is_drift else hint("up", force=stack)
-    if any(not it.is_built for it in downgrades):
-        keep = f"`{hint('update', app=stack, keep=True)}`"
-        keep = "write its tag into the Stack's file" if is_in_code(stack) else keep
-        yield f"- To keep the newer version: {keep}"
+    downgrades = [finding for finding in findings if isinstance(finding, Downgrade)]
+    # A service cannot go back from an image that only its peer has run.
+    newer_runs = [run for downgrade in downgrades if not downgrade.peer for run in downgrade.later]
+    yield from _ways_to_keep(stack, downgrades)
+    if newer_runs:
+        yield from _ways_to_go_back(stack, newer_runs)
+    if any(isinstance(finding, Unverified) for finding in findings):
+        yield f"- To see what is wrong with the volume's phone: `{hint('status')}`"
+    force = _force_hint(stack, newer_runs)
+    yield f"- To start your files' version on the present data anyway: `{force}`"
+
+
+def _ways_to_keep(stack: str, downgrades: Sequence[Downgrade]) -> Iterator[str]:
+    if any(not downgrade.is_built for downgrade in downgrades):
+        if is_in_code(stack):
+            yield "- To keep the newer version: write its tag into the Stack's file"
+        else:
+            yield f"- To keep the newer version: `{hint('update', app=stack, keep=True)}`"
     # The lock file has no built images.
-    for service in sorted({it.service for it in downgrades if it.is_built}):
+    for service in sorted({downgrade.service for downgrade in downgrades if downgrade.is_built}):
         yield f"- To keep the newer version of {service}: write it as `image`, in place of `build`"
-    undo = hint("update", app=stack, undo=True)
-    if later and is_in_code(stack):
+
+
+def _ways_to_go_back(stack: str, newer_runs: Sequence[ImageRun]) -> Iterator[str]:
+    if is_in_code(stack):
+        force = _force_hint(stack, newer_runs)
         yield (
             "- To go back with the data of a backup: write `replicas: 0` for the Stack's services, "
             f"run `{force}` and `{hint('restore', file='<file>', volumes=stack)}`, and start them"
         )
-    elif any(run.update for run in later):
+        return
+    undo = hint("update", app=stack, undo=True)
+    if any(run.update for run in newer_runs):
         yield f"- To go back with the data from before the update: `{undo}`"
-    elif later:
+    else:
         restore = hint("restore", file="<file>", volumes=stack, images=True)
         yield f"- To go back with the data of a backup: `{restore}`"
-    if any(run.origin is ImageOrigin.UNKNOWN for run in later) and not is_in_code(stack):
+    if any(run.origin is ImageOrigin.UNKNOWN for run in newer_runs):
         # An older release recorded its updates only in the lock file.
         yield f"- To undo an update with its data: bring its lock file back, and run `{undo}`"
-    if any(isinstance(it, Unverified) for it in findings):
-        yield f"- To see what is wrong with the volume's phone: `{hint('status')}`"
-    yield f"- To start your files' version on the present data anyway: `{force}`"
+
+
+def _force_hint(stack: str, newer_runs: Sequence[ImageRun]) -> str:
+    # Without a refresh, Pulumi does not see a manual change, and would not revert it.
+    if any(run.origin in (ImageOrigin.MANUAL, ImageOrigin.UNKNOWN) for run in newer_runs):
+        return hint("refresh up", force=stack)
+    return hint("up", force=stack)
