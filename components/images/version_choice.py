@@ -120,25 +120,48 @@ class _Chooser:
         self._limit = self._stable() if self._higher else None
 
     def choose(self) -> VersionChoice:
-        own, current = self._own, self._current
-        allowed = [it for it in self._higher if not self._is_ahead(it)]
-        alike = [it for it in allowed if it.form == own.form]
-        found, doubt = self._first_recent(it for it in alike if self._is_in_series(it))
-        choice = self._choice_of(found) if found else self._same_tag()
-        later = [it for it in alike if not self._is_in_series(it)]
-        following = self._other_variants(allowed, found or own) or series.following(
-            self._name, own, later, self._size
-        )
-        following = following or self._next_variant(found or own)
-        named, skipped = self._first_recent(following, _SERIES_TOLERANCE)
-        choice = replace(choice, next_series=named.tag if named else "")
-        if choice.digest != current.digest:
+        stable = [version for version in self._higher if not self._is_ahead(version)]
+        update, search_doubt = self._first_recent(self._updates_in_series(stable))
+        choice = self._choice_of(update) if update else self._same_tag()
+
+        upgrades = self._larger_upgrades(stable, update or self._own)
+        upgrade, why_no_upgrade = self._first_recent(upgrades, _SERIES_TOLERANCE)
+        if upgrade:
+            choice = replace(choice, next_series=upgrade.tag)
+        if choice.digest != self._current.digest:
             return choice
-        if named:
-            return replace(choice, doubt=doubt or choice.doubt)
-        doubt = doubt or self._other_form(allowed) or choice.doubt
-        remark = f"cloudlet finds no next series: {skipped}" if skipped else self._left_out()
-        return replace(choice, doubt=doubt, remark=choice.remark or remark)
+
+        # The image stays, so the user must learn what may have been missed.
+        if search_doubt:
+            choice = replace(choice, doubt=search_doubt)
+        elif not upgrade and (form_doubt := self._other_form(stable)):
+            choice = replace(choice, doubt=form_doubt)
+        if upgrade or choice.remark:
+            return choice
+        if why_no_upgrade:
+            return replace(choice, remark=f"cloudlet finds no next series: {why_no_upgrade}")
+        return replace(choice, remark=self._left_out())
+
+    def _updates_in_series(self, stable: Sequence[Version]) -> list[Version]:
+        """Returns the versions that need no approval by the user, the best first."""
+        return [
+            version
+            for version in stable
+            if version.form == self._own.form and self._is_in_series(version)
+        ]
+
+    def _larger_upgrades(self, stable: Sequence[Version], chosen: Version) -> Sequence[Version]:
+        """Returns the candidates for the step after ``chosen``, which the user must approve."""
+        if other_variants := self._other_variants(stable, chosen):
+            return other_variants
+        in_later_series = [
+            version
+            for version in stable
+            if version.form == self._own.form and not self._is_in_series(version)
+        ]
+        if next_series := series.following(self._name, self._own, in_later_series, self._size):
+            return next_series
+        return self._next_variant(chosen)
 
     def _preference(self, version: Version) -> tuple[object, ...]:
         own = self._own
