@@ -35,27 +35,51 @@ def fail_over(lab: DeployedLab, stack: str, echo: Print, *, yes: bool) -> None:
     protected = standby.ask(lab.hosts).get(stack)
     if protected is None:
         raise OperationError(_why_unprotected(stack, lab.configured.stores, lab.configured.stacks))
-    stored = {copy.volume for copy in scan.in_stores(stack)}
-    volumes = [it for it in protected.volumes if it in stored] or protected.volumes
-    verdicts = [decide(volume, scan) for volume in volumes]
-    if serving := [it.best for it in verdicts if it.outcome is DataState.SERVES and it.best]:
-        record = scan.record(stack)
-        if all(copy.kind is Kind.PLAIN for copy in serving):
-            raise OperationError(f"{stack} is not protected yet; run `{hint('up')}`")
-        if record.has_standby:
-            move_home(lab, found, stack, record.standby, echo)
-        elif any(copy.is_open for copy in serving):
-            raise OperationError(_why_no_swap(stack, scan))
-        else:
-            _await(lab, protected, record.home, echo)
-        return
+
+    current_copies = _current_copies(protected, scan)
+    record = scan.record(stack)
+    if not current_copies:
+        _take_over_from_snapshot(lab, protected, scan, echo, yes=yes)
+    elif all(copy.kind is Kind.PLAIN for copy in current_copies):
+        raise OperationError(f"{stack} is not protected yet; run `{hint('up')}`")
+    elif record.has_standby:
+        move_home(lab, found, stack, record.standby, echo)
+    elif any(copy.is_open for copy in current_copies):
+        raise OperationError(_why_no_swap(stack, scan))
+    else:
+        # The primary phone has yet to open its store, as right after a takeover.
+        _await(lab, protected, record.home, echo)
+
+
+def _replicated_volumes(protected: Protected, scan: VolumeScan) -> Sequence[str]:
+    """Returns the stack's volumes that some store has; all of them if no store has any."""
+    in_stores = {copy.volume for copy in scan.in_stores(protected.stack)}
+    return [volume for volume in protected.volumes if volume in in_stores] or protected.volumes
+
+
+def _current_copies(protected: Protected, scan: VolumeScan) -> list[Copy]:
+    """Returns the copies on reachable phones that are known to have the stack's newest data."""
+    copies: list[Copy] = []
+    for volume in _replicated_volumes(protected, scan):
+        verdict = decide(volume, scan)
+        if verdict.outcome is DataState.SERVES and verdict.best:
+            copies.append(verdict.best)
+    return copies
+
+
+def _take_over_from_snapshot(
+    lab: DeployedLab, protected: Protected, scan: VolumeScan, echo: Print, *, yes: bool
+) -> None:
+    """Promotes the phone with the best snapshot, if the user accepts the loss of later writes."""
+    stack = protected.stack
+    volumes = _replicated_volumes(protected, scan)
     scan = inventory.with_ages(scan, lab.hosts, volumes)
     verdicts = [decide(volume, scan) for volume in volumes]
     snapshot = best_snapshot(stack, verdicts, scan)
     _check_target(lab, protected, snapshot.phone, advice.choose_hint(volumes[0], snapshot.phone))
     # A former standby's snapshot may be older than a scheduled backup.
     if lab.configured.backup and snapshot.phone != scan.record(stack).standby:
-        verdicts = [_with_backup(it, lab, snapshot.phone, echo) for it in verdicts]
+        verdicts = [_with_backup(verdict, lab, snapshot.phone, echo) for verdict in verdicts]
     confirm(question(stack, snapshot, verdicts, scan), yes=yes)
     _take_over(lab, protected, scan, snapshot.phone, echo)
 

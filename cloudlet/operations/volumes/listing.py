@@ -2,19 +2,35 @@
 
 import re
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Mapping
+from typing import NamedTuple
 
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.toolchain.tables import table
 from components.project.sizes import format_size
 from components.volumes import advice, choosing, inventory, standby, stores
-from components.volumes.locating import Copy, HomeError, Kind
+from components.volumes.locating import Copy, HomeError, Kind, VolumeScan
 
 from . import copies, incomplete, set_aside_files, standbys
 from .homes import Homes, find_homes
 
 COLUMNS = ("volume", "phone", "size", "services", "copies", "kept as", "last write")
 _ANONYMOUS = re.compile("[0-9a-f]{64}")
+_NO_SERVICES = "none"
+# The services' names by volume and primary phone, including services that are not running.
+_ServicesByPlace = dict[tuple[str, str], str]
+
+
+class _Row(NamedTuple):
+    """The cells of one row, in the order of ``COLUMNS``."""
+
+    volume: str
+    phone: str = "-"
+    size: str = "-"
+    services: str = _NO_SERVICES
+    backup: str = "-"
+    kept_as: str = "-"
+    last_write: str = "-"
 
 
 def listing(lab: DeployedLab) -> str:
@@ -39,62 +55,109 @@ def report(
     archives: Iterable[set_aside_files.Archive] = (),
 ) -> str:
     """Formats the volumes' copies as a table, followed by a line for each problem."""
-    scan = homes.scan
-    listed = [
-        it for it in scan.all_copies if it.is_on_phone and not _ANONYMOUS.fullmatch(it.volume)
-    ]
-    unread = [*scan.silent, *(phone for phone, own in scan.inventories.items() if own.unmounted)]
-    notes = [f"{scan.why_silent(phone)}." for phone in unread]
-    notes += [f"{own.fault}." for own in scan.inventories.values() if own.fault]
-    # The services by volume and primary phone, including those that are not running.
-    services: dict[tuple[str, str], str] = {}
+    listed = [copy for copy in homes.scan.all_copies if _is_listed(copy)]
+    services = _services_by_place(homes)
+    backups = {backup.volume: _describe_backup(backup) for backup in copied}
+    leftovers = [*unfinished, *archives]
+
+    rows = [_copy_row(copy, services, backups) for copy in listed]
+    rows += _missing_volume_rows(listed, services, backups)
+    rows += _unused_backup_rows(rows, backups)
+    rows += [_leftover_row(leftover) for leftover in leftovers]
+
+    lines = table([COLUMNS, *sorted(rows)]) if rows else ["The lab has no volume."]
+    lines += _phone_problems(homes.scan)
+    lines += _volume_problems(homes)
+    lines += sorted(stores.kept_as(copy.name, copy.phone) for copy in listed if copy.name)
+    lines += [leftover.note() for leftover in leftovers]
+    return "\n".join(lines)
+
+
+def _is_listed(copy: Copy) -> bool:
+    return copy.is_on_phone and not _ANONYMOUS.fullmatch(copy.volume)
+
+
+def _services_by_place(homes: Homes) -> _ServicesByPlace:
+    services: _ServicesByPlace = {}
     for group in homes.groups:
-        for volume, verdict in choosing.verdicts_of(group, scan).items():
-            services |= {(volume, phone): group.users for phone in verdict.homes or ["-"]}
-        notes += choosing.explain(group, scan)
-        try:
-            notes += choosing.notes(choosing.choose([group], scan)[0], scan)
-        except HomeError as error:
-            notes.append(str(error))
-    scheduled = {
-        each.volume: f"{copies.ago(each.made, time.time())} on {', '.join(each.places) or '-'}"
-        for each in copied
-    }
+        for volume, verdict in choosing.verdicts_of(group, homes.scan).items():
+            for phone in verdict.homes or ["-"]:
+                services[volume, phone] = group.users
+    return services
 
-    def copies_of(volume: str, phone: str) -> str:
-        return scheduled.get(f"{volume}@{phone}") or scheduled.get(volume, "none")
 
-    def row(copy: Copy) -> tuple[str, ...]:
-        place = (copy.volume, copy.phone)
-        users = ", ".join(sorted(copy.users)) or (copy.is_writable and services.get(place))
-        return (
-            copy.name or copy.volume,
-            copy.phone,
-            "-" if copy.size is None else format_size(copy.size),
-            users or "none",
-            copies_of(*place) if users else "-",
-            copy.kind,
-            f"{advice.age(copy)} ago" if copy.written else "-",
-        )
+def _describe_backup(backup: copies.LastCopy) -> str:
+    return f"{copies.ago(backup.made, time.time())} on {', '.join(backup.places) or '-'}"
 
-    rows = [*map(row, listed)]
+
+def _backup_of(volume: str, phone: str, backups: Mapping[str, str]) -> str:
+    # If several phones back up a volume of this name, each backup is named VOLUME@PHONE.
+    return backups.get(f"{volume}@{phone}") or backups.get(volume, "none")
+
+
+def _copy_row(copy: Copy, services: _ServicesByPlace, backups: Mapping[str, str]) -> _Row:
+    users = ", ".join(sorted(copy.users))
+    if not users and copy.is_writable:
+        users = services.get((copy.volume, copy.phone), "")
+    return _Row(
+        volume=copy.name or copy.volume,
+        phone=copy.phone,
+        size="-" if copy.size is None else format_size(copy.size),
+        services=users or _NO_SERVICES,
+        backup=_backup_of(copy.volume, copy.phone, backups) if users else "-",
+        kept_as=copy.kind,
+        last_write=f"{advice.age(copy)} ago" if copy.written else "-",
+    )
+
+
+def _missing_volume_rows(
+    listed: Iterable[Copy], services: _ServicesByPlace, backups: Mapping[str, str]
+) -> list[_Row]:
+    """Returns a row for each volume that services need, but that no primary phone has shown."""
     shown = {(copy.volume, copy.phone) for copy in listed if copy.is_writable}
-    rows += [
-        (*place, "-", users, copies_of(*place), "-", "-")
-        for place, users in services.items()
-        if place not in shown
+    return [
+        _Row(volume=volume, phone=phone, services=users, backup=_backup_of(volume, phone, backups))
+        for (volume, phone), users in services.items()
+        if (volume, phone) not in shown
     ]
-    # The scheduled backups of a volume that no service has any more.
-    in_use = {name for name, _, _, users, *_ in rows if users != "none"}
-    rows += [
-        (name, "-", "-", "none", words, Kind.SCHEDULED, "-")
-        for name, words in scheduled.items()
+
+
+def _unused_backup_rows(rows: Iterable[_Row], backups: Mapping[str, str]) -> list[_Row]:
+    """Returns a row for each scheduled backup of a volume that no service has any more."""
+    in_use = {row.volume for row in rows if row.services != _NO_SERVICES}
+    return [
+        _Row(volume=name, backup=description, kept_as=Kind.SCHEDULED)
+        for name, description in backups.items()
         if name.partition("@")[0] not in in_use
     ]
-    notes += sorted(stores.kept_as(copy.name, copy.phone) for copy in listed if copy.name)
-    for each in (*unfinished, *archives):
-        size, age = format_size(each.size), copies.ago(each.written, time.time())
-        rows.append((each.name, each.phone, size, "none", "-", each.kind, age))
-        notes.append(each.note())
-    lines = table([COLUMNS, *sorted(rows)]) if rows else ["The lab has no volume."]
-    return "\n".join([*lines, *notes])
+
+
+def _leftover_row(leftover: incomplete.IncompleteCopy | set_aside_files.Archive) -> _Row:
+    return _Row(
+        volume=leftover.name,
+        phone=leftover.phone,
+        size=format_size(leftover.size),
+        kept_as=leftover.kind,
+        last_write=copies.ago(leftover.written, time.time()),
+    )
+
+
+def _phone_problems(scan: VolumeScan) -> Iterator[str]:
+    cannot_mount = [phone for phone, answer in scan.inventories.items() if answer.unmounted]
+    for phone in (*scan.silent, *cannot_mount):
+        yield f"{scan.why_silent(phone)}."
+    for answer in scan.inventories.values():
+        if answer.fault:
+            yield f"{answer.fault}."
+
+
+def _volume_problems(homes: Homes) -> Iterator[str]:
+    """Yields the errors and warnings that `up` would give about the volumes' phones."""
+    for group in homes.groups:
+        yield from choosing.explain(group, homes.scan)
+        try:
+            (choice,) = choosing.choose([group], homes.scan)
+        except HomeError as error:
+            yield str(error)
+        else:
+            yield from choosing.notes(choice, homes.scan)

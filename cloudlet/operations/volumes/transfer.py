@@ -110,7 +110,8 @@ class _Handover(Move):
         if not self._is_in_place():
             self._keep_sources()
             downtime.stop(self.found, self._holders(), self.echo)
-            self._unpack_own(self.chosen)
+            self._disable_failover()
+            self._unpack_own()
 
     def check_stopped(self, stopped: Sequence[str]) -> None:
         """Raises OperationError if a service started during the copy: it may have changed data."""
@@ -151,38 +152,62 @@ class _Handover(Move):
     def _holders(self) -> downtime.Holders:
         return {volume: self.found.scan.holders(volume) for volume in self.group.volumes}
 
-    def _unpack_own(self, chosen: Mapping[str, Copy]) -> None:
-        """Disables the stack's failover, and turns the target phone's data into plain volumes."""
-        scan, stack = self.found.scan, self.group.stack
-        if self.found.swarm_id and (record := scan.record(stack)).is_on:
-            # A newer record keeps an offline primary or standby phone from serving when it returns.
-            with self.found.manager() as manager:
-                # A phone that missed the disabling of failover restores the previous record.
-                agreed = in_swarm.read_record(manager, stack)
-                if agreed.is_on or agreed.epoch <= record.epoch:
-                    ended = Record(record.epoch + 1, self.target, OFF)
-                    in_swarm.write_record(manager, stack, ended)
-        verdicts = choosing.verdicts_of(self.group, scan).values()
-        serving = [verdict for verdict in verdicts if verdict.best == chosen.get(verdict.volume)]
-        kept: dict[tuple[str, str], str] = {}
-        stacks = {stack, *(copy.stack for it in verdicts for copy in it.copies if copy.stack)}
-        for name in sorted(stacks):
-            for phone in stores.phones_with(scan, name):
-                known = () if phone == self.target else serving
-                aside = stores.dissolve(scan, self.found.hosts[phone], name, known)
-                kept |= {(volume, phone): it for volume, it in aside.items()}
-        for volume, copy in chosen.items():
+    def _disable_failover(self) -> None:
+        """Writes a newer failover record, which keeps an offline primary or standby phone from
+        serving when it returns."""
+        stack = self.group.stack
+        record = self.found.scan.record(stack)
+        if not self.found.swarm_id or not record.is_on:
+            return
+        with self.found.manager() as manager:
+            # A phone that missed the disabling of failover restores the previous record.
+            agreed = in_swarm.read_record(manager, stack)
+            is_disabled_already = not agreed.is_on and agreed.epoch > record.epoch
+            if not is_disabled_already:
+                in_swarm.write_record(manager, stack, Record(record.epoch + 1, self.target, OFF))
+
+    def _unpack_own(self) -> None:
+        """Removes the failover stores, and turns each chosen copy on the target phone into a plain
+        volume. Names the old data that stays."""
+        set_aside = self._dissolve_stores()
+        host = self.found.hosts[self.target]
+        displaced: list[str] = []
+        for volume, copy in self.chosen.items():
             if copy.phone != self.target or copy.kind is Kind.PLAIN:
                 continue
-            # An empty volume of a store was not set aside.
-            if name := copy.name or kept.pop((volume, self.target), ""):
-                old = on_phones.revive(
-                    self.found.hosts[self.target], name, volume, self.group.stack_of(volume)
-                )
-                kept[f"former {volume}", self.target] = old
-        for (_, phone), name in kept.items():
-            if name:
-                self.echo(stores.kept_as(name, phone))
+            # A copy with a name was set aside before this move.
+            name = copy.name or set_aside.pop((volume, self.target), "")
+            if not name:
+                # An empty volume of a store was not set aside.
+                continue
+            if old := on_phones.revive(host, name, volume, self.group.stack_of(volume)):
+                displaced.append(old)
+        for (_, phone), name in set_aside.items():
+            self.echo(stores.kept_as(name, phone))
+        for name in displaced:
+            self.echo(stores.kept_as(name, self.target))
+
+    def _dissolve_stores(self) -> dict[tuple[str, str], str]:
+        """Removes the stores of this stack, and of any other whose store has one of the volumes.
+        Returns the names under which their data was set aside, by volume and phone."""
+        scan = self.found.scan
+        verdicts = choosing.verdicts_of(self.group, scan).values()
+        followed = [
+            verdict for verdict in verdicts if verdict.best == self.chosen.get(verdict.volume)
+        ]
+        stacks = {self.group.stack}
+        for verdict in verdicts:
+            stacks.update(copy.stack for copy in verdict.copies if copy.stack)
+
+        set_aside: dict[tuple[str, str], str] = {}
+        for stack in sorted(stacks):
+            for phone in stores.phones_with(scan, stack):
+                # The target keeps everything. Other phones drop earlier states of the chosen data.
+                superseding = () if phone == self.target else followed
+                names = stores.dissolve(scan, self.found.hosts[phone], stack, superseding)
+                for volume, name in names.items():
+                    set_aside[volume, phone] = name
+        return set_aside
 
     def _keep_sources(self) -> None:
         """Marks each volume's copy on the old phone as current, unless a copy is already marked.
