@@ -1,6 +1,6 @@
 """Finds an update's services after they were renamed, or got companions. Does no I/O."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 
 from components.images.release_order import is_same_application
@@ -9,28 +9,61 @@ from components.volumes.image_history import is_same_image
 
 
 def origins(update: Update, images: Mapping[str, str]) -> dict[str, str]:
-    """Maps services, which now have ``images``, to the update's services whose versions apply."""
-    known = {
-        name: [it[name].reference() for it in (update.old, update.new) if name in it]
-        for name in update.old
+    """Maps services, which now have ``images``, to the update's services whose versions apply.
+
+    Three rules match them, the surest first. A service that no rule matches is left out.
+    """
+    # 1. The service has kept its name and its application.
+    matched = {
+        name: name
+        for name, image in images.items()
+        if name in update.old and _ran_application(update, name, image)
     }
+    # 2. The service has exactly an image of the update: it was renamed, or is a new companion.
+    for name in sorted(images):
+        if name not in matched and (former := _former_user(update, images[name], matched.values())):
+            matched[name] = former
+    # 3. A service of the update that is still left passes its versions on to its likely heirs.
+    for former in sorted(update.old):
+        if former not in matched.values():
+            unmatched = {name: image for name, image in images.items() if name not in matched}
+            for heir in _heirs(update, former, unmatched):
+                matched[heir] = former
+    return matched
 
-    def is_like(name: str, former: str) -> bool:
-        return any(is_same_application(images[name], it) for it in known[former])
 
-    found = {name: name for name in images if name in known and is_like(name, name)}
-    for name in sorted(images.keys() - found.keys()):
-        same = [key for key in known if any(is_same_image(images[name], it) for it in known[key])]
-        if same:
-            found[name] = min(same, key=lambda key: key in found.values())
-    for former in sorted(known.keys() - {*found.values()}):
-        heirs = [name for name in images if name not in found and is_like(name, former)]
-        if len({images[it] for it in heirs}) == 1:
-            found |= dict.fromkeys(heirs, former)
-        elif not heirs and former in images:
-            # The service has got a different program since.
-            found.setdefault(former, former)
-    return found
+def _images_of(update: Update, service: str) -> list[str]:
+    """Returns the service's images before and after the update."""
+    return [side[service].reference() for side in (update.old, update.new) if service in side]
+
+
+def _ran_application(update: Update, service: str, image: str) -> bool:
+    return any(is_same_application(image, known) for known in _images_of(update, service))
+
+
+def _former_user(update: Update, image: str, taken: Collection[str]) -> str | None:
+    """Returns the update's first service with ``image``; if possible, one that is not ``taken``."""
+    users = [
+        service
+        for service in update.old
+        if any(is_same_image(image, known) for known in _images_of(update, service))
+    ]
+    for service in users:
+        if service not in taken:
+            return service
+    return users[0] if users else None
+
+
+def _heirs(update: Update, former: str, images: Mapping[str, str]) -> list[str]:
+    """Returns the services among ``images`` that have replaced the update's service ``former``."""
+    alike = [name for name, image in images.items() if _ran_application(update, former, image)]
+    if not alike:
+        # A service of the same name has got a different program since.
+        return [former] if former in images else []
+    if len({images[name] for name in alike}) > 1:
+        # Nothing shows which of several versions is the heir.
+        return []
+    return alike
 
 
 def followed(update: Update, images: Mapping[str, str]) -> Update:

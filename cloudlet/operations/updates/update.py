@@ -50,7 +50,7 @@ def show(lab: DeployedLab, echo: Callable[[str], None]) -> int:
     for name in found:
         if update := locks.own(name).update:
             echo(f"warning: {lock_file.unfinished(name, update)}")
-    return int(any("@" in it.runs and it.problem for own in found.values() for it in own))
+    return int(any(_has_digest(it) and it.problem for own in found.values() for it in own))
 
 
 def listing(found: Mapping[str, Sequence[Offer]]) -> list[str]:
@@ -215,60 +215,122 @@ def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
         raise OperationError(f"{app.stack} does not run yet; `{hint('up')}` starts it")
     locks = lock.load(lab.stack, lab.configured).of(app.stack)
     offers = versions.offers(lab.configured, app.spec, locks, running)
-    problems = [it.problem for it in offers if it.problem and (it.is_asked or "@" in it.runs)]
-    if problems:
-        failed = [it.service for it in offers if it.problem in problems and not it.is_asked]
-        remedy = [_how_to_hold(app.stack, failed)] if 0 < len(failed) < len(offers) else []
-        raise OperationError("\n".join([*dict.fromkeys(problems), *remedy]))
-    installed.confirm_update(app, {it.service: it.target for it in offers}, yes=yes)
-    own = app.own_lock()
-    # The name of a copy has this time, and the computer's clock may have been set back.
-    began = max(app.now(), own.last_update.began + 1 if own.last_update else 0)
-    rebuilt = {} if any(it.is_asked for it in offers) else rebuilding.rebuild(app, running, began)
-    offers += [
-        Offer(service=name, runs=running[name].image, target=it.reference(), is_asked=True)
-        for name, it in rebuilt.items()
-    ]
+    _check_lookups(app.stack, offers)
+    installed.confirm_update(app, {offer.service: offer.target for offer in offers}, yes=yes)
+
+    stack_lock = app.own_lock()
+    began = _start_time(app.now(), stack_lock.last_update)
+    rebuilt: Versions = {}
+    if not any(offer.is_asked for offer in offers):
+        rebuilt = rebuilding.rebuild(app, running, began)
+        offers += _rebuilt_offers(rebuilt, running)
     for line in _offer_lines(app, offers):
         app.echo(line)
-    if not any(it.changes for it in offers):
-        certain = "" if not any(it.doubt for it in offers) else ", as far as cloudlet can tell"
-        app.echo(f"{app.stack} has nothing to update{certain}")
+    if not any(offer.changes for offer in offers):
+        app.echo(_nothing_to_update(app.stack, offers))
         return None
+
     state = recorded.read(lab.stack)
     known = [*rebuilt.values(), *locks.values(), *state.versions.values()]
-    old = {it.service: versions.locked(it.runs, known) for it in offers if "@" in it.runs}
+    old = {
+        offer.service: versions.locked(offer.runs, known) for offer in offers if _has_digest(offer)
+    }
     changing = {
-        it.service: versions.resolved(it.target, lab.configured, known)
-        for it in offers
-        if it.changes
+        offer.service: versions.resolved(offer.target, lab.configured, known)
+        for offer in offers
+        if offer.changes
     }
     _check_processors(app, state, changing)
-    volumes, uncopied = data.written_data(app.stack, app.specs)
-    places = data.locate(lab, volumes)
-    _check_unnamed_data(app)
-    data.check_room(lab, app.stack, places)
-    downtime.refuse_unmanaged(lab.hosts, {key: [it] for key, it in places.homes.items()})
-    if lines := _cautions(offers, uncopied):
-        confirm("\n".join(lines), yes=yes)
-    with_check = _pull(app, changing, running)
+    written, uncopied = data.written_data(app.stack, app.specs)
+    volumes = _volumes_to_back_up(app, written)
+    if cautions := _cautions(offers, uncopied):
+        confirm("\n".join(cautions), yes=yes)
+
+    with_image_check = _pull(app, changing, running)
     lock.name_in_lab(lab.stack, lab.configured, app.echo)
     return Update(
         stage=Stage.COPYING,
         began=began,
-        rebuilt={name: own.rebuilt.get(name, 0) for name in rebuilt},
+        rebuilt={name: stack_lock.rebuilt.get(name, 0) for name in rebuilt},
         old=old,
         new=old | changing,
-        volumes=sorted(places.homes),
+        volumes=volumes,
         serving=_serving(running),
         pages=watching.answering_pages(lab, state, app.spec),
-        health_checked=[
-            name
-            for key, service in app.spec.services.items()
-            if (name := f"{app.stack}_{key}") in changing and places.homes
-            if updating.can_turn_unhealthy(service, image_has_check=name in with_check)
-        ],
+        health_checked=_health_checked(app, changing, with_image_check) if volumes else [],
     )
+
+
+def _has_digest(offer: Offer) -> bool:
+    """Returns whether the service's running image is pinned by a digest."""
+    return "@" in offer.runs
+
+
+def _check_lookups(stack: str, offers: Sequence[Offer]) -> None:
+    """Raises OperationError if the lookup failed for an image that the user has asked for, or that
+    runs with a digest. An image without a digest comes from no registry, and just stays."""
+    problems = [
+        offer.problem
+        for offer in offers
+        if offer.problem and (offer.is_asked or _has_digest(offer))
+    ]
+    if not problems:
+        return
+    lines = list(dict.fromkeys(problems))
+    to_hold = [
+        offer.service for offer in offers if offer.problem in problems and not offer.is_asked
+    ]
+    # Holding all services would leave nothing to update.
+    if to_hold and len(to_hold) < len(offers):
+        lines.append(_how_to_hold(stack, to_hold))
+    raise OperationError("\n".join(lines))
+
+
+def _start_time(now: int, last_update: Update | None) -> int:
+    """Returns the time that names an update's backups. It is after that of the last update, even
+    if the computer's clock was set back."""
+    if last_update is None:
+        return now
+    return max(now, last_update.began + 1)
+
+
+def _rebuilt_offers(rebuilt: Versions, running: Mapping[str, RunningService]) -> list[Offer]:
+    return [
+        Offer(service=name, runs=running[name].image, target=version.reference(), is_asked=True)
+        for name, version in rebuilt.items()
+    ]
+
+
+def _nothing_to_update(stack: str, offers: Sequence[Offer]) -> str:
+    if any(offer.doubt for offer in offers):
+        return f"{stack} has nothing to update, as far as cloudlet can tell"
+    return f"{stack} has nothing to update"
+
+
+def _volumes_to_back_up(app: RunningLab, written: Sequence[str]) -> list[str]:
+    """Returns those of the ``written`` volumes that have a primary phone. Raises an error if the
+    stack cannot be safely stopped, or the volumes cannot be copied."""
+    places = data.locate(app.lab, written)
+    _check_unnamed_data(app)
+    data.check_room(app.lab, app.stack, places)
+    holders = {volume: [phone] for volume, phone in places.homes.items()}
+    downtime.refuse_unmanaged(app.lab.hosts, holders)
+    return sorted(places.homes)
+
+
+def _health_checked(
+    app: RunningLab, changing: Collection[str], with_image_check: Collection[str]
+) -> list[str]:
+    """Returns the ``changing`` services that can turn unhealthy. The images of those in
+    ``with_image_check`` have a health check of their own."""
+    names: list[str] = []
+    for key, service in app.spec.services.items():
+        name = f"{app.stack}_{key}"
+        if name not in changing:
+            continue
+        if updating.can_turn_unhealthy(service, image_has_check=name in with_image_check):
+            names.append(name)
+    return names
 
 
 def _check_unnamed_data(app: RunningLab) -> None:
