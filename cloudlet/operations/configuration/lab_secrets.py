@@ -98,55 +98,77 @@ def store(stack: PulumiStack, name: str) -> str:
     if _PREVIOUS.fullmatch(name):
         raise OperationError(f"{name} can only be read; to remove it, edit {stack.file.name}")
     written = plain_file.settings(stack.file) or {}
-    known = names(written)
-    if (
-        name not in (*known, *SETTINGS)
-        and not (name.isupper() or _OF_STACK.fullmatch(name))
-        and (near := misspelt(name, SETTINGS))
-    ):
-        raise OperationError(
-            f"there is no setting {name}; did you mean {near}? For a secret of a stack, write "
-            f"secrets.{name}"
-        )
+    _refuse_misspelt_setting(name, names(written))
     if written and name.startswith("namePasswords."):
         _check_name(name.removeprefix("namePasswords."), _keys(written, "names"))
-    # Pulumi itself strips one trailing newline, such as that of `echo`.
-    value = (
-        prompts.typed_secret(f"the value of {name}", twice=True)
-        if sys.stdin.isatty()
-        else _from_pipe()
-    )
-    if not value.rstrip("\r\n"):
-        raise OperationError(f"{name} would be empty; type its value, or send it through a pipe")
+
+    value = _read_value(name)
     remark = _remark(name, written)
+    # Pulumi itself strips one trailing newline, such as that of `echo`.
+    _check_value(name, value.removesuffix("\n"))
+
     # Imported late, because the loader is slow to import, and tab completion needs this module.
     from .stack_secrets import keep_previous, set_own  # noqa: PLC0415
 
-    _check_value(name, value.removesuffix("\n"))
     owner, variable = _owner_and_variable(name)
     with stack.changing():
         # Another command may have added the secret during the prompt.
         known = names(plain_file.settings(stack.file) or {})
         # Without `written`, only Pulumi knows whether the secret exists.
-        may_replace = variable and (_is_among(name, known) or not written)
-        previous = keep_previous(stack, owner, variable, value) if may_replace else ""
+        may_exist = _is_among(name, known) or not written
+        previous = ""
+        if variable and may_exist:
+            previous = keep_previous(stack, owner, variable, value)
         if owner:
             remark = set_own(stack, owner, variable, value)
         else:
             stack.set_secret(path, value)
+    return _stored_message(stack, name, known, previous) + remark
+
+
+def _refuse_misspelt_setting(name: str, known: Collection[str]) -> None:
+    """Refuses a name such as ``wifiPasword``, which would become a secret that nothing reads."""
+    if name in known or name in SETTINGS:
+        return
+    is_meant_for_stacks = name.isupper() or _OF_STACK.fullmatch(name)
+    if is_meant_for_stacks:
+        return
+    if near := misspelt(name, SETTINGS):
+        raise OperationError(
+            f"there is no setting {name}; did you mean {near}? For a secret of a stack, write "
+            f"secrets.{name}"
+        )
+
+
+def _read_value(name: str) -> str:
+    if sys.stdin.isatty():
+        value = prompts.typed_secret(f"the value of {name}", twice=True)
+    else:
+        value = _from_pipe()
+    if not value.rstrip("\r\n"):
+        raise OperationError(f"{name} would be empty; type its value, or send it through a pipe")
+    return value
+
+
+def _stored_message(stack: PulumiStack, name: str, known: Collection[str], previous: str) -> str:
+    """Says that a secret was changed or added. ``known`` names the secrets that existed before.
+    ``previous`` is the key under which the old value was kept, if it was."""
+    changed = f"changed {name} in {stack.file.name}"
     if previous:
         reading = hint("secret", get=f"previousSecrets.{previous}", stack=stack.name)
         return (
             "warning: a database keeps its first password, and so do most logins; if a service "
             f"has stored the old value, change it there, too. `{reading}` prints the old value\n"
-            f"changed {name} in {stack.file.name}{remark}"
+            f"{changed}"
         )
     if _is_among(name, known):
-        return f"changed {name} in {stack.file.name}{remark}"
-    is_setting = name in SETTINGS or _OF_PHONE.fullmatch(name)
-    near = None if is_setting else misspelt(name, {*known, *SETTINGS})
-    doubt = f" (did you mean {near}?)" if near else ""
-    return f"added {name} to {stack.file.name}{doubt}{remark}"
+        return changed
+    added = f"added {name} to {stack.file.name}"
+    if name in SETTINGS or _OF_PHONE.fullmatch(name):
+        return added
+    if near := misspelt(name, {*known, *SETTINGS}):
+        return f"{added} (did you mean {near}?)"
+    return added
 
 
 def _check_name(name: str, known: Sequence[str]) -> None:
