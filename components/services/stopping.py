@@ -19,7 +19,7 @@ from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import inspect_service, nodes_by_id, update_spec
 from components.remote.swarm_objects import ServiceObject, ServiceSpec, TaskSpec
 
-from . import job_runs, jobs
+from . import job_runs, jobs, task_history
 from .convergence import ALIVE
 from .docker_spec import set_constraints
 from .task_records import is_wanted
@@ -102,6 +102,9 @@ def _stop_tasks(manager: Engine, service: str) -> None:
             # Swarm still wants a task. Each update makes it compare the tasks with the spec again.
             update_spec(manager, f"/services/{service}", _without_tasks, even_unchanged=True)
             since_update.restart()
+        if is_replicated and task_history.is_left_over(tasks):
+            task_history.drop(manager, service)
+            return False
         return not (
             # Swarm trims a service's history a quarter of a second after it made a task.
             (listed and listed != before)
@@ -115,7 +118,8 @@ def _stop_tasks(manager: Engine, service: str) -> None:
     # it. So wait for that here. For a global service or a job, stopped containers stay.
     found = inspect_service(manager, service)
     containers = {"label": [f"com.docker.swarm.service.id={found['ID']}"]}
-    if "Replicated" not in found["Spec"]["Mode"]:
+    is_replicated = "Replicated" in found["Spec"]["Mode"]
+    if not is_replicated:
         containers["status"] = ["running"]
     job_runs.stop(manager, service, _without_tasks)
     if not wait_until(is_stable, _grace_seconds(found["Spec"]["TaskTemplate"]) + 60, every=0.5):

@@ -8,7 +8,7 @@ import pytest
 from fake_manager import ACCESS, Manager
 
 from components.compose.identifiers import NAMESPACE_LABEL
-from components.services import leftovers
+from components.services import leftovers, task_history
 from components.stacks import drain
 
 
@@ -119,3 +119,31 @@ def test_the_service_of_a_killed_up_is_stopped_before_it_is_deleted():
     swarm = Swarm({"Replicated": {"Replicas": 1}}, [task("a", "failed", "remove")], [])
     leftovers.clear(swarm, "services", "shop_web", "shop")
     assert swarm.unseen_at_delete == 0
+
+
+class WithHistory(Swarm):
+    """Has old tasks that Swarm would not restart, so each update removes one."""
+
+    def __init__(self, replicas):
+        super().__init__({"Replicated": {"Replicas": replicas}})
+        self.service["Spec"]["TaskTemplate"]["RestartPolicy"] = {"Condition": "none"}
+        self.old = [task("a", "shutdown"), task("b", "failed"), task("c", "pending", node=None)]
+
+    def get(self, path, **query):
+        if path in ("/tasks", "/containers/json"):
+            return self.old[len(self.sent) :]
+        return super().get(path, **query)
+
+
+def test_old_tasks_do_not_delay_a_removal(delete, capsys):
+    swarm = WithHistory(replicas=1)
+    delete(swarm, "id1")
+    assert swarm.get("/containers/json") == []
+    assert "still run" not in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(("replicas", "left"), [(0, 0), (1, 3)])
+def test_only_a_stopped_service_loses_the_old_tasks_that_could_block_it(clock, replicas, left):
+    swarm = WithHistory(replicas)
+    task_history.clear_before_start(swarm, swarm.service["Spec"])
+    assert len(swarm.get("/tasks")) == left
