@@ -86,12 +86,15 @@ list_jobs() {
 {{index .Spec.Labels \"$ZONE_LABEL\"}} {{index .Spec.Labels \"$TIMETABLE_LABEL\"}}" $services
 }
 
-# tasks_of SERVICE: prints id, status of the phone, desired state, state, age and error; the newest of a replica first
+# tasks_of SERVICE: prints id, status of the phone, desired state, state, age and error; the newest of a replica first.
+# Scaling to 0 removes only the newest task. The ended ones before it would pass for the newest, so they are left out.
 tasks_of() {
-	local tasks
+	local tasks replicas
 	tasks=$(swarm service ps --no-resolve --no-trunc \
 		--format '{{.ID}} node={{.Node}} {{.DesiredState}} {{.CurrentState}} {{.Error}}' "$1") || return
-	printf '%s\n' "$nodes" "$tasks" | awk '
+	replicas=$(swarm service inspect --format '{{with .Spec.Mode.Replicated}}{{.Replicas}}{{end}}' "$1") || return
+	printf '%s\n' "$nodes" "$tasks" | awk -v replicas="$replicas" '
+		replicas == "0" && $3 == "Shutdown" && $4 ~ /New|Pending|Complete|Failed|Shutdown|Rejected|Orphaned/ { next }
 		NF == 2 { status[$1] = $2 }
 		NF > 2 && $2 ~ /^node=/ { $2 = $2 in status ? status[$2] : "None"; print }'
 }
@@ -178,7 +181,7 @@ outcome_of() {
 		{ print match($0, /exit \([0-9]+/) ? "exit-" substr($0, RSTART + 6, RLENGTH - 6) : "failed" }'
 }
 
-# send SERVICE LAST OUTCOME OPTION...: updates the job, and records the outcome of its last run, whose task then goes.
+# send SERVICE LAST OUTCOME OPTION...: updates the job, and records the outcome of its last run.
 # Two managers that both believe they lead send the same spec, which starts one task.
 send() {
 	local service="$1"

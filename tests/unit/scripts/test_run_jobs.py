@@ -19,6 +19,7 @@ case "$1 $2" in
 'service inspect')
     case $4 in
     *.ID*) cat "$STATE/jobs" ;;
+    *.Replicas*) cat "$STATE/replicas" ;;
     *.UpdateStatus*) echo "$(cat "$STATE/rollout") $(cat "$STATE/since")" ;;
     *) for label in needs results timeout ended; do
         case $4 in *.$label*) cat "$STATE/$label" ;; esac
@@ -45,6 +46,7 @@ def starts(manager, *, hold="free", last=NOW - 60, task="", when="* * * * *", **
     files = dict.fromkeys(["updates", "needs", "results", "timeout", "ended", "db"], "") | {
         "leads": "true",
         "rollout": "",
+        "replicas": "1",
         "jobs": f"job {hold} {last} UTC {cron.timetable(when)}",
         "job": task,
         "since": f'"{since:%Y-%m-%dT%H:%M:%S.%fZ}"',
@@ -146,6 +148,8 @@ RUNS = "node=up Running Running 2 minutes ago"
         ("done", {"db": RUNS}, False),
         ("done", {"db": "node=up Shutdown Failed now"}, False),
         ("done", {"db": "node=up Shutdown Complete now"}, True),
+        ("done", {"db": "node=up Shutdown Failed now", "replicas": "0"}, True),
+        ("30", {"db": "node=up Shutdown Complete now", "replicas": "0"}, False),
     ],
     ids=str,
 )
@@ -179,3 +183,10 @@ def test_a_run_that_a_wifi_drop_has_stopped_is_repeated_once(manager):
     assert not starts(manager, **lost, results="5:repeated")
     assert not starts(manager, task="node=up Remove Shutdown now", when="@yearly")
     assert not starts(manager, task="node=up Shutdown Failed now", when="@yearly")
+
+
+def test_an_earlier_run_that_outlives_the_last_one_is_neither_repeated_nor_recorded(manager):
+    earlier = {"task": "node=up Shutdown Shutdown now", "replicas": "0", "results": "5:timeout"}
+    assert not starts(manager, **earlier, when="@yearly")
+    (update,) = starts(manager, **earlier)
+    assert update.endswith(".results=5:timeout job")
