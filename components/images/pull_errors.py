@@ -7,6 +7,7 @@ from components.remote.engine_api import Engine, engine
 from components.remote.host_cache import host_of
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_node, name_of
+from components.services.task_records import created_at
 
 from .registry import pull
 from .upstream import RATE_LIMIT
@@ -45,7 +46,9 @@ def explain(failure: str, manager: Engine, service: str, login: str) -> str:
 def _explain_missing(manager: Engine, service: str, login: str) -> str:
     """Repeats the pull on a phone whose task lacked its image, to get Docker's real error."""
     try:
-        for task in manager.get("/tasks", filters={"service": [service]}):
+        tasks = manager.get("/tasks", filters={"service": [service]})
+        # An older task may have lacked a different image.
+        for task in sorted(tasks, key=created_at, reverse=True):
             if NO_SUCH_IMAGE not in task["Status"].get("Err", ""):
                 continue
             if "NodeID" in task and (
