@@ -7,13 +7,13 @@
 . include/nft.sh
 . include/sshd.sh
 
-# Removes what Swarm leaves behind: stopped tasks, as on a phone that was off, and a network that the
+# Removes what Swarm leaves behind: stopped tasks with their anonymous volumes, and a network that the
 # next join makes again.
 remove_swarm_leftovers() {
 	local container
 	[ "$(docker info --format '{{.Swarm.LocalNodeState}}' 2>/dev/null)" = inactive ] || return 0
 	docker ps -aq --filter label=com.docker.swarm.task.id | while read -r container; do
-		docker rm -f "$container" >/dev/null || echo "container $container could not be removed"
+		docker rm -fv "$container" >/dev/null || echo "container $container could not be removed"
 	done
 	docker network rm docker_gwbridge >/dev/null 2>&1 || true
 }

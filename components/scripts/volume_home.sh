@@ -81,11 +81,12 @@ checksum() {
 } 3>&1
 
 # Docker removes no volume of a stopped task. Swarm may remove the same task just now.
+# The task's anonymous volumes go with it, as they do when Swarm removes it.
 remove_tasks() {
 	local container
 	[ -z "$(docker ps -q --filter "volume=$1")" ] || die "a container still uses $1"
 	for container in $(docker ps -aq --filter "volume=$1" --filter label=com.docker.swarm.task.id); do
-		docker rm "$container" >/dev/null 2>&1 || true
+		docker rm -v "$container" >/dev/null 2>&1 || true
 	done
 }
 

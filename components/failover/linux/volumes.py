@@ -39,6 +39,7 @@ _SEAL = "sealed by cloudlet's failover"
 START_SECONDS = 2
 # scripts/tasks.sh reads no more failures than this.
 _NOTED_TASKS = 200
+_TASK_LABEL = "com.docker.swarm.task.id"
 
 
 class DockerVolumes:
@@ -192,8 +193,10 @@ class DockerVolumes:
             for task in docker.request(
                 "GET", "/containers/json?all=1", filters={"volume": [volume]}
             ):
+                # Nothing else would remove a task's anonymous volumes. The owner's stay.
+                query = "?v=1" if _TASK_LABEL in (task["Labels"] or ()) else ""
                 with suppress(FailoverError):
-                    docker.request("DELETE", f"/containers/{task['Id']}")
+                    docker.request("DELETE", f"/containers/{task['Id']}{query}")
             docker.request("DELETE", f"/volumes/{volume}")
 
     @in_thread
@@ -271,7 +274,7 @@ def _users(volumes: Sequence[str]) -> dict[str, str]:
     """Maps the containers that run with the volumes to their task's ID, or an empty string."""
     running = docker.request("GET", "/containers/json", filters={"volume": volumes})
     labels: dict[str, dict[str, str]] = {it["Id"]: it["Labels"] or {} for it in running}
-    return {container: own.get("com.docker.swarm.task.id", "") for container, own in labels.items()}
+    return {container: own.get(_TASK_LABEL, "") for container, own in labels.items()}
 
 
 def _finish_swap(volume: Path) -> None:

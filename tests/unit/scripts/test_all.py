@@ -60,7 +60,7 @@ def test_destroy_takes_a_swarms_stopped_tasks_off_a_phone_that_has_left_it(
         rf"""case $* in
 info*) echo {state} ;;
 "ps -aq --filter label=com.docker.swarm.task.id") grep task "$STATE/containers" ;;
-"rm -f "*) sed -i "/^$3\$/d" "$STATE/containers" ;;
+"rm -fv "*) sed -i "/^$3\$/d" "$STATE/containers" ;;
 esac
 """,
     )
