@@ -39,8 +39,8 @@ _HOUR = 3600 * SECOND
 FAULT_TOLERANT_MANAGERS = 3
 # How many tasks Swarm keeps of each replica, with their containers and logs. A rollback needs
 # three: the task that failed, the one that was to replace it, and the one of the old version.
-# Each further container would hold its files and its image on a phone's small disk.
-TASK_HISTORY = 3
+# A fourth lets the old version restart once. Each container takes some of a phone's small disk.
+TASK_HISTORY = 4
 # Marks swarms that cloudlet created or adopted. cloudlet deletes no other swarm.
 MANAGED_LABEL = "cloudlet.swarm"
 # Settings that a swarm cannot change later, each with its key in the lab's config file.

@@ -96,10 +96,10 @@ def test_a_plain_up_makes_a_released_swarm_keep_its_failed_tasks(
     plan = PROVIDER.diff(SWARM, props(), news)
     assert plan.changes
     assert not plan.replaces
-    assert "swarm: task history 1 → 3" in capsys.readouterr().out
+    assert "swarm: task history 1 → 4" in capsys.readouterr().out
     updated = PROVIDER.update(SWARM, props(), news)
     assert swarm.log == ["m1: POST /swarm/update"]
-    assert swarm.bodies[0]["Orchestration"] == {"TaskHistoryRetentionLimit": 3}
+    assert swarm.bodies[0]["Orchestration"] == {"TaskHistoryRetentionLimit": 4}
     assert not PROVIDER.diff(SWARM, updated.outs, news).changes
 
 

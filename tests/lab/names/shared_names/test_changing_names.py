@@ -6,6 +6,7 @@ With -s, it prints the proxy's memory, and how long each fault interrupts HTTPS.
 import pytest
 
 from tests.lab.support import public_lab, rented_server
+from tests.lab.support.deployments import tasks_of
 from tests.lab.support.harness import PHONES, command_lines, wait_for
 from tests.lab.support.https import ADDRESS, configure, container, make_authority, reaches
 from tests.lab.support.public_lab import DOMAIN, MANAGERS
@@ -120,7 +121,7 @@ class TestALabChangesItsNames:
         self, lab, own_stack, visitor
     ):
         reader = f"{own_stack.name}_web"
-        before, its = set(lab.tasks()), lab.on("phone-1", f"docker service ps -q {reader}").split()
+        before, its = set(lab.tasks()), tasks_of(lab, reader)
         lab.up().ok()
         assert before - set(lab.tasks()) == set(its)
         hosts = lab.on("phone-4", f"docker exec {container(reader)} cat /etc/hosts")

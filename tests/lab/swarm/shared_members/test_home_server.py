@@ -4,6 +4,7 @@ import time
 
 import pytest
 
+from components.members.swarm_init import TASK_HISTORY
 from tests.lab.support import members_lab, small_swarm
 from tests.lab.support.harness import wait_for
 from tests.lab.support.https import make_authority
@@ -84,10 +85,12 @@ class TestAJobEachMinute:
             assert sum(second <= ON_TIME_SECONDS for _, second in runs) >= MINUTES - 1
         assert page.startswith(str(ticks(lab, own_stack)[0])), "the proxy skips a phone that is off"
 
-    def test_old_runs_leave_no_task_or_container(self, lab, own_stack):
+    def test_old_runs_leave_only_a_few_tasks_and_containers(self, lab, own_stack):
         job = f"{own_stack.name}_tick"
-        assert len(small_swarm.ask(lab, f"docker service ps -q {job}").split()) <= 2
-        assert len(lab.on(WORKER, f"docker ps -aq -f name={job}").split()) <= 2
+        # Swarm trims the history a moment after a run has begun.
+        most = TASK_HISTORY + 1
+        assert len(small_swarm.ask(lab, f"docker service ps -q {job}").split()) <= most
+        assert len(lab.on(WORKER, f"docker ps -aq -f name={job}").split()) <= most
         members_lab.assert_whole(lab)
 
 
