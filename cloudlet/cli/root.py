@@ -17,7 +17,6 @@ from cloudlet.toolchain.terminal import say
 from components.project import run_log
 from components.project.errors import CloudletError
 from components.project.folder import SOURCE, is_checkout
-from components.project.program_terms import for_project
 
 from . import commands
 
@@ -172,7 +171,7 @@ def run(group: click.Command, words: Sequence[str]) -> int:
         say(indent(str(error), "lab: "), file=sys.stderr)
         run_log.failure(name, error)
     except CloudletError as error:
-        say(for_project(str(error)), file=sys.stderr)
+        say(str(error), file=sys.stderr)
         run_log.failure(name, error)
     except Exception as error:
         error.add_note(run_log.crash(name, error))

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 
 from .model import StackSpec
-from .report import USE_COMPOSE, Report
+from .report import Report, use_compose
 from .system_paths import is_system
 from .translation.disk import Disk
 from .translation.dotenv import parse_env
@@ -20,8 +20,8 @@ def unread_files(
         usual = usual_files(lambda name: disk.look(name) is not None)
         if len(usual) > 1 and usual[0] in texts and usual[1] not in texts:
             yield (
-                f"stacks.{stack}: cloudlet does not read {disk.shown(usual[1])}; add it to files:, "
-                f"or {USE_COMPOSE}"
+                f"stacks.{stack}: cloudlet does not read {disk.shown(usual[1])}; add it to "
+                f"files:, or {use_compose()}"
             )
         content = disk.read(".env").decode("utf-8-sig", "replace")
     except OSError:
@@ -31,7 +31,7 @@ def unread_files(
     if missed := sorted(offered & references("\n".join(texts.values()))):
         yield (
             f"stacks.{stack}: cloudlet does not take {', '.join(missed)} from "
-            f"{disk.shown('.env')}, so the compose file's defaults count; {USE_COMPOSE}"
+            f"{disk.shown('.env')}, so the compose file's defaults count; {use_compose()}"
         )
 
 
@@ -39,8 +39,8 @@ def unmade_folders(spec: StackSpec) -> Sequence[str]:
     """Warns of writable bind mounts whose folder may not exist on the phone that Swarm picks."""
     return [
         f"stacks.{spec.name}: services.{service.name}: Swarm does not make {mount.source} on a "
-        "phone, so the service starts only where it exists; make "
-        f"the folder, or {USE_COMPOSE} to get a new, empty volume"
+        f"phone, so the service starts only where it exists; make the folder, or {use_compose()} "
+        "to get a new, empty volume"
         for service in spec.services.values()
         if service.mode == "replicated" and not service.placement.constraints
         for mount in service.mounts

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from components.project.user_files import FileTooLargeError
 
 from .node import YamlNode
-from .report import KEPT, USE_COMPOSE, Report
+from .report import KEPT, Report, use_compose
 from .templates import for_swarm
 from .translation.dotenv import parse_env, parse_raw
 
@@ -157,8 +157,8 @@ def _parse_lines(text: str, node: YamlNode, variables: Mapping[str, str]) -> dic
     raw = parse_raw(text, variables)
     if differ := [it for it in raw if it not in quoted and theirs.get(it, raw[it]) != raw[it]]:
         node.warn(
-            f"file {node.shown}: docker stack deploy keeps comments, spaces and $ in the values of "
-            f"{', '.join(differ)}; if the file is for docker compose, {USE_COMPOSE}"
+            f"file {node.shown}: docker stack deploy keeps comments, spaces and $ in the values "
+            f"of {', '.join(differ)}; if the file is for docker compose, {use_compose()}"
         )
     if quoted:
         node.warn(

@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Literal
 
 from components.project.hints import set_secret
+from components.project.program_terms import by_form, setting_name
 
 from .collapse import collapse
 from .environment import Read, read_bytes
@@ -52,7 +53,7 @@ def _content(
         known -= {"content"}
         refused["content"] = (
             "a secret must not be in the file; write environment: NAME and put NAME under "
-            "cloudlet:secrets"
+            f"{setting_name('cloudlet:secrets')}"
         )
     fields = node.fields(known, refused=refused)
     given = [source for source in _SOURCES if source in fields]
@@ -126,7 +127,12 @@ def _correction(node: YamlNode, source: str) -> str:
     secret = f"secrets.{variable}"
     if variable in origins and (key := origins[variable].key) != secret:
         return f"correct {key}"
-    return f"write it again with `{set_secret(f'cloudlet:{secret}')}`"
+    setter = by_form(
+        lab=f"`{set_secret(f'cloudlet:{secret}')}`",
+        program=f'Stack(secrets={{"{variable}": …}})',
+        of="Stack",
+    )
+    return f"write it again with {setter}"
 
 
 def references(

@@ -4,7 +4,7 @@ The ignored and refused keys are the Docker CLI's "unsupported", "deprecated" an
 properties, plus some from the Compose specification.
 """
 
-from .report import USE_COMPOSE
+from .report import use_compose
 
 SERVICE_KEYS = frozenset(
     {
@@ -132,7 +132,6 @@ _TRANSLATED = (
     *("cpus", "extends", "group_add", "label_file", "mem_limit", "mem_reservation", "pids_limit"),
     *("profiles", "scale", "volumes_from"),
 )
-SERVICE_REFUSED.update({key: f"{SERVICE_REFUSED[key]}; or {USE_COMPOSE}" for key in _TRANSLATED})
 
 # What a service loses because Swarm ignores the key.
 SERVICE_LOSSES = {
@@ -144,8 +143,19 @@ SERVICE_LOSSES = {
 TOP_KEYS = frozenset({"version", "services", "networks", "volumes", "secrets", "configs"})
 TOP_IGNORED = frozenset({"name"})
 TOP_REFUSED = {
-    "include": f"a file for Swarm cannot include other files; {USE_COMPOSE}",
+    "include": "a file for Swarm cannot include other files",
     "jobs": "a file for Swarm has no such section; write a service with deploy.mode: "
     "replicated-job, or with x-cloudlet-schedule",
     "models": "Swarm runs containers only; remove this key",
 }
+
+
+def service_refusals() -> dict[str, str]:
+    """Returns the whole message for each key of ``SERVICE_REFUSED``."""
+    advice = use_compose()
+    return SERVICE_REFUSED | {key: f"{SERVICE_REFUSED[key]}; or {advice}" for key in _TRANSLATED}
+
+
+def top_refusals() -> dict[str, str]:
+    """Returns the whole message for each key of ``TOP_REFUSED``."""
+    return TOP_REFUSED | {"include": f"{TOP_REFUSED['include']}; {use_compose()}"}

@@ -10,7 +10,7 @@ from .data_folders import KnownFolder
 from .dependencies import check_cycles, check_ends
 from .files import FROM_VARIABLE, contents
 from .identifiers import check_network_name
-from .keys import TOP_IGNORED, TOP_KEYS, TOP_REFUSED
+from .keys import TOP_IGNORED, TOP_KEYS, top_refusals
 from .model import Content, Service, StackSpec
 from .mounts import volumes
 from .networks import networks
@@ -266,7 +266,7 @@ def required_variables(text: str, *, source: str) -> frozenset[str]:
 def _top(file: ComposeFile, report: Report) -> dict[str, Value]:
     document = parse(file.text, source=file.source)
     root = YamlNode(value=document, path="", report=report)
-    known = root.fields(TOP_KEYS, refused=TOP_REFUSED, ignored=TOP_IGNORED)
+    known = root.fields(TOP_KEYS, refused=top_refusals(), ignored=TOP_IGNORED)
     warn_of_ignored_extensions(root, known)
     return {key: without_extensions(document[key]) for key in known}
 

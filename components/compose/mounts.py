@@ -7,7 +7,7 @@ from .collapse import collapse
 from .identifiers import NAMESPACE_LABEL, external_name, own_name
 from .model import Mount, MountType
 from .node import Fields, YamlNode, no_such
-from .report import USE_COMPOSE
+from .report import use_compose
 from .sections import IMPORT
 from .units import parse_size
 
@@ -32,7 +32,7 @@ def volumes(entries: Mapping[str, YamlNode], stack: str) -> dict[str, Volume]:
     for key, entry in entries.items():
         fields = entry.fields({"name", "driver", "driver_opts", "external", "labels"})
         if IMPORT in entry.entries():
-            entry.entries()[IMPORT].problem(f"has no effect in a file for Swarm; {USE_COMPOSE}")
+            entry.entries()[IMPORT].problem(f"has no effect in a file for Swarm; {use_compose()}")
         outside = external_name(key, fields)
         if outside is not None:
             for conflicting in ("driver", "driver_opts", "labels"):
@@ -174,7 +174,7 @@ def _bind(node: YamlNode, mount: Mount, propagation: str | None) -> Mount | None
         node.problem("is empty; write a path on the phone")
         return None
     if not mount.source.startswith("/"):
-        how = f"use a named volume or a config, or {USE_COMPOSE}"
+        how = f"use a named volume or a config, or {use_compose()}"
         # `node.problem()` would blame an unset variable.
         node.report.problem(
             node.path, f"{node.shown}: this path is on your computer, not on the phones; {how}"

@@ -7,7 +7,7 @@ from typing import Literal
 from .collapse import collapse
 from .model import Port
 from .node import YamlNode
-from .report import USE_COMPOSE
+from .report import use_compose
 
 Protocol = Literal["tcp", "udp", "sctp"]
 _PROTOCOLS: tuple[Protocol, ...] = ("tcp", "udp", "sctp")
@@ -96,8 +96,8 @@ def _short(node: YamlNode) -> Iterator[Port]:
         return
     if address and not ipaddress.ip_address(address.strip("[]")).is_unspecified:
         node.warn(
-            "Swarm publishes this port on all addresses, not only on this one; "
-            f"to keep a port of 127.0.0.1 closed, {USE_COMPOSE}"
+            "Swarm publishes this port on all addresses, not only on this one; to keep a port of "
+            f"127.0.0.1 closed, {use_compose()}"
         )
     if outside is None:
         for target in inside:

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 
 from components.project.errors import CloudletError
 from components.project.hints import set_secret
+from components.project.program_terms import by_form
 
 from .interpolate import MAX_EXPANDED_LENGTH, ExpansionError, Substitution, substitute
 from .origin import Inserted, Origin, Origins
@@ -17,7 +18,6 @@ KEPT = (
     "is empty, so docker stack deploy keeps the value from the earlier file; to remove that "
     "value, change the earlier file"
 )
-USE_COMPOSE = "write compose: instead of file: in the lab's file"
 
 
 class ComposeError(CloudletError):
@@ -47,9 +47,23 @@ def join(path: str, key: str) -> str:
     return f"{path}.{key}" if path else key
 
 
+def use_compose() -> str:
+    """Returns the advice to have a stack's files read as `docker compose` reads them."""
+    return by_form(
+        lab="write compose: instead of file: in the lab's file",
+        program="write compose= instead of file=",
+        of="Stack",
+    )
+
+
 def as_secret(name: str) -> str:
     """Returns advice with the command that stores the variable ``name`` as a secret."""
-    return f"run `{set_secret(f'cloudlet:secrets.{name}')}` for a secret"
+    advice = by_form(
+        lab=f"run `{set_secret(f'cloudlet:secrets.{name}')}`",
+        program=f'write Stack(secrets={{"{name}": …}})',
+        of="Stack",
+    )
+    return f"{advice} for a secret"
 
 
 @dataclass(frozen=True)

@@ -3,6 +3,8 @@
 from collections.abc import Mapping, Sequence
 from typing import TypeAlias
 
+from components.project.program_terms import setting_name
+
 from .data_folders import ROLE
 from .files import FROM_VARIABLE
 from .formats import FORMAT
@@ -35,7 +37,6 @@ _GUESSES = {
     **dict.fromkeys(("x-schedule", "x-cron", "x-cloudlet-cron"), SCHEDULE),
     "x-cloudlet-timeout": f"timeout under {SCHEDULE}",
     "x-cloudlet-timezone": f"timezone under {SCHEDULE}",
-    "x-cloudlet-sticky": "sticky: true at the hostname, under cloudlet:names",
 }
 
 # A file's sections by name.
@@ -84,9 +85,7 @@ def _warn_in_section(section: YamlNode) -> None:
                 it for one in mounts.items() if one.is_mapping for it in one.entries().items()
             ]
         for key, node in nodes:
-            meant = key.startswith("x-") and (
-                _GUESSES.get(key) or nearest(key, (*_EXTENSIONS, ROLE), alike=_NEARLY_THE_SAME)
-            )
+            meant = key.startswith("x-") and _meant_by(key)
             if meant and meant != key:
                 node.warn(f"cloudlet ignores this key; write {meant}")
             elif key == ROLE and node is keys.get(ROLE):
@@ -169,3 +168,11 @@ def check_versions(parts: Sequence[Part]) -> None:
                     "docker stack deploy refuses files whose versions differ; remove the line"
                 )
             return
+
+
+def _meant_by(extension: str) -> str | None:
+    if extension == "x-cloudlet-sticky":
+        return f"sticky: true at the hostname, under {setting_name('cloudlet:names')}"
+    if extension in _GUESSES:
+        return _GUESSES[extension]
+    return nearest(extension, (*_EXTENSIONS, ROLE), alike=_NEARLY_THE_SAME)

@@ -4,6 +4,8 @@ import ipaddress
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+from components.project.program_terms import by_form
+
 from . import secret_marks
 from .build import build
 from .capabilities import capabilities
@@ -15,7 +17,7 @@ from .files import references
 from .healthcheck import healthcheck
 from .identifiers import IMAGE_LABEL, NAMESPACE_LABEL, check_service_name
 from .image_references import is_reference
-from .keys import SERVICE_IGNORED, SERVICE_KEYS, SERVICE_LOSSES, SERVICE_REFUSED
+from .keys import SERVICE_IGNORED, SERVICE_KEYS, SERVICE_LOSSES, service_refusals
 from .labels import check_names, check_pages, check_places
 from .merge import merged
 from .model import Build, Content, Logging, Network, RestartPolicy, Service, Ulimit
@@ -23,7 +25,7 @@ from .mounts import Volume, mounts
 from .networks import HOST_MODE, attachments
 from .node import Fields, YamlNode
 from .ports import ports
-from .report import USE_COMPOSE
+from .report import use_compose
 from .schedules import as_job, schedule_node
 from .spelling import misspelt
 from .units import SECOND
@@ -62,7 +64,7 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
     layers = [
         each.fields(
             {*SERVICE_KEYS, "group_add"} if node.report.compose else SERVICE_KEYS,
-            refused=SERVICE_REFUSED,
+            refused=service_refusals(),
             ignored=SERVICE_IGNORED,
             optional={"dns", "dns_search", "restart"},
         )
@@ -72,7 +74,7 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
     for each in nodes:
         for key, lost in each.entries().items():
             if key in SERVICE_LOSSES and lost.value:
-                lost.warn(f"is ignored, so {SERVICE_LOSSES[key]}; {USE_COMPOSE}")
+                lost.warn(f"is ignored, so {SERVICE_LOSSES[key]}; {use_compose()}")
     made = _build(layers, fields, around)
     image = _image(nodes, fields, f"{around.stack}-{name}" if made else "")
     deploy_node = fields.get("deploy", node.at("deploy", None))
@@ -188,10 +190,14 @@ def _image(nodes: Sequence[YamlNode], fields: Mapping[str, YamlNode], of_build: 
     if of_build:
         return of_build
     if "build" in fields:
+        add_registry = by_form(
+            lab="write `cloudlet:registry: {phone: phone-1}` into the lab's file",
+            program="pass registry= to the Stack",
+            of="Stack",
+        )
         fields["build"].problem(
-            "the phones need a registry from which they pull the image; write `cloudlet:registry: "
-            "{phone: phone-1}` into the lab's file, or push the image yourself and write image: "
-            "with its name here"
+            f"the phones need a registry from which they pull the image; {add_registry}, or push "
+            "the image yourself and write image: with its name here"
         )
     else:
         nodes[0].report.problem(nodes[0].path, "has no image; write image: with its name")

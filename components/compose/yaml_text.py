@@ -15,7 +15,7 @@ import yaml
 from components.project.user_files import LimitedComposer, YamlLimitError, position
 from components.project.yaml_mistakes import explain
 
-from .report import USE_COMPOSE, ComposeError, one_line
+from .report import ComposeError, one_line, use_compose
 from .yaml_blanks import ODD_BLANK, TabsBetweenTokens, cause, has_odd_blank
 
 Scalar: TypeAlias = "bool | int | float | str | None"
@@ -166,8 +166,8 @@ def _unknown_tag(node: yaml.Node) -> yaml.YAMLError:
     problem = "compose files cannot have this tag; remove it"
     if node.tag in _REPLACING:
         problem = (
-            f"docker stack deploy does not know {node.tag}; change the earlier file, "
-            f"or {USE_COMPOSE}"
+            f"docker stack deploy does not know {node.tag}; change the earlier file, or "
+            f"{use_compose()}"
         )
     return _invalid(node, problem)
 

@@ -22,7 +22,6 @@ from components.project import ownership, run_log, run_options, saved_state
 from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.project.identities import Saved
-from components.project.program_terms import for_project
 from components.remote import scripts
 from components.remote.ssh import PhoneError
 from components.run import shared
@@ -141,7 +140,7 @@ def _wrap_method(method: Callable[..., Any]) -> Callable[..., Any]:
                     lab_lock.stamp()
                 return method(*map(with_present_names, arguments), **named)
         except Exception as error:
-            details = for_project(str(error))
+            details = str(error)
             if isinstance(error, CloudletError):
                 run_log.failure_in_pulumi(name, error)
             else:
@@ -178,7 +177,7 @@ def repair_hint() -> str:
 def echo(message: str) -> None:
     """Prints a line for the user; Pulumi shows what a provider prints."""
     # One write for text and line end, because other threads print, too.
-    sys.stdout.write(f"{for_project(message)}\n")
+    sys.stdout.write(f"{message}\n")
     sys.stdout.flush()
 
 

@@ -18,6 +18,7 @@ from components.dynamic.memo import cached
 from components.dynamic.props import SwarmProps
 from components.project.hints import hint
 from components.project.identities import Saved, in_swarm
+from components.project.program_terms import setting_name
 from components.remote.engine_api import Engine, EngineError, auth_headers
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
@@ -211,10 +212,14 @@ def _not_found_message(tagged: str, phone: str, reason: str, *, has_login: bool)
     if _PRIVATE.search(reason):
         host = host_of(tagged)
         advice = (
-            f"if both are right, correct the login for {host} under cloudlet:logins"
+            f"if both are right, correct the login for {host} under "
+            f"{setting_name('cloudlet:logins')}"
             if has_login
-            else "if both are right, the image is private: write a login under cloudlet:logins, "
-            f"as in {{{host}: {{username: me, password: …}}}}"
+            else (
+                "if both are right, the image is private: write a login under "
+                f"{setting_name('cloudlet:logins')}, as in "
+                f"{{{host}: {{username: me, password: …}}}}"
+            )
         )
     return f"{what} ({_deduplicate(reason)})\nCorrect the name or the tag; {advice}"
 

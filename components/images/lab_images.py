@@ -10,6 +10,7 @@ from components.compose import StackSpec
 from components.compose.build import users_by_build
 from components.compose.report import one_line
 from components.config.paths import portable
+from components.project.program_terms import setting_name
 
 from . import build_context
 from .build_context import Context, PrivateFiles
@@ -28,8 +29,8 @@ def port_conflicts(reserved: range, spec: StackSpec) -> list[str]:
     """Returns an error for each published port of a stack that the lab's registry uses."""
     return [
         f"stacks.{spec.name}: services.{service.name}: the lab's registry uses port "
-        f"{port.published} (it uses {reserved[0]} to {reserved[-1]}); publish a different port, or "
-        "change registry.port"
+        f"{port.published} (it uses {reserved[0]} to {reserved[-1]}); publish a different port, "
+        f"or change {setting_name('registry.port')}"
         for service in spec.services.values()
         for port in service.ports
         if port.published in reserved and port.protocol == "tcp"

@@ -3,6 +3,7 @@
 import re
 
 from components.project.hints import hint
+from components.project.program_terms import by_form
 from components.remote.engine_api import Engine, engine
 from components.remote.host_cache import host_of
 from components.remote.ssh import PhoneError
@@ -10,7 +11,7 @@ from components.remote.swarm_api import inspect_node, name_of
 from components.services.task_records import created_at
 
 from .registry import pull
-from .upstream import RATE_LIMIT
+from .upstream import rate_limit_advice
 
 # Before Docker 29.7, Swarm only logs why a pull failed. The task then fails with this error.
 NO_SUCH_IMAGE = "No such image"
@@ -28,7 +29,7 @@ _OFFLINE = re.compile(r"lookup \S+ on \S+: (?!no such host)|is unreachable|no ro
 def advice(reason: str) -> str:
     """Returns the fix for a rate limit or network error in ``reason``; otherwise empty."""
     if RATE_LIMITED.search(reason):
-        return f"The registry {RATE_LIMIT}"
+        return f"The registry {rate_limit_advice()}"
     if _OFFLINE.search(reason):
         return "The phone does not reach the registry; check the router's internet and name server"
     return ""
@@ -71,5 +72,9 @@ def _describe_pull(phone: str, image: str, reason: str) -> str:
 
 def _remedy(reason: str, *, has_digest: bool) -> str:
     if has_digest and UNKNOWN.search(reason):
-        return f"The registry has lost this version; `{hint('lock')}` records the current one"
+        remedy = by_form(
+            lab=f"`{hint('lock')}` records the current one",
+            program="write a tag or digest that it has",
+        )
+        return f"The registry has lost this version; {remedy}"
     return advice(reason)

@@ -16,6 +16,7 @@ from components.dynamic import (
 from components.dynamic.props import PREVIEW, HostProps
 from components.project.errors import CloudletError
 from components.project.hints import hint
+from components.project.program_terms import setting_name
 from components.remote.ssh import Host, PhoneError, Session, UnreachableError, connect
 from components.remote.tunnel import tunnel
 from components.run import RunLock, shared
@@ -207,8 +208,9 @@ def _explain_failure(
     free = (disk_usage.stdout.split() or [""])[-3:][0]
     if free.isdigit() and int(free) < _MIN_FREE_MB:
         return (
-            f"{message}\n{host.name} has only {free} MB left for Docker, so its registry cannot "
-            "store the image; free some space on the phone (`docker system prune`), or write a "
-            "different phone into cloudlet:registry"
+            f"{message}\n"
+            f"{host.name} has only {free} MB left for Docker, so its registry cannot store the "
+            "image; free some space on the phone (`docker system prune`), or write a different "
+            f"phone into {setting_name('cloudlet:registry')}"
         )
     return f"{message}\n{advice}"

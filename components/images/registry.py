@@ -16,6 +16,7 @@ from components.dynamic.props import HostProps
 from components.project.arguments import check_plain, check_range
 from components.project.hints import hint
 from components.project.polling import poll
+from components.project.program_terms import setting_name
 from components.remote.engine_api import (
     Engine,
     EngineError,
@@ -259,7 +260,7 @@ def _remedy(reason: str, default: str) -> str:
         if "no space left" in reason
         else default
     )
-    return f"{what}, or write a different phone into cloudlet:registry"
+    return f"{what}, or write a different phone into {setting_name('cloudlet:registry')}"
 
 
 def _start(session: Session, client: Engine, props: _Props, name_servers: list[str]) -> None:
@@ -276,8 +277,8 @@ def _start(session: Session, client: Engine, props: _Props, name_servers: list[s
         message = f"{client.phone}: the lab's registry does not start: {error.reason}"
         if "already" in error.reason:
             message += (
-                f"; port {int(props['port'])} (registry.port) and the next two ports must be free "
-                "on the phone"
+                f"; port {int(props['port'])} ({setting_name('registry.port')}) and the next two "
+                "ports must be free on the phone"
             )
         else:
             message += "; " + _remedy(error.reason, "read Docker's log on the phone")

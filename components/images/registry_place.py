@@ -9,6 +9,7 @@ from typing import TypedDict
 
 from components.compose.image_references import is_repository
 from components.project.hints import hint
+from components.project.program_terms import by_form
 
 # The registry uses this many consecutive ports.
 PORTS = 3
@@ -66,11 +67,15 @@ class RegistryPlace:
 
 def unreachable_hint(phone: str, another: str = "…") -> str:
     """Returns advice for when the registry's phone is off; suggests the phone ``another``."""
+    new_place = by_form(
+        lab=f"cloudlet:registry: {{phone: {another}}}",
+        program=f'RegistryPlace(phone="{another}", …)',
+    )
     return (
         f"{phone} has the lab's registry. Running services continue. But until the phone is back, "
-        "cloudlet cannot build images, and other phones cannot pull them. Start the phone. If the "
-        f"phone is broken, write cloudlet:registry: {{phone: {another}}} and run `{hint('up')}`, "
-        "which builds all images again"
+        "cloudlet cannot build images, and other phones cannot pull them. Start the phone. If "
+        f"the phone is broken, write {new_place} and run `{hint('up')}`, which builds all images "
+        "again"
     )
 
 

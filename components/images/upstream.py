@@ -17,6 +17,7 @@ from urllib.parse import urlencode, urlsplit
 from components.compose.image_references import registry_of
 from components.project import offline
 from components.project.errors import CloudletError
+from components.project.program_terms import setting_name
 from components.project.retries import while_busy
 from components.remote.reasons import reason
 
@@ -36,10 +37,6 @@ _TAGS_PER_PAGE = 1000
 _MAX_PAGES = 500
 # ghcr.io and quay.io refuse single requests, and accept the next one.
 _RETRY_PAUSES = (0.5, 1, 2, 4)
-RATE_LIMIT = (
-    "limits the pulls of your public address. Write a login for it under cloudlet:logins (for "
-    "Docker Hub: docker.io), use a mirror (cloudlet:engine.registryMirror), or wait some hours"
-)
 _BUSY = "answers 429, also after several retries, because it is busy; try again later"
 
 
@@ -165,7 +162,7 @@ class Upstream:
         if kind == "basic" and basic:
             return basic
         if kind != "bearer" or "realm" not in parameters:
-            raise DeniedError("needs a login; write it under cloudlet:logins")
+            raise DeniedError(f"needs a login; write it under {setting_name('cloudlet:logins')}")
         query = {"scope": parameters.get("scope") or f"repository:{self._repository}:pull"}
         if "service" in parameters:
             query["service"] = parameters["service"]
@@ -177,13 +174,16 @@ class Upstream:
         if error.code == 429:
             # A registry in the lab's network is usually a mirror, which relays Docker Hub's 429.
             is_elsewhere = self._base != HUB and not offline.is_local(self._base)
-            return _BUSY if is_elsewhere else RATE_LIMIT
+            return _BUSY if is_elsewhere else rate_limit_advice()
         if error.code in (401, 403):
             if self._login is not None:
-                return "refuses the login from cloudlet:logins, or does not have this image"
+                return (
+                    f"refuses the login from {setting_name('cloudlet:logins')}, or does not have "
+                    "this image"
+                )
             return (
                 "needs a login for this image, or does not have the image; write a login under "
-                "cloudlet:logins"
+                f"{setting_name('cloudlet:logins')}"
             )
         return (
             "does not have this image"
@@ -198,3 +198,12 @@ def parsed(body: bytes) -> dict[str, Any]:
         return json.loads(body)
     except ValueError:
         raise RefusedError("gives an answer that is not JSON") from None
+
+
+def rate_limit_advice() -> str:
+    """Returns the words that follow the name of a registry that limits pulls."""
+    return (
+        "limits the pulls of your public address. Write a login for it under "
+        f"{setting_name('cloudlet:logins')} (for Docker Hub: docker.io), use a mirror "
+        f"({setting_name('cloudlet:engine.registryMirror')}), or wait some hours"
+    )

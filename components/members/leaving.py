@@ -11,6 +11,7 @@ from components import dial
 from components.dynamic import echo, reporting_phone_errors
 from components.project.hints import hint
 from components.project.polling import poll, wait_until
+from components.project.program_terms import lab_source, role_setting
 from components.remote.engine_api import Engine, NoLeaderError, engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import (
@@ -50,7 +51,7 @@ def promote(manager: Engine, node_id: str, name: str) -> None:
         if not wait_until(lambda: state_of(manager, node_id) == "ready", ROLE_TIMEOUT_SECONDS):
             raise PhoneError(
                 f"{name} is {state_of(manager, node_id)}, so it cannot become a manager; switch "
-                "it on, or write `role: worker` for it in the lab's file"
+                f"it on, or write {role_setting('worker')} for it in {lab_source()}"
             )
         update_node(manager, node_id, lambda spec: spec.update(Role="manager"))
         if not wait_until(

@@ -18,6 +18,7 @@ from components.dynamic.memo import cached
 from components.dynamic.props import HostProps, SwarmProps
 from components.phones.survey import cached_survey, invalidate_survey
 from components.project.polling import Deadline, clock
+from components.project.program_terms import phone_setting
 from components.remote.engine_api import Engine, NoLeaderError, NotManagerError
 from components.remote.host_cache import remember
 from components.remote.ssh import Host
@@ -304,7 +305,7 @@ def _address(host: Host, node: NodeObject, recorded: str) -> str:
     if now is None and moved:
         echo(
             f"{host.name} does not answer, but the managers reach it at {heard}. If this is its "
-            f"new address, write {heard} into phones.{host.name}.address"
+            f"new address, write {heard} into {phone_setting(host.name, 'address')}"
         )
     return recorded
 

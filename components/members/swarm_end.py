@@ -14,6 +14,7 @@ from components.dynamic import Provider, echo_once, lab_lock, reporting_phone_er
 from components.dynamic.props import PREVIEW, HostProps, SwarmProps
 from components.dynamic.revisions import LINEAGE, newest
 from components.project.hints import hint
+from components.project.program_terms import setting_name
 from components.pulumi_compat import recorded_inputs
 from components.remote.parallel import map_all
 from components.remote.ssh import Host, PhoneError
@@ -47,7 +48,8 @@ class SwarmEndProvider(Provider):
             raise PhoneError(
                 "the swarm depends on each phone, so `pulumi destroy --target` of a phone would "
                 "remove all stacks and the swarm. To remove one phone, take it out of "
-                f"cloudlet:phones and run `{hint('up')}`. To remove the lab, run `{hint('down')}`"
+                f"{setting_name('cloudlet:phones')} and run `{hint('up')}`. To remove the lab, "
+                f"run `{hint('down')}`"
             )
         return super().diff_without(inputs)
 

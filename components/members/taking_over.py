@@ -7,6 +7,7 @@ import pulumi
 
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.dynamic import echo
+from components.project.program_terms import lab_source, phone_setting, role_setting, setting_name
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id, swarm_state
@@ -37,9 +38,9 @@ def refuse_worker(phone: Engine) -> None:
     if others := swarm_state(phone).get("RemoteManagers"):
         addresses = ", ".join(sorted(other["Addr"].rpartition(":")[0] for other in others))
         raise PhoneError(
-            f"{phone.phone} is a worker in the swarm of {addresses}. To take that swarm over, give "
-            "that phone `role: manager` in the lab's file. Or, to start a new swarm, run "
-            f"`docker swarm leave --force` on {phone.phone}"
+            f"{phone.phone} is a worker in the swarm of {addresses}. To take that swarm over, "
+            f"give that phone {role_setting('manager')} in {lab_source()}. Or, to start a new "
+            f"swarm, run `docker swarm leave --force` on {phone.phone}"
         )
 
 
@@ -49,11 +50,12 @@ def _unconfigured_nodes(manager: Engine, members: Members) -> Iterator[str]:
         name = names.get(_address(node))
         labels: dict[str, str] = node["Spec"].get("Labels") or {}
         if name is None and node["Status"]["State"] == "ready":
-            yield f"- write its node at {_address(node)} into cloudlet:phones"
+            yield f"- write its node at {_address(node)} into {setting_name('cloudlet:phones')}"
         elif name is not None:
             # Removing a label would stop the tasks whose constraints need it.
             for key in sorted(labels.keys() - members[name]["labels"].keys()):
-                yield f'- write its label {key}: "{labels[key]}" into phones.{name}.labels'
+                setting = phone_setting(name, "labels")
+                yield f'- write its label {key}: "{labels[key]}" into {setting}'
 
 
 def list_stacks(manager: Engine, members: Members, services: list[str] | None) -> list[str]:
@@ -76,8 +78,8 @@ def list_stacks(manager: Engine, members: Members, services: list[str] | None) -
     for kind, names in others.items():
         if names:
             echo(
-                f"The lab's file does not have these {kind} of the swarm, so they stay as they "
-                f"are: {', '.join(sorted(names))}"
+                f"{lab_source().capitalize()} does not have these {kind} of the swarm, so they "
+                f"stay as they are: {', '.join(sorted(names))}"
             )
     labels: list[dict[str, str]] = [spec.get("Labels") or {} for k in _KINDS for spec in found[k]]
     return sorted({each[NAMESPACE_LABEL] for each in labels if NAMESPACE_LABEL in each})

@@ -12,6 +12,7 @@ import bcrypt
 from components.compose import Service, StackSpec
 from components.compose.model import services_by_name
 from components.config.names import Names
+from components.project.program_terms import setting_name
 
 from . import old_proxy
 from .proxy import Route
@@ -124,7 +125,8 @@ def lost_protection(
         yield (
             f"{_key(spec, service)}: no proxy of the lab reads {source}, so that protection is "
             f'gone; to ask for a password, give it the name {{service: "'
-            f'{target_of(service, spec.name)}", login: true}} under cloudlet:names'
+            f'{target_of(service, spec.name)}", login: true}} under '
+            f"{setting_name('cloudlet:names')}"
         )
 
 

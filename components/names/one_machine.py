@@ -12,6 +12,7 @@ from dataclasses import replace
 from components.compose import Service, StackSpec
 from components.compose.model import with_defaults
 from components.compose.translation.run_time import calls_localhost, is_on_host, settings_of
+from components.project.program_terms import setting_name
 
 from .proxy import Route
 
@@ -85,7 +86,7 @@ def _https_warnings(service: Service, spec: StackSpec, plain: set[int]) -> Itera
         if port in _HTTPS_PORTS or re.search(rf"https://(localhost|127\.0\.0\.1):{port}\b", text):
             yield (
                 f"port {port} seems to speak HTTPS; if it does, write "
-                f"https://{spec.name}_{service.name}:{port} under cloudlet:names"
+                f"https://{spec.name}_{service.name}:{port} under {setting_name('cloudlet:names')}"
             )
 
 
@@ -133,5 +134,5 @@ def _docker_warnings(service: Service, spec: StackSpec, named: set[int]) -> Iter
     if routed and not service.ports and not named:
         yield (
             "it has labels for Traefik and no ports, so no browser may reach it; write "
-            f"{spec.name}_{service.name}:PORT under cloudlet:names"
+            f"{spec.name}_{service.name}:PORT under {setting_name('cloudlet:names')}"
         )

@@ -22,6 +22,7 @@ from components.compose.model import services_by_name, with_defaults
 from components.compose.spelling import nearest
 from components.compose.translation.run_time import is_on_host
 from components.config.names import PROXY_IMAGE, Names, Target
+from components.project.program_terms import setting_name
 
 STACKS = PROXY_STACKS
 # The network exists before the named services, and the proxy starts after them.
@@ -309,8 +310,8 @@ def _conflicts(stacks: Mapping[str, StackSpec], named: set[str]) -> Iterator[str
             if taken and full not in named:
                 yield (
                     f"stacks.{stack.name}: services.{key}.ports: the proxy for names uses port "
-                    f"{taken[0].published}; write {full}:{taken[0].target} under cloudlet:names, "
-                    "or publish a different port"
+                    f"{taken[0].published}; write {full}:{taken[0].target} under "
+                    f"{setting_name('cloudlet:names')}, or publish a different port"
                 )
 
 

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from components.project.hints import set_secret
+from components.project.program_terms import by_form
 from components.remote import shell
 from components.remote.ssh import CommandResult, PhoneError, Session
 from components.remote.terminal import run_with_password
@@ -68,9 +69,9 @@ def install_root_rule(session: Session, password: str) -> None:
 def _as_root(session: Session, root: Root, password: str, line: str) -> CommandResult:
     name, user = session.host.name, session.host.user
     if not password:
+        setter = by_form(lab=f"`{set_secret('cloudlet:password')}`", program="Phone(password=…)")
         raise PhoneError(
-            f"{name}: cloudlet needs the phone's password to become root; set it with "
-            f"`{set_secret('cloudlet:password')}`"
+            f"{name}: cloudlet needs the phone's password to become root; set it with {setter}"
         )
     result = run_with_password(session, f"{root.tool} {line}", password)
     if result.status == 0:

@@ -14,6 +14,7 @@ from typing import Any, Literal, TypedDict
 from components.dynamic import echo, plan_words
 from components.project.hints import hint
 from components.project.polling import Deadline, clock
+from components.project.program_terms import setting_name
 from components.remote import shell
 from components.remote.logins import connect
 from components.remote.scripts import run_script
@@ -59,14 +60,16 @@ class Admission:
 
 def changes(old: Admission, new: Admission) -> Iterator[str]:
     """Yields a preview line for each difference between two SSH access policies."""
-    yield from plan_words.difference("ssh.allowPasswords", old.passwords, new.passwords)
+    yield from plan_words.difference(
+        setting_name("ssh.allowPasswords"), old.passwords, new.passwords
+    )
     for name in sorted({*old.admins, *new.admins}):
         if name not in new.admins:
-            yield f"ssh.admins: {name} is removed"
+            yield f"{setting_name('ssh.admins')}: {name} is removed"
         elif name not in old.admins:
-            yield f"ssh.admins: {name} is added"
+            yield f"{setting_name('ssh.admins')}: {name} is added"
         elif old.admins[name] != new.admins[name]:
-            yield f"ssh.admins: {name} has a different key"
+            yield f"{setting_name('ssh.admins')}: {name} has a different key"
 
 
 def offline_warning(phone: str, old: Admission, new: Admission) -> str:
@@ -85,8 +88,8 @@ def offline_warning(phone: str, old: Admission, new: Admission) -> str:
 def differences(host: Host, wanted: Admission) -> list[str]:
     """Returns a message for each way in which the phone's SSH access differs from ``wanted``."""
     messages = {
-        "passwords": "sshd's rule for passwords differs from ssh.allowPasswords",
-        "keys": "~/.ssh/authorized_keys differs from ssh.admins",
+        "passwords": f"sshd's rule for passwords differs from {setting_name('ssh.allowPasswords')}",
+        "keys": f"~/.ssh/authorized_keys differs from {setting_name('ssh.admins')}",
     }
     with connect(host) as session:
         found = _values(_run(session, "look", wanted), "differs")
@@ -105,13 +108,17 @@ def apply(host: Host, wanted: Admission) -> None:
         _change(host, wanted)
     for mark in _values(found, "removed"):
         if mark == _MARK:
-            echo(f"{host.name}: removed the key of a first contact, because ssh.admins lacks it")
+            echo(
+                f"{host.name}: removed the key of a first contact, because "
+                f"{setting_name('ssh.admins')} lacks it"
+            )
     if wanted.admins and (unlisted := _values(found, "unlisted")):
         # The key comments come from the phone, so they are escaped before they reach a terminal.
         names = ", ".join(repr(each) if each else "one without a name" for each in unlisted)
         echo(
             f"{host.name} also accepts keys that cloudlet did not install: {names}. Add them to "
-            "ssh.admins, or remove them from ~/.ssh/authorized_keys on the phone"
+            f"{setting_name('ssh.admins')}, or remove them from ~/.ssh/authorized_keys on the "
+            "phone"
         )
 
 
@@ -131,8 +138,9 @@ def _change(host: Host, wanted: Admission) -> None:
             with contextlib.suppress(PhoneError):
                 run_script(before, SCRIPT, "roll_back", folder)
             raise PhoneError(
-                f"{host.name}: your key did not log in after the change of ssh.allowPasswords "
-                f"or ssh.admins, so the phone rolls the change back. The login failed: {error}"
+                f"{host.name}: your key did not log in after the change of "
+                f"{setting_name('ssh.allowPasswords')} or {setting_name('ssh.admins')}, so the "
+                f"phone rolls the change back. The login failed: {error}"
             ) from None
 
 

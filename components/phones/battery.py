@@ -1,5 +1,7 @@
 """Defines battery limits, and the warnings for phones that cannot stop charging. Does no I/O."""
 
+from components.project.program_terms import by_form, setting_name
+
 FULL = 100
 # In °C. A temperature limit this high is never reached.
 HOTTEST = 100
@@ -17,7 +19,7 @@ def warning(phone: str) -> str:
     """Returns the warning for a phone that cannot stop charging at the configured charge limit."""
     return (
         f"{phone} charges its battery in full, because cloudlet finds no switch to stop at "
-        "cloudlet:battery.ceiling; a newer kernel for this phone may have one"
+        f"{setting_name('cloudlet:battery.ceiling')}; a newer kernel for this phone may have one"
     )
 
 
@@ -26,9 +28,14 @@ def untried_warning(phone: str, *, used: bool) -> str:
     if used:
         return (
             f"{phone} stops charging with a switch that nobody has tried on a real phone "
-            "(cloudlet:battery.untriedSwitches); check that the phone charges again"
+            f"({setting_name('cloudlet:battery.untriedSwitches')}); check that the phone charges "
+            "again"
         )
+    setting = by_form(
+        lab="untriedSwitches: true to cloudlet:battery",
+        program="untried_switches=True to the Phone",
+    )
     return (
-        f"{phone} charges its battery in full. Its charger has a switch that nobody has tried on a "
-        "real phone; to use the switch, add untriedSwitches: true to cloudlet:battery"
+        f"{phone} charges its battery in full. Its charger has a switch that nobody has tried on "
+        f"a real phone; to use the switch, add {setting}"
     )

@@ -18,7 +18,7 @@ from components.project import saved_state
 from components.project.hints import hint
 from components.project.hook_threads import in_thread
 from components.project.identities import phone_name
-from components.project.program_terms import for_project
+from components.project.program_terms import with_setting_names
 from components.pulumi_compat import is_mocked
 from components.remote import shell
 from components.remote.logins import connect
@@ -87,7 +87,7 @@ class PhoneCommands:
                 "continues with this step"
             )
         for line in (line for error in failure.errors for line in error.splitlines()):
-            if (reworded := for_project(line)) != line:
+            if (reworded := with_setting_names(line)) != line:
                 pulumi.log.warn(f"{self._host.name}: in your program's terms: {reworded}")
         return False
 

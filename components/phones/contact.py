@@ -29,6 +29,7 @@ from components.project import identities, ownership, run_options
 from components.project.hints import DEFAULT_STACK, hint
 from components.project.hook_threads import in_thread
 from components.project.identities import Saved
+from components.project.program_terms import lab_source
 from components.project.saved_state import SavedResource, of_type
 from components.remote import shell
 from components.remote.logins import connect
@@ -130,7 +131,7 @@ class ContactProvider(Provider):
                 return
             echo(
                 f"{host.name} still has its place in the swarm and cloudlet's settings of Docker. "
-                f"When the phone answers again, add it to the lab's file and run `{hint('up')}`; "
+                f"When the phone answers again, add it to {lab_source()} and run `{hint('up')}`; "
                 "or, to remove it permanently, run `docker swarm leave --force` on the phone and "
                 "disable Docker at boot"
             )

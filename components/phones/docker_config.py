@@ -10,6 +10,7 @@ from components.dynamic import Provider, changed_keys, echo, echo_once
 from components.dynamic.props import HostProps
 from components.images.registry_container import uninstall
 from components.project.hints import hint
+from components.project.program_terms import setting_name
 from components.remote import shell
 from components.remote.engine_api import Engine
 from components.remote.logins import connect
@@ -136,7 +137,7 @@ def defer_change(error: UnreachableError, olds: dict[str, Any], news: dict[str, 
     echo_once(
         f"{error} So this phone does not know the lab's new registry, and cannot pull images from "
         f"there. When the phone is back, run `{hint('refresh up')}`. If it will not come back, "
-        "remove the phone from cloudlet:phones"
+        f"remove the phone from {setting_name('cloudlet:phones')}"
     )
 
 

@@ -7,6 +7,7 @@ import pulumi
 from pulumi.dynamic import Resource
 
 from components.dynamic import echo, echo_once
+from components.project.program_terms import phone_setting
 from components.remote import shell
 from components.remote.scripts import run_script
 from components.remote.ssh import (
@@ -81,6 +82,6 @@ def _require_wifi(session: Session, address: str) -> None:
     if words[-2:-1] != [address]:
         raise UnreachableError(
             f"{session.host.name} keeps its graphical interface, because your key has not logged "
-            f"in at its address {address}; remove phones.{session.host.name}.ssh.host, or let it "
-            "lead to that address."
+            f"in at its address {address}; remove {phone_setting(session.host.name, 'ssh.host')}, "
+            "or let it lead to that address."
         )

@@ -14,7 +14,7 @@ from components.config.model import Battery, Cleanup, Routing, WrittenEngine
 from components.dynamic import interruption
 from components.images.registry_place import RegistryPlace
 from components.project.arguments import check_keywords, check_plain, is_output
-from components.project.program_terms import for_program
+from components.project.program_terms import reading_keywords
 from components.pulumi_compat import is_mocked
 from components.remote.ssh import Host
 
@@ -84,13 +84,13 @@ def read_keywords(name: str, given: Mapping[str, Any]) -> dict[str, Any]:
     admins = check_setting("Phone.admins", {**rest.pop("admins", {})}, dict[AdminName, PublicKey])
     admission = Admission(cable_only=rest.pop("allow_passwords", "") == "cable", admins=admins)
     file = Path(rest.setdefault("key_file", "~/.ssh/id_ed25519")).expanduser()
-    login = ssh_login.read(
-        # A test must not depend on the developer's own key, or record it.
-        None if is_mocked() else file,
-        rest.pop("admission", admission),
-        is_chosen="allow_passwords" in given or "admission" in given,
-        reword=for_program,
-    )
+    with reading_keywords("Phone"):
+        login = ssh_login.read(
+            # A test must not depend on the developer's own key, or record it.
+            None if is_mocked() else file,
+            rest.pop("admission", admission),
+            is_chosen="allow_passwords" in given or "admission" in given,
+        )
     return phone_fields(name, login, **rest)
 
 

@@ -5,8 +5,6 @@ from typing import Any
 
 import pulumi
 
-from components.project.program_terms import for_project
-
 from . import battery
 from .step import Script
 
@@ -54,9 +52,9 @@ class Programs:
     def warn_of_battery(self, phone: str, printed: str | None) -> None:
         """Warns if the step has ``printed`` that the phone cannot limit its charge."""
         if battery.CHARGES_IN_FULL in (printed or ""):
-            pulumi.warn(for_project(battery.warning(phone)))
+            pulumi.warn(battery.warning(phone))
         elif battery.HAS_UNTRIED_SWITCH in (printed or ""):
-            pulumi.warn(for_project(battery.untried_warning(phone, used=self.untried_switches)))
+            pulumi.warn(battery.untried_warning(phone, used=self.untried_switches))
 
     def _enabled(self) -> list[str]:
         watchdog = self.exchange_names if self.watchdog is None else self.watchdog

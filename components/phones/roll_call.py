@@ -16,6 +16,7 @@ from components.dynamic.props import PREVIEW, HostProps
 from components.dynamic.revisions import RESTORED, REVISION, Revision, newest
 from components.project import ownership
 from components.project.hints import hint
+from components.project.program_terms import by_form, lab_source
 from components.remote import host_cache, swarm_api
 from components.remote.logins import connect
 from components.remote.parallel import query_all
@@ -28,10 +29,6 @@ from .docker_config import parse_file
 _CLAIM = "claim"
 # The first word of the inputs that exist only so that `pulumi up --plan` compares them.
 _PLANNED = "planned"
-IF_A_PHONE_IS_OFF = (
-    "To take over a running lab while a phone is off, take this phone out of the lab's file until "
-    "it is back. The phone keeps its volumes, and stays in the swarm or joins the new one"
-)
 
 
 class _Props(TypedDict):
@@ -189,10 +186,13 @@ def _check_phones(
         for host, problem in zip(hosts.values(), answers, strict=True)
         if not host.host_key and isinstance(problem, UnreachableError | AuthenticationError)
     ]:
-        lines.append(f"If {new[0]} is new, first run `{hint('adopt', phone=new[0])}`")
+        adopt = by_form(
+            lab=f"run `{hint('adopt', phone=new[0])}`", program="connect it to the wifi"
+        )
+        lines.append(f"If {new[0]} is new, first {adopt}")
     unreachable = any(isinstance(problem, UnreachableError) for problem in problems)
     if is_first and unreachable and len(problems) < len(hosts):
-        lines.append(IF_A_PHONE_IS_OFF)
+        lines.append(if_a_phone_is_off())
     if lines:
         raise PhoneError("\n".join(lines))
 
@@ -202,3 +202,12 @@ def _check_phone(props: _Props, host: Host) -> None:
     with connect(host, password or None) as session:
         access.check(session, password)
         parse_file(session, session.run("cat /etc/docker/daemon.json 2>/dev/null").stdout)
+
+
+def if_a_phone_is_off() -> str:
+    """Returns the advice for a takeover during which a phone does not answer."""
+    return (
+        f"To take over a running lab while a phone is off, take this phone out of {lab_source()} "
+        "until it is back. The phone keeps its volumes, and stays in the swarm or joins the new "
+        "one"
+    )

@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 import pulumi
 
+from components.project.program_terms import setting_name
 from components.pulumi_compat import is_mocked
 from components.remote import agent, key_mode
 from components.remote.ssh import PhoneError
@@ -23,8 +24,8 @@ class SshKey(NamedTuple):
     in_agent: bool = False
 
 
-def read(file: Path, setting: str, problem_of: Callable[[str], str] = lambda _: "") -> SshKey:
-    """Reads the key that ``setting`` names. Raises pulumi.RunError if it is unusable, or if
+def read(file: Path, problem_of: Callable[[str], str] = lambda _: "") -> SshKey:
+    """Reads the private key in ``file``. Raises pulumi.RunError if it is unusable, or if
     ``problem_of`` returns a message for its public key."""
     if is_mocked() and not file.exists():
         return SshKey()
@@ -34,12 +35,12 @@ def read(file: Path, setting: str, problem_of: Callable[[str], str] = lambda _: 
         return SshKey(in_agent=in_agent)
     try:
         for problem in filter(None, (problem_of(public_key(str(file))), key_mode.problem(file))):
-            _warn_or_fail(problem.replace("ssh.privateKeyFile", setting), preview=preview)
+            _warn_or_fail(problem, preview=preview)
         if in_agent:
-            _check_place_in_agent(str(file), setting)
+            _check_place_in_agent(str(file))
             return SshKey(in_agent=True)
     except PhoneError as error:
-        raise pulumi.RunError(str(error).replace("ssh.privateKeyFile", setting)) from None
+        raise pulumi.RunError(str(error)) from None
     return SshKey(pulumi.Output.secret(file.read_text(encoding="ascii")))
 
 
@@ -50,10 +51,10 @@ def _warn_or_fail(problem: str, *, preview: bool) -> None:
     pulumi.warn(problem)
 
 
-def _check_place_in_agent(path: str, setting: str) -> None:
+def _check_place_in_agent(path: str) -> None:
     if (others := agent.keys_before(path)) >= MAX_AUTH_TRIES:
         raise pulumi.RunError(
-            f"{setting}: ssh-agent offers {others} other keys before {path}, and a phone "
-            f"allows only {MAX_AUTH_TRIES} tries. Start an agent for this key alone: "
-            f'`eval "$(ssh-agent)" && ssh-add {path}`'
+            f"{setting_name('ssh.privateKeyFile')}: ssh-agent offers {others} other keys before "
+            f"{path}, and a phone allows only {MAX_AUTH_TRIES} tries. Start an agent for this key "
+            f'alone: `eval "$(ssh-agent)" && ssh-add {path}`'
         )

@@ -15,6 +15,7 @@ from components.dynamic import Provider
 from components.dynamic.props import HostProps
 from components.project.arguments import check_plain
 from components.project.polling import Deadline, clock
+from components.project.program_terms import with_setting_names
 from components.remote import shell
 from components.remote.logins import connect
 from components.remote.scripts import checked
@@ -209,7 +210,7 @@ def join(host: Host, settings: WifiSettings, password: str) -> None:
                 "phone reboots unexpectedly"
             )
         if response.startswith("failed "):
-            raise PhoneError(f"{host.name} {response.removeprefix('failed ')}")
+            raise PhoneError(f"{host.name} {with_setting_names(response.removeprefix('failed '))}")
         _give_head_start(response)
         query = "confirm" if response.startswith("joined") else "result"
     raise PhoneError(

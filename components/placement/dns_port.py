@@ -11,6 +11,7 @@ from dataclasses import replace
 from components.compose import Service, StackSpec
 from components.compose.model import with_defaults
 from components.config import PhoneConfig
+from components.project.program_terms import setting_name
 
 DNS_PORT = 53
 # Below the ranges from which Swarm and Linux assign ports automatically.
@@ -52,7 +53,8 @@ def warnings(
     )
     return [
         f"{key}: if your router hands out this name server, the phones pull no image and send no "
-        "alert while the service is down; write a different server under cloudlet:wifi.static.dns"
+        "alert while the service is down; write a different server under "
+        f"{setting_name('cloudlet:wifi.static.dns')}"
         for key in _publishers(stacks.values(), DNS_PORT)
         if may_use_own_dns
     ]

@@ -14,6 +14,7 @@ from typing import Self
 from components.run import shared
 
 from .hints import hint, name_lab
+from .program_terms import setting_name
 from .saved_state import SavedResource, of_type
 
 FILE = "/var/lib/cloudlet/owner"
@@ -100,8 +101,9 @@ def refusal(phone: str, address: str, owner: str) -> str:
     lab = shared(_OwnLab).lab
     return (
         f"{phone} ({address}) belongs to the lab {owner}, so the lab {lab} leaves it alone.\n"
-        f"Give {lab} its own phones in cloudlet:phones. To take the phones away from {owner}, run "
-        f"`{hint('take-over', stack=lab)}`, or repeat this command with {TAKE_OVER}=1"
+        f"Give {lab} its own phones in {setting_name('cloudlet:phones')}. To take the phones away "
+        f"from {owner}, run `{hint('take-over', stack=lab)}`, or repeat this command with "
+        f"{TAKE_OVER}=1"
     )
 
 

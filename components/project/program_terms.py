@@ -1,81 +1,118 @@
-"""Rewords messages for a program's author, who has keyword arguments instead of a lab's file.
+"""Names settings in messages: as keys of a lab's file, or as a program's keyword arguments.
 
-Messages are written in the terms of a lab's file, and reworded where they leave cloudlet. Some come
-from the phones' scripts, which are the same for both forms.
+Call these functions when the message is written, not in a module's constant: the form in use is
+not known yet when a module is imported.
 """
 
 import re
-from collections.abc import Mapping
+import threading
+from collections.abc import Generator
+from contextlib import contextmanager
+from typing import Final, Literal
+
+from components.run import shared
 
 from .own_program import is_own_program
 
-_COMMAND = "(?:make|cloudlet)"
-_SET_SECRET = r"(?:make secret SET=|cloudlet secret set )"
-# Patterns and their replacements. They apply in this order. A message may quote a service's log, so
-# each pattern must have words that only cloudlet writes.
-_OF_STACK = {
-    r"write `cloudlet:registry: [^`]*` into the lab's file": "pass registry= to the Stack",
-    r"compose: instead of file: in the lab's file": "compose= instead of file=",
-    rf"run `{_SET_SECRET}(?:\w+\.)?(\w+)[^`]*`": r'write Stack(secrets={"\1": …})',
-    rf"`{_SET_SECRET}(?:\w+\.)?(\w+)[^`]*`": r'Stack(secrets={"\1": …})',
-    r"cloudlet:(secrets|logins)\b": r"Stack(\1=…)",
-    r"(?:cloudlet:)?stacks\.[\w-]+\.(variables|compose|file)s?\b(?![:.]\S|:)": r"Stack(\1=…)",
-    r"under the stack's limits in the lab's file, or ": "",
+Component = Literal["Phone", "Stack"]
+
+_OF_PHONE: Final = {
+    "cloudlet:battery.ceiling": "Phone(ceiling=…)",
+    "cloudlet:battery.untriedSwitches": "Phone.untried_switches",
+    "cloudlet:engine.registryMirror": "Phone.registry_mirror",
+    "cloudlet:password": "Phone(password=…)",
+    "cloudlet:routing: host": 'Phone(routing="host")',
+    "cloudlet:wifi": "Phone(wifi=…)",
+    "cloudlet:wifi.ssid": "Wifi(ssid=…)",
+    "cloudlet:wifi.static": "Wifi(static=…)",
+    "cloudlet:wifi.static.dns": "Wifi(static=…).dns",
+    "cloudlet:wifiPassword": "Wifi(password=…)",
+    "ssh.admins": "Phone.admins",
+    "ssh.allowPasswords": "Phone.allow_passwords",
+    "ssh.privateKeyFile": "Phone.key_file",
+    "ssh.user": "Phone.user",
 }
-_OF_SWARM = {
-    rf"(?:run )?`{_SET_SECRET}password\b[^`]*`": "Phone(password=…)",
-    r"`allowPasswords: (\w+)`(?: under cloudlet:ssh)?": r'Phone(allow_passwords="\1")',
-    r"ssh\.allowPasswords": "Phone.allow_passwords",
-    r"ssh\.privateKeyFile": "Phone.key_file",
-    r"\bssh\.admins\b": "Phone.admins",
-    r"check ssh\.user,": "check Phone.user,",
-    r"add the line `YOUR-NAME: ([^`]*)`": r'add "YOUR-NAME": "\1"',
-    r"cloudlet:routing: host": 'Phone(routing="host")',
-    r"cloudlet:wifiPassword": "Wifi(password=…)",
-    r"cloudlet:wifi\.(\w+)": r"Wifi(\1=…)",
-    r"cloudlet:(?:battery\.)?(password|wifi|ceiling)\b": r"Phone(\1=…)",
-    r"untriedSwitches: true to cloudlet:battery": "untried_switches=True to the Phone",
-    r"cloudlet:battery\.untriedSwitches": "Phone.untried_switches",
-    r"(?:cloudlet:)?engine\.registryMirror": "Phone.registry_mirror",
-    r"cloudlet:registry: \{phone: ([^}]*)\}(?!`)": r'RegistryPlace(phone="\1", …)',
-    r"cloudlet:registry(?!:)": "the RegistryPlace",
-    r"(change |\d \()registry\.port\b": r"\1RegistryPlace.port",
-    r"registry\.port: the registry": "RegistryPlace.port: the registry",
-    r"swarm\.dataPathPort": "data_path_port",
-    r"\bphones\.([\w-]+)\.address": r'Phone("\1", address=…)',
-    r"\bphones\.([\w-]+)\.ssh\.(host|port)": r'Phone("\1", ssh_\2=…)',
-    r"\bphones\.([\w-]+)\.hostKey": r'Phone("\1", host_key=…)',
-    r"\bphones\.([\w-]+)\.(labels|availability)": r'Swarm.\2["\1"]',
-    r"`role: (manager|worker)`": r"an entry in Swarm(\1s=…)",
-    rf"`{_COMMAND} lock[^`]*` records the current one": "write a tag or digest that it has",
-    rf"run `{_COMMAND} adopt [^`]*` and (`[^`]*`)": r"remove its Phone, run \1, and add it again",
-    rf"first run `{_COMMAND} adopt [^`]*`": "first connect it to the wifi",
-    rf"USB cable and run `{_COMMAND} adopt [^`]*`": "USB cable, and write that address as ssh_host",
-    r"the lab's file has no cloudlet:backup": "only deploy() schedules them",
-    r"cloudlet:(names|backup)\b": r"the setting \1 of a lab that uses deploy()",
+_OF_STACK: Final = {
+    "cloudlet:logins": "Stack(logins=…)",
+    "cloudlet:secrets": "Stack(secrets=…)",
 }
-_OF_PROGRAM = {
-    r"cloudlet:(?:phones|stacks)\b|the lab's (?:config )?file\b": "your program",
-    r"The lab's file\b": "Your program",
+_OF_LAB: Final = {
+    "cloudlet:backup": "the setting backup of a lab that uses deploy()",
+    "cloudlet:names": "the setting names of a lab that uses deploy()",
+    "cloudlet:phones": "your program",
+    "cloudlet:registry": "the RegistryPlace",
+    "cloudlet:stacks": "your program",
+    "registry.port": "RegistryPlace.port",
+    "swarm.dataPathPort": "data_path_port",
 }
+_OF_ONE_PHONE: Final = {
+    "address": 'Phone("{}", address=…)',
+    "availability": 'Swarm.availability["{}"]',
+    "hostKey": 'Phone("{}", host_key=…)',
+    "labels": 'Swarm.labels["{}"]',
+    "ssh.host": 'Phone("{}", ssh_host=…)',
+}
+_KEY_IN_SCRIPT: Final = re.compile(
+    r"\b(cloudlet:(routing: host|backup|wifi(Password|\.ssid|\.static)?)|ssh\.allowPasswords)\b"
+)
 
 
-def for_stack(text: str) -> str:
-    """Rewords a message about a ``Stack`` with keyword arguments, which may be beside a lab."""
-    return _replace(for_project(text), _OF_STACK)
+class _Reading(threading.local):
+    """The component whose keyword arguments this thread is reading."""
+
+    component: Component | None = None
 
 
-def for_program(text: str) -> str:
-    """Rewords a message for a program without ``deploy()``."""
-    return _replace(text, _OF_SWARM | _OF_STACK | _OF_PROGRAM)
+@contextmanager
+def reading_keywords(component: Component) -> Generator[None]:
+    """Makes the block's messages name this component's arguments, even beside ``deploy()``."""
+    reading = shared(_Reading)
+    outer, reading.component = reading.component, component
+    try:
+        yield
+    finally:
+        reading.component = outer
 
 
-def for_project(text: str) -> str:
-    """Returns the message in the terms of the form that the current project uses."""
-    return for_program(text) if is_own_program() else text
+def by_form(*, lab: str, program: str, of: Component | None = None) -> str:
+    """Returns the wording for the form in use. ``of`` is the component that has the setting."""
+    if of is not None and shared(_Reading).component == of:
+        return program
+    return program if is_own_program() else lab
 
 
-def _replace(text: str, terms: Mapping[str, str]) -> str:
-    for pattern, replacement in terms.items():
-        text = re.sub(pattern, replacement, text)
-    return text
+def lab_source() -> str:
+    """Returns the words for the place where the user declares phones and stacks."""
+    return by_form(lab="the lab's file", program="your program")
+
+
+def setting_name(key: str) -> str:
+    """Returns this key of a lab's file, or what a program has in its place."""
+    if key in _OF_PHONE:
+        return by_form(lab=key, program=_OF_PHONE[key], of="Phone")
+    if key in _OF_STACK:
+        return by_form(lab=key, program=_OF_STACK[key], of="Stack")
+    return by_form(lab=key, program=_OF_LAB[key])
+
+
+def phone_setting(phone: str, key: str) -> str:
+    """Returns ``phones.PHONE.KEY``, or what a program has in its place."""
+    return by_form(lab=f"phones.{phone}.{key}", program=_OF_ONE_PHONE[key].format(phone))
+
+
+def role_setting(role: Literal["manager", "worker"]) -> str:
+    """Returns what gives a phone this role."""
+    return by_form(lab=f"`role: {role}`", program=f"an entry in Swarm({role}s=…)")
+
+
+def stack_setting(stack: str, key: Literal["compose", "files"]) -> str:
+    """Returns ``stacks.STACK.KEY``, or the argument that a ``Stack`` has in its place."""
+    keyword = "file" if key == "files" else key
+    return by_form(lab=f"stacks.{stack}.{key}", program=f"Stack({keyword}=…)", of="Stack")
+
+
+def with_setting_names(output: str) -> str:
+    """Replaces the keys in the output of a phone's script. A script cannot ask for the form: its
+    text is the same in both, so that switching between them runs no step again."""
+    output = output.replace("wifi from the lab's file", f"wifi from {lab_source()}")
+    return _KEY_IN_SCRIPT.sub(lambda key: setting_name(key[0]), output)

@@ -9,6 +9,7 @@ import paramiko
 from cryptography.exceptions import UnsupportedAlgorithm
 
 from components.project.errors import CloudletError
+from components.project.program_terms import setting_name
 
 _OPENSSH = b"openssh-key-v1\0"
 
@@ -54,7 +55,8 @@ def _find(path: str) -> tuple[int, paramiko.PKey]:
             if key.blob == blob:
                 return number, _Key(agent, blob)
     raise AgentError(
-        f"ssh.privateKeyFile: {path} has a passphrase, and ssh-agent does not have this key; run "
+        f"{setting_name('ssh.privateKeyFile')}: {path} has a passphrase, and ssh-agent does "
+        "not have this key; run "
         f'`ssh-add {path}`. If no agent runs, first run `eval "$(ssh-agent)"`'
     )
 
@@ -69,8 +71,8 @@ def _public_blob(path: str) -> bytes:
         message = paramiko.Message(base64.b64decode("".join(lines[1:-1])).removeprefix(_OPENSSH))
     except (OSError, ValueError, IndexError):
         raise AgentError(
-            f"ssh.privateKeyFile: {path} has a passphrase, so cloudlet needs its public key; run "
-            f"`ssh-keygen -y -f {path} >{path}.pub`"
+            f"{setting_name('ssh.privateKeyFile')}: {path} has a passphrase, so cloudlet needs "
+            f"its public key; run `ssh-keygen -y -f {path} >{path}.pub`"
         ) from None
     for _field in ("cipher", "key derivation", "its options"):
         message.get_binary()

@@ -9,6 +9,8 @@ import shlex
 import stat
 from pathlib import Path
 
+from components.project.program_terms import setting_name
+
 from . import agent
 
 
@@ -21,8 +23,8 @@ def problem(file: Path) -> str:
     if found.st_uid != os.getuid() or not found.st_mode & 0o077:
         return ""
     return (
-        f"ssh.privateKeyFile: {file} has the mode {stat.S_IMODE(found.st_mode):o}, but ssh refuses "
-        f"a key that is open to other users; run `chmod 600 {shlex.quote(str(file))}`. In WSL, "
-        "chmod has no effect on Windows' drives such as /mnt/c, so keep the key and the lab's "
-        "folder below ~"
+        f"{setting_name('ssh.privateKeyFile')}: {file} has the mode "
+        f"{stat.S_IMODE(found.st_mode):o}, but ssh refuses a key that is open to other users; run "
+        f"`chmod 600 {shlex.quote(str(file))}`. In WSL, chmod has no effect on Windows' drives "
+        "such as /mnt/c, so keep the key and the lab's folder below ~"
     )

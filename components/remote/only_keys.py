@@ -3,6 +3,7 @@
 import paramiko
 
 from components.project.hints import hint
+from components.project.program_terms import by_form, setting_name
 
 
 def takes_only_keys(transport: paramiko.Transport, user: str) -> bool:
@@ -18,8 +19,11 @@ def takes_only_keys(transport: paramiko.Transport, user: str) -> bool:
 
 def only_keys(phone: str, key_file: str) -> str:
     """Returns the error message for a phone that rejects the key and accepts no password."""
+    use_cable = by_form(
+        lab=f"run `{hint('adopt', phone=phone)}`", program="write that address as ssh_host"
+    )
     return (
-        f"{phone} does not accept the key {key_file}, and takes no password over this network. Ask "
-        f"an admin to add your key to ssh.admins and to run `{hint('up')}`; or connect the phone's "
-        f"USB cable and run `{hint('adopt', phone=phone)}`"
+        f"{phone} does not accept the key {key_file}, and takes no password over this network. "
+        f"Ask an admin to add your key to {setting_name('ssh.admins')} and to run `{hint('up')}`; "
+        f"or connect the phone's USB cable and {use_cable}"
     )

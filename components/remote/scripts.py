@@ -2,6 +2,8 @@
 
 from collections.abc import Mapping
 
+from components.project.program_terms import with_setting_names
+
 from . import pace, shell
 from .ssh import COMMAND_TIMEOUT_SECONDS, LOST, CommandResult, PhoneError, Session
 
@@ -29,5 +31,5 @@ def checked(session: Session, result: CommandResult, step: str = "a command") ->
         message = result.stderr.strip() or result.stdout.strip() or silent
         if result.status == LOST and not result.stderr.strip():
             message = "the connection broke; check that the phone is on, and try again"
-        raise PhoneError(f"{session.host.name}: {message}")
+        raise PhoneError(f"{session.host.name}: {with_setting_names(message)}")
     return result.stdout

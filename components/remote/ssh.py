@@ -23,6 +23,7 @@ from components.project import ownership, run_log
 from components.project.errors import CloudletError
 from components.project.hints import hint, set_secret
 from components.project.polling import Deadline, clock
+from components.project.program_terms import by_form, setting_name
 from components.run import shared
 
 from . import agent, pace, shell
@@ -300,8 +301,8 @@ def _authenticate(host: Host, password: str | None) -> Session:
             if password is None:
                 raise AuthenticationError(
                     f"{host.name}: {host.user}@{host.host} does not accept the key "
-                    f"{host.key_file}; set cloudlet:password, which cloudlet needs for first "
-                    "contact"
+                    f"{host.key_file}; set {setting_name('cloudlet:password')}, which cloudlet "
+                    "needs for first contact"
                 )
             if not transport.is_active():
                 transport.close()
@@ -323,7 +324,8 @@ def load_key(path: str) -> paramiko.PKey:
         return paramiko.PKey.from_path(Path(path).expanduser())
     except FileNotFoundError:
         raise PhoneError(
-            f"ssh.privateKeyFile: {path} does not exist; make one with ssh-keygen -t ed25519"
+            f"{setting_name('ssh.privateKeyFile')}: {path} does not exist; make one with "
+            "ssh-keygen -t ed25519"
         ) from None
     except (paramiko.PasswordRequiredException, TypeError):
         try:
@@ -331,7 +333,9 @@ def load_key(path: str) -> paramiko.PKey:
         except agent.AgentError as error:
             raise PhoneError(str(error)) from None
     except (paramiko.SSHException, ValueError, OSError):
-        raise PhoneError(f"ssh.privateKeyFile: {path} is not a readable private key") from None
+        raise PhoneError(
+            f"{setting_name('ssh.privateKeyFile')}: {path} is not a readable private key"
+        ) from None
 
 
 def _handshake(host: Host) -> tuple[paramiko.Transport, Session]:
@@ -387,10 +391,10 @@ def _handshake(host: Host) -> tuple[paramiko.Transport, Session]:
     if host.host_key and shown != host.host_key:
         transport.close()
         raise HostKeyError(
-            f"{host.name}: the phone at {host.host}:{host.port} shows a different host key than at "
-            "first contact. If you replaced the phone or flashed it again, run "
-            f"`{hint('adopt', phone=host.name, usb=f'{host.host}:{host.port}')}` and "
-            f"`{hint('up')}`. If you did neither, another machine may pretend to be the phone",
+            f"{host.name}: the phone at {host.host}:{host.port} shows a different host key than "
+            "at first contact. If you replaced the phone or flashed it again, "
+            f"{_adopt_again(host)}. If you did neither, another machine may pretend to be the "
+            "phone",
             shown,
         )
     return transport, Session(host, transport, host_key=shown, made=made)
@@ -424,10 +428,10 @@ def _log_in_with_password(transport: paramiko.Transport, host: Host, password: s
         return
     if takes_only_keys(transport, host.user):
         raise AuthenticationError(only_keys(host.name, host.key_file))
+    setter = by_form(lab=f"`{set_secret('cloudlet:password')}`", program="Phone(password=…)")
     raise AuthenticationError(
         f"{host.name}: {host.user}@{host.host} accepts neither the key {host.key_file} nor the "
-        "password; check ssh.user, and set the phone's password with "
-        f"`{set_secret('cloudlet:password')}`"
+        f"password; check {setting_name('ssh.user')}, and set the phone's password with {setter}"
     )
 
 
@@ -471,3 +475,11 @@ def _describe_connect_error(error: OSError | UnicodeError, seconds: float) -> st
     if isinstance(error, TimeoutError):
         return f"no answer within {seconds:.0f} s"
     return (error.strerror or reason(error)).lower()
+
+
+def _adopt_again(host: Host) -> str:
+    adopt = hint("adopt", phone=host.name, usb=f"{host.host}:{host.port}")
+    return by_form(
+        lab=f"run `{adopt}` and `{hint('up')}`",
+        program=f"remove its Phone, run `{hint('up')}`, and add it again",
+    )

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 
 from components.compose.devices import TUN
 from components.project.hints import hint
+from components.project.program_terms import by_form
 from components.project.run_log import without_stack_secrets
 
 from .convergence import Progress
@@ -13,7 +14,6 @@ from .disk_marks import MARK
 # The error of a task that cannot get its network, because a restart of Docker left a link behind.
 _LEFT_OVER = "vxlan interface: file exists"
 _NO_PROCESS = re.compile("fork.*Resource temporarily unavailable", re.IGNORECASE)
-_LIMITS = "under the stack's limits in the lab's file, or under deploy.resources.limits"
 
 
 def explain(name: str, progress: Progress, log: Sequence[str], check: Sequence[str] = ()) -> str:
@@ -35,7 +35,7 @@ def explain(name: str, progress: Progress, log: Sequence[str], check: Sequence[s
         parts.append(f"its last task failed: {error}")
         parts += _advice(parts[-1])
     if any(_NO_PROCESS.search(line) for line in (*progress.failed.values(), *log)):
-        parts.append(f"it may start no more processes; write more pids {_LIMITS}")
+        parts.append(f"it may start no more processes; write more pids {_under_limits()}")
     if progress.given_up:
         parts.append(
             "Swarm does not start the task again, because deploy.restart_policy forbids it"
@@ -68,7 +68,7 @@ def _advice(error: str) -> Iterator[str]:
             f"the disk is there, make the folder {MARK} at its top"
         )
     elif "Range of CPUs" in error:
-        yield f"write fewer cpus {_LIMITS}"
+        yield f"write fewer cpus {_under_limits()}"
     elif "but it is not a shared" in error:
         yield (
             "phones with OpenRC do not share their mounts, so remove the propagation, such as "
@@ -83,3 +83,10 @@ def _describe_counts(progress: Progress) -> str:
         words = f"{progress.running} of {progress.desired} tasks run"
         return f"{words} {progress.version}" if progress.version else words
     return f"{progress.running} of {progress.phones} phones run {progress.version or 'it'}"
+
+
+def _under_limits() -> str:
+    return by_form(
+        lab="under the stack's limits in the lab's file, or under deploy.resources.limits",
+        program="under deploy.resources.limits",
+    )

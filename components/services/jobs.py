@@ -29,6 +29,7 @@ from components.compose.identifiers import (
 )
 from components.compose.model import Schedule
 from components.project.hints import hint
+from components.project.program_terms import lab_source
 from components.remote.swarm_objects import ServiceSpec, TaskObject
 
 from .docker_spec import constraints_of, set_constraints
@@ -168,7 +169,7 @@ def obstacle(name: str, job: JobState, *, replaces: bool = False) -> str:
     if result == "unreachable":
         return (
             "its last run may still go on, on a phone that is down; switch that phone on, or "
-            f"remove it from the lab's file and run `{hint('up')}`"
+            f"remove it from {lab_source()} and run `{hint('up')}`"
         )
     if result in ("waiting", "running") and not replaces:
         return (

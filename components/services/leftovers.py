@@ -17,6 +17,7 @@ from components.dynamic import program_state
 from components.project.hints import hint
 from components.project.hook_threads import in_thread
 from components.project.polling import wait_until
+from components.project.program_terms import setting_name
 from components.remote.docker_ssh import start_control_master
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
@@ -154,10 +155,10 @@ def _in_use_message(
     users = ", ".join(sorted(users_of(item["Id"], manager))) or "something"
     return (
         f"the network {name} exists already, and {users} use{'' if ', ' in users else 's'} it. "
-        "Swarm cannot change a network. To change it, remove the stacks that use the network from "
-        f"cloudlet:stacks, run `{hint('up')}`, and add these stacks again. To use the network "
-        f"without changes, write `external: true` for it in the stack {stack}. If somebody "
-        f"deployed this stack by hand, run `{hint('take-over')}`"
+        "Swarm cannot change a network. To change it, remove the stacks that use the network "
+        f"from {setting_name('cloudlet:stacks')}, run `{hint('up')}`, and add these stacks again. "
+        f"To use the network without changes, write `external: true` for it in the stack {stack}. "
+        f"If somebody deployed this stack by hand, run `{hint('take-over')}`"
     )
 
 

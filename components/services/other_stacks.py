@@ -6,6 +6,7 @@ from components.compose import Service, StackSpec
 from components.compose.node import one_of
 from components.compose.replacement import REPLACED_BY
 from components.compose.spelling import misspelt
+from components.project.program_terms import stack_setting
 
 
 def find_service(stacks: Mapping[str, StackSpec], mine: str, wanted: str) -> tuple[str, str] | None:
@@ -70,7 +71,7 @@ def _unreachable(
         service = other.services[full.removeprefix(f"{stack}_")]
         if own & {*_networks(other, service)}:
             return None
-    files = f"stacks.{spec.name}.files"
+    files = stack_setting(spec.name, "files")
     if others:
         return (
             f"this stack shares no network with the stack {others[0][0]}, which has",

@@ -5,6 +5,7 @@ for as long as it keeps the stopped container.
 """
 
 from components.compose.units import format_exact_size
+from components.project.program_terms import by_form
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_objects import TaskObject
@@ -39,7 +40,5 @@ def advice(limit: int) -> str:
     """Returns what to do about a task that ran out of memory. ``limit`` is 0 if it had none."""
     if not limit:
         return "its phone's memory was full, so move or limit some of that phone's services"
-    return (
-        "write more memory under mem_limit or deploy.resources.limits, or under the stack's limits "
-        "in the lab's file"
-    )
+    or_in_lab = by_form(lab=", or under the stack's limits in the lab's file", program="")
+    return f"write more memory under mem_limit or deploy.resources.limits{or_in_lab}"

@@ -6,6 +6,7 @@ from ipaddress import ip_address, ip_network
 
 from components.compose import StackSpec
 from components.config.addresses import SWARM_PORTS
+from components.project.program_terms import setting_name
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -25,8 +26,8 @@ class Reserved:
         for port in ports:
             if owner := self.owners.get((port, "tcp")):
                 yield (
-                    f"registry.port: the registry would use port {port}, but {owner} uses it on "
-                    "every phone; write a different port, such as 5080"
+                    f"{setting_name('registry.port')}: the registry would use port {port}, but "
+                    f"{owner} uses it on every phone; write a different port, such as 5080"
                 )
 
     @property
@@ -35,7 +36,7 @@ class Reserved:
         return {
             **{(port, "tcp"): "SSH" for port in self.ssh_ports},
             **dict.fromkeys(SWARM_PORTS, "Swarm"),
-            (self.data_path_port, "udp"): "swarm.dataPathPort",
+            (self.data_path_port, "udp"): setting_name("swarm.dataPathPort"),
         }
 
     def _ports(self, spec: StackSpec) -> Iterator[str]:

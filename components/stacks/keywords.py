@@ -23,7 +23,7 @@ from components.moving_in.stack_source import StackSource
 from components.names import name_variables
 from components.project.arguments import check_keywords, check_plain, check_type, is_output
 from components.project.own_program import record_in_code
-from components.project.program_terms import for_stack
+from components.project.program_terms import reading_keywords
 from components.project.saved_state import of_type
 from components.project.typed_passwords import is_password
 from components.storage import planning
@@ -75,7 +75,8 @@ def stack_fields(name: str, given: Mapping[str, Any]) -> dict[str, Any]:
     check_plain("Stack", {"name": name, **given})
     check_type("Stack.swarm", swarm := given["swarm"], Swarm)
     try:
-        return _fields(name, swarm, given)
+        with reading_keywords("Stack"):
+            return _fields(name, swarm, given)
     except Exception:
         swarm.stacks.has_invalid_stack = True
         raise
@@ -117,11 +118,11 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
         private = lab_images.private_files(source.root, (it for it in keys if not is_output(it)))
         contexts = lab_images.contexts({name: source.files[0]}, {name: spec}, source.root, private)
     except ComposeError as error:
-        raise pulumi.RunError(for_stack("\n".join(placeholders.explain(error.problems)))) from None
+        raise pulumi.RunError("\n".join(placeholders.explain(error.problems))) from None
     lab.join(found)
     record_in_code([name])
     for line in (*found.warnings, *lab_images.warnings(contexts)):
-        pulumi.warn(for_stack(placeholders.in_words(line)))
+        pulumi.warn(placeholders.in_words(line))
     return {
         "spec": spec,
         "swarm": swarm,

@@ -30,7 +30,6 @@ from components.names import proxy
 from components.project import run_log, run_options
 from components.project.folder import lab_folder
 from components.project.hook_threads import in_thread
-from components.project.program_terms import for_project
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import manager_of
 from components.services.stack_order import StackOrder, in_dependency_order
@@ -285,7 +284,7 @@ class Gates:
         stacks = [name for name, it in self._specs.items() if held & {*writers.declared([it])}]
         headline = f"`up` has not deployed {', '.join(stacks)}, because you must decide about data:"
         reasons = (reason for hold in holds for reason in hold.reasons)
-        error = pulumi.RunError(for_project("\n".join([headline, *dict.fromkeys(reasons)])))
+        error = pulumi.RunError("\n".join([headline, *dict.fromkeys(reasons)]))
         if stack == stacks[0]:
             run_log.failure_in_pulumi("program", error)
         raise error

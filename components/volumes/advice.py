@@ -5,6 +5,7 @@ import time
 from collections.abc import Iterator, Sequence
 
 from components.project.hints import hint
+from components.project.program_terms import lab_source, setting_name
 from components.project.spans import format_duration
 
 from .decision import DataState, VolumeVerdict
@@ -79,7 +80,7 @@ def _reason(verdict: VolumeVerdict, scan: VolumeScan) -> str:
     if verdict.silent:
         verb = "is" if verdict.lost_on else "may be"
         return (
-            f"{volume} {verb} on {silent}, which is not in the lab's file, so its services would "
+            f"{volume} {verb} on {silent}, which is not in {lab_source()}, so its services would "
             "lose the data"
         )
     if verdict.lost_on and not verdict.best and volume not in scan.stored.homes:
@@ -124,8 +125,8 @@ def _step_to_read_backups(volume: str, scan: VolumeScan) -> str:
         return f"`{hint('up')}` starts Docker, and looks for the backups"
     if NO_SETTINGS in scan.unreadable[volume]:
         return (
-            "write cloudlet:backup and its backupPassword into the lab's file again; "
-            f"`{hint('up')}` then reads the backups"
+            f"write {setting_name('cloudlet:backup')} and its backupPassword into {lab_source()} "
+            f"again; `{hint('up')}` then reads the backups"
         )
     return (
         "repair the backup destination: an SFTP server must accept the keys that "
@@ -174,5 +175,5 @@ def _step_for_copy(copy: Copy, scan: VolumeScan, waiting: Sequence[VolumeVerdict
         return f"`{hint('restore', volumes=' '.join(copied))}` restores the scheduled backup"
     step = f"`{choose_hint(copy.name or copy.volume, copy.phone)}` uses that phone's {copy.kind}"
     if copy.phone not in scan.nodes:
-        return f"put {copy.phone} back into the lab's file; then {step}"
+        return f"put {copy.phone} back into {lab_source()}; then {step}"
     return step

@@ -11,6 +11,7 @@ from components.compose.identifiers import PHONE_LABEL
 from components.placement.constraints import Node
 from components.placement.groups import VolumeGroup
 from components.project.hints import hint
+from components.project.program_terms import lab_source
 
 from . import advice
 from .decision import DataState, VolumeVerdict, decide
@@ -83,7 +84,7 @@ def explain(group: VolumeGroup, scan: VolumeScan) -> list[str]:
 def separation_problem(group: VolumeGroup, phone: str, nodes: Mapping[str, Node]) -> str:
     """Explains why the services that use these volumes cannot stay on ``phone``; else empty."""
     if phone not in nodes:
-        reason = f"the lab's file has no {phone}, so {group.users} would lose the data"
+        reason = f"{lab_source()} has no {phone}, so {group.users} would lose the data"
     elif not (reason := group.unmet_constraint(nodes[phone])):
         return ""
     if PHONE_LABEL in reason:

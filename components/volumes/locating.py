@@ -13,6 +13,7 @@ from components.failover.lineage import NO_GENERATION, NOT_MEASURED, Generation,
 from components.failover.record import Record
 from components.placement.constraints import Node
 from components.project.errors import CloudletError
+from components.project.program_terms import lab_source
 
 # The output that lists the volumes of unfinished moves. It makes the next `up` rescan the phones.
 MOVING = "moving"
@@ -136,7 +137,7 @@ class VolumeScan:
 
     def _why_silent(self, phone: str) -> str:
         if phone not in self.nodes:
-            return f"{phone} is not in the lab's file; put it back, and switch it on"
+            return f"{phone} is not in {lab_source()}; put it back, and switch it on"
         if phone in self.inventories:
             files = ", ".join(self.inventories[phone].unmounted.values())
             return (

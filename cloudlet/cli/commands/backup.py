@@ -6,6 +6,7 @@ from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command, echo
 from cloudlet.operations.errors import OperationError
 from components.project.hints import hint, option_hint
+from components.project.program_terms import by_form
 
 
 @command(Section.DATA)
@@ -45,8 +46,11 @@ def _public_keys(stack: str) -> str:
 
     lab = configured(prepare.stack(stack))
     if lab.backup is None:
+        reason = by_form(
+            lab="the lab's file has no cloudlet:backup", program="only deploy() schedules them"
+        )
         raise OperationError(
-            "the phones need no keys and make no backups, because the lab's file has no "
-            f"cloudlet:backup. `{hint('backup')}` saves the lab in a file"
+            f"the phones need no keys and make no backups, because {reason}. `{hint('backup')}` "
+            "saves the lab in a file"
         )
     return public_keys(lab.backup.password.get_secret_value(), [*lab.phones])

@@ -1,7 +1,6 @@
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command
 from cloudlet.toolchain.terminal import say
-from components.project.program_terms import for_project
 
 
 @command(Section.DATA)
@@ -15,4 +14,4 @@ def run(stack: str) -> None:
     lab = prepare.lab(stack)
     # Runs in parallel, so that an unreachable manager's timeout does not add to the phones'.
     warnings = in_background(lambda: foreign_lookup.warnings(lab.stack))
-    say("\n".join([for_project(listing(lab)), *warnings()]))
+    say("\n".join([listing(lab), *warnings()]))

@@ -23,6 +23,7 @@ from cloudlet.operations.volumes import restore_plan, volume_restore
 from components.moving_in.receipts import Receipts
 from components.phones.contact import first_contact
 from components.project.hints import hint
+from components.project.program_terms import by_form
 from components.remote.engine_api import engine
 from components.remote.parallel import query_all
 from components.remote.scripts import run_script
@@ -56,10 +57,13 @@ def restore(
     stack, backup = lab.stack, opened.backup
     target = lab.host(backup.phone)
     if target.name in found.unreachable and not found.alive:
+        connect = by_form(
+            lab=f"`{hint('adopt', phone=target.name, stack=stack.name)}` connects",
+            program="connect",
+        )
         raise OperationError(
             f"the swarm must be restored on {target.name}, but {found.unreachable[target.name]}\n"
-            f"If a new phone replaces it, `{hint('adopt', phone=target.name, stack=stack.name)}` "
-            "connects that phone to the wifi; then restore again"
+            f"If a new phone replaces it, {connect} that phone to the wifi; then restore again"
         )
     if found.new_keys or found.blank:
         lab = with_passwords(lab, backup.state)

@@ -13,7 +13,7 @@ from cloudlet.operations.swarm import carry_over, moved
 from cloudlet.toolchain.environment import pulumi_environment
 from cloudlet.toolchain.layout import current_layout
 from components.dynamic import outdated_state
-from components.phones.roll_call import IF_A_PHONE_IS_OFF
+from components.phones.roll_call import if_a_phone_is_off
 from components.project import atomic_file, ownership
 from components.remote.parallel import query_all
 from components.remote.ssh import AuthenticationError, Host, OtherLabError, connect
@@ -94,7 +94,7 @@ def _check_phones(lab: DeployedLab) -> None:
     problems = query_all(_log_in, lab.hosts, PROBE_TIMEOUT_SECONDS).values()
     # A phone that is new in the lab's config file does not accept the key yet.
     if lines := [str(each) for each in problems if each and type(each) is not AuthenticationError]:
-        raise OperationError("\n".join([*lines, f"Nothing was done. {IF_A_PHONE_IS_OFF}"]))
+        raise OperationError("\n".join([*lines, f"Nothing was done. {if_a_phone_is_off()}"]))
 
 
 def _log_in(host: Host) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import partial
 
 from cloudlet.operations.errors import OperationError
@@ -16,7 +16,6 @@ from cloudlet.operations.services.running import SwarmSnapshot
 from cloudlet.operations.updates.problems import unfinished
 from cloudlet.operations.volumes import copies, doubts, standbys
 from components.project.hints import hint
-from components.project.program_terms import for_project
 from components.remote.parallel import in_background
 from components.remote.ssh import PhoneError
 from components.volumes.origins import Comparison
@@ -192,7 +191,7 @@ CHECKS: Sequence[Callable[[HealthReport], Iterable[Problem]]] = (
 
 def problems(seen: HealthReport) -> list[Problem]:
     """Returns all problems of the lab; empty if it is healthy."""
-    return [replace(it, message=for_project(it.message)) for check in CHECKS for it in check(seen)]
+    return [problem for check in CHECKS for problem in check(seen)]
 
 
 def notes(seen: HealthReport) -> list[str]:

@@ -11,6 +11,7 @@ from components.members import addresses, quorum
 from components.phones import battery
 from components.phones.survey import Survey
 from components.project.hints import hint
+from components.project.program_terms import lab_source, phone_setting
 from components.remote.ssh import PhoneError
 
 from .status import ClusterStatus, SlowError, has_left, is_full, node_of
@@ -53,7 +54,7 @@ def problems(
         if node.phone in phones:
             what = f"an old entry of {name} ({node.id}, {node.state})"
         else:
-            what = f"{name} ({node.id}, {node.state}), which is not in the lab's file"
+            what = f"{name} ({node.id}, {node.state}), which is not in {lab_source()}"
         yield Problem(
             kind="unknown-node",
             subject=name,
@@ -69,8 +70,10 @@ def _changed_addresses(configured: Mapping[str, str], cluster: ClusterStatus) ->
             remedy = (
                 f"with {repair} it joins again"
                 if configured[name] in seen.addresses
-                else f"check its wifi, or write its new address into phones.{name}.address, and "
-                f"run {repair}"
+                else (
+                    "check its wifi, or write its new address into "
+                    f"{phone_setting(name, 'address')}, and run {repair}"
+                )
             )
             text = f"Swarm advertises {name} at {lost}, which the phone no longer has; {remedy}"
             yield Problem(kind="address-changed", subject=name, message=text)
@@ -99,7 +102,7 @@ def _of_member(phone: PhoneConfig, seen: Survey | PhoneError, node: SwarmNode | 
         )
     if node.availability != phone.availability:
         return (
-            f"has the availability {node.availability}, but the lab's file says "
+            f"has the availability {node.availability}, but {lab_source()} says "
             f"{phone.availability}; {repair} changes it"
         )
     return ""

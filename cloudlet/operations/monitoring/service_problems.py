@@ -13,6 +13,7 @@ from components.compose.identifiers import ARCHITECTURE_LABEL
 from components.placement.constraints import Node, candidates
 from components.project.hints import hint
 from components.project.own_program import is_in_code
+from components.project.program_terms import lab_source
 from components.volumes.image_history import is_same_image
 from components.volumes.version_messages import contrast
 
@@ -71,7 +72,7 @@ def of_stacks(
     """Yields a problem for each configured Docker stack that `up` has not deployed yet."""
     known = {*recorded.stacks.values(), *(service.stack for service in running.services)}
     for name in sorted(set(stacks) - known):
-        text = f"the stack {name} is in the lab's file, but does not run; `{hint('up')}` starts it"
+        text = f"the stack {name} is in {lab_source()}, but does not run; `{hint('up')}` starts it"
         yield Problem(kind="stack-missing", subject=name, message=text)
 
 

@@ -11,6 +11,7 @@ from typing import NoReturn
 from cloudlet.operations.errors import OperationError
 from components import dial
 from components.project.hints import hint
+from components.project.program_terms import phone_setting
 from components.remote import agent
 from components.remote.ssh import Host
 
@@ -54,7 +55,7 @@ def ssh_command(host: Host, command: Sequence[str] = (), *, terminal: bool) -> l
     if not host.host_key:
         raise OperationError(
             f"cloudlet has never contacted {host.name}, so it does not know its host key; run "
-            f"`{hint('up')}`, or write the key to phones.{host.name}.hostKey"
+            f"`{hint('up')}`, or write the key to {phone_setting(host.name, 'hostKey')}"
         )
     if agent.has_passphrase(host.key_file):
         # ssh would only print "Permission denied".

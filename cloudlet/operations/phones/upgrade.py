@@ -23,6 +23,7 @@ from components.placement import constraints
 from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.project.polling import poll
+from components.project.program_terms import lab_source
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, connect
 from components.remote.swarm_api import any_manager, update_node
@@ -146,7 +147,7 @@ def _members(lab: DeployedLab) -> dict[str, SwarmNode]:
         raise OperationError(
             f"{', '.join(missing)}. cloudlet upgrades phones only while all phones are ready, "
             f"because the other phones must take over the services. `{hint('status')}` has the "
-            "reason. Repair the phone, or remove its line from the lab's file"
+            f"reason. Repair the phone, or remove its line from {lab_source()}"
         )
     return found
 

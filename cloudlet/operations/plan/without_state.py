@@ -20,7 +20,6 @@ from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import file_backend, parse_invocation, state_file
 from components.config.fields import from_root
 from components.project import user_files
-from components.project.program_terms import for_project
 
 from . import comparison, placeholders, preview
 from .comparison import Creation
@@ -52,10 +51,7 @@ def run(stack: PulumiStack, revision: str) -> tuple[Plan, int]:
         )
         base = Creation()
     plan = comparison.plan(stack.name, base, head)
-    # The comparison's own messages have not passed through a provider, which rewords them.
-    warnings += [*remarks, *map(for_project, plan.warnings)]
-    notes = tuple(map(for_project, plan.notes))
-    plan = replace(plan, base=commit, notes=notes, warnings=tuple(warnings))
+    plan = replace(plan, base=commit, warnings=(*warnings, *remarks, *plan.warnings))
     return plan, head.status or int(bool(plan.errors))
 
 

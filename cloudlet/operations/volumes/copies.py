@@ -10,6 +10,7 @@ from cloudlet.operations.problems import Problem
 from cloudlet.toolchain.tables import table
 from components.phones.copy_places import READ_SCRIPT, age, format_time, parse_time
 from components.project.hints import hint
+from components.project.program_terms import setting_name
 from components.project.sizes import format_size
 from components.project.spans import format_duration
 from components.remote.logins import connect
@@ -222,7 +223,9 @@ def check(lab: DeployedLab, echo: Callable[[str], None]) -> None:
         OperationError: the lab makes no backups, or some cannot be restored.
     """
     if lab.configured.backup is None:
-        raise OperationError("there are no backups to test, because cloudlet:backup is missing")
+        raise OperationError(
+            f"there are no backups to test, because {setting_name('cloudlet:backup')} is missing"
+        )
     reports = collect_reports(lab)
     found, unknown = newest(reports, lab.hosts), [*unknown_on(lab, reports)]
     if not found:

@@ -13,6 +13,7 @@ from components.compose.spelling import misspelt
 from components.failover.record import NOBODY
 from components.project.hints import hint
 from components.project.polling import wait_until
+from components.project.program_terms import lab_source
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import any_manager, name_of, nodes_by_id
 from components.services.waiting import wait_converged
@@ -106,7 +107,7 @@ def _why_unprotected(stack: str, configured: Collection[str], stacks: Collection
         )
     near = misspelt(stack, configured if stack in stacks else stacks)
     remedy = f"write failover: true for the stack, and run `{hint('up')}`"
-    return f"the lab's file protects no stack {stack}; " + (
+    return f"{lab_source()} protects no stack {stack}; " + (
         f"did you mean {near}?" if near else remedy
     )
 
@@ -135,7 +136,7 @@ def best_snapshot(stack: str, verdicts: Sequence[VolumeVerdict], scan: VolumeSca
     if record.home in scan.silent:
         raise OperationError(
             f"no phone that answers has a snapshot of {stack}. {scan.why_silent(record.home)}. If "
-            f"it is permanently lost, remove it from the lab's file: `{hint('up')}` then looks "
+            f"it is permanently lost, remove it from {lab_source()}: `{hint('up')}` then looks "
             "for a copy"
         )
     raise OperationError(f"no phone has a snapshot of {stack}; `{hint('up')}` looks for a copy")

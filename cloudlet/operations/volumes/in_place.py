@@ -8,6 +8,7 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import state_edits
 from components.project.errors import CloudletError
 from components.project.hints import hint
+from components.project.program_terms import lab_source
 from components.services.waiting import ServiceFailedError, wait_converged
 from components.volumes import image_records, in_swarm, inventory, on_phones, replacing
 from components.volumes.decision import DataState, decide
@@ -130,8 +131,8 @@ def _refuse_unreachable_home(found: homes.Homes, replacement: VolumeReplacement)
     verdict = decide(replacement.volume, found.scan, stack=replacement.stack)
     if verdict.outcome is DataState.WAITS:
         raise OperationError(
-            f"{doubts.why_waiting(verdict, found.scan)}. "
-            "If it is permanently lost, remove it from the lab's file"
+            f"{doubts.why_waiting(verdict, found.scan)}. If it is permanently lost, remove it "
+            f"from {lab_source()}"
         )
 
 

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.toolchain.tables import table
+from components.project.program_terms import by_form
 from components.project.sizes import format_size
 from components.volumes import advice, choosing, inventory, standby, stores
 from components.volumes.locating import Copy, HomeError, Kind, VolumeScan
@@ -40,7 +41,10 @@ def listing(lab: DeployedLab) -> str:
     archives = set_aside_files.find(homes.answering)
     text = report(homes, copied, incomplete.find(homes.answering), archives)
     if not lab.configured.backup and homes.groups:
-        text += "\nThe phones make no backups, because the lab's file has no cloudlet:backup."
+        reason = by_form(
+            lab="the lab's file has no cloudlet:backup", program="only deploy() schedules them"
+        )
+        text += f"\nThe phones make no backups, because {reason}."
     if lab.configured.stores:
         protected = standby.ask(homes.answering, lab.configured.stores)
         lines = [problem.message for problem in standbys.problems(protected)]

@@ -9,6 +9,7 @@ from cloudlet.operations.prompts import confirm
 from components.compose.spelling import nearest
 from components.placement.groups import VolumeGroup
 from components.project.hints import hint
+from components.project.program_terms import lab_source, phone_setting
 from components.volumes import advice, choosing, inventory
 from components.volumes.decision import DataState, VolumeVerdict, successor
 from components.volumes.locating import MOVED, Copy, VolumeScan
@@ -85,12 +86,12 @@ def check_target(group: VolumeGroup, phone: str, scan: VolumeScan) -> None:
     if unmet := group.unmet_constraint(node):
         raise OperationError(
             f"{unmet}, so it cannot run on {phone}. First change the constraint, or the phone's "
-            "labels or role in the lab's file; then move again"
+            f"labels or role in {lab_source()}; then move again"
         )
     if node.availability != "active":
         raise OperationError(
-            f"phones.{phone}.availability is {node.availability}, so {group.users} cannot start "
-            "there; write active, or choose a different phone"
+            f"{phone_setting(phone, 'availability')} is {node.availability}, so {group.users} "
+            "cannot start there; write active, or choose a different phone"
         )
 
 
@@ -105,7 +106,7 @@ def sources(group: VolumeGroup, scan: VolumeScan) -> dict[str, Copy]:
             raise OperationError(
                 f"{volume} is on {verdict.homes[0]}. {scan.why_silent(verdict.homes[0])}. "
                 f"{takeover if verdict.record.is_on else ''}If it is permanently lost, remove it "
-                f"from the lab's file: `{hint('up')}` then looks for a copy"
+                f"from {lab_source()}: `{hint('up')}` then looks for a copy"
             )
         if len(verdict.homes) > 1:
             raise OperationError(

@@ -12,6 +12,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
 from components.project.hints import hint
+from components.project.program_terms import lab_source
 from components.project.sizes import format_size
 from components.remote.ssh import Host, connect
 from components.volumes import advice, choosing, on_phones, origins, replacing
@@ -82,9 +83,8 @@ def plan_moves(
         for volume, verdict in verdicts.items():
             if verdict.outcome is DataState.WAITS:
                 raise OperationError(
-                    f"{doubts.why_waiting(verdict, found.scan)}. "
-                    "If it is permanently lost, remove it from the lab's file, and run "
-                    f"`{hint('up')}`"
+                    f"{doubts.why_waiting(verdict, found.scan)}. If it is permanently lost, "
+                    f"remove it from {lab_source()}, and run `{hint('up')}`"
                 )
             if verdict.homes and verdict.best and verdict.best.stack and not verdict.best.is_open:
                 raise OperationError(
@@ -168,7 +168,7 @@ def replace_running(
     everything = RestorePlan(places=(*places, *(it for move in moves for it in places_of(move))))
     skipped = [
         f"{it.name} is not restored, because {it.phone} does not answer; switch it on"
-        + ("" if it.everywhere else ". If it is permanently lost, remove it from the lab's file")
+        + ("" if it.everywhere else f". If it is permanently lost, remove it from {lab_source()}")
         for it in backup.volumes
         if it.name in at_home and it.phone in found.unreachable and it not in dict(places)
     ]

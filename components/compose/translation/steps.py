@@ -7,6 +7,7 @@ from components.compose.data_folders import KnownFolder
 from components.compose.node import YamlNode
 from components.compose.report import Report
 from components.compose.sections import Part
+from components.project.program_terms import stack_setting
 
 from .commands import split_commands
 from .disk import Disk
@@ -54,7 +55,10 @@ def translate(
     )
     scope = replace(scope, variables={"COMPOSE_PROJECT_NAME": stack, **scope.variables})
     if len(paths) == 1 and scope.variables.get("COMPOSE_FILE", paths[0]) != paths[0]:
-        report.warn("", f"cloudlet ignores COMPOSE_FILE; list its files in stacks.{stack}.compose")
+        report.warn(
+            "",
+            f"cloudlet ignores COMPOSE_FILE; list its files in {stack_setting(stack, 'compose')}",
+        )
     whole = project.merged([node_like(root, path) for path in paths], ".", scope).entries()
     places = {
         name: node

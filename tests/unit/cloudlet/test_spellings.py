@@ -159,8 +159,7 @@ def test_no_message_spells_a_variable_of_make_by_itself():
     texts = {file: file.read_text().replace('[f"BASE={base}"', "") for file in SOURCES}
     found = {file.name for file, text in texts.items() if spelled.search(text)}
     # dial.py runs alone, and has both spellings. Only users of make see cloudlet.make's errors.
-    # program_terms.py searches messages for both.
-    assert found == {"hints.py", "dial.py", "checks.py", "targets.py", "program_terms.py"}
+    assert found == {"hints.py", "dial.py", "checks.py", "targets.py"}
 
 
 def advised_by(page):

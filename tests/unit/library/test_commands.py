@@ -16,13 +16,13 @@ from cloudlet.operations import labs, program_lab
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.monitoring import service_problems
-from cloudlet.operations.plan import without_state
-from cloudlet.operations.plan.model import Plan
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.volumes import running_images
-from components.project import program_terms, selection
-from components.project.folder import SOURCE
+from components import dynamic
+from components.project import selection
 from components.project.own_program import is_own_program
+from components.remote import scripts
+from components.remote.ssh import PhoneError
 from components.run import begin_run
 from components.stacks import rollout_plan
 from components.volumes import version_messages
@@ -153,21 +153,6 @@ def test_a_mistake_in_a_file_names_an_argument(service, remedy):
     assert not re.search("cloudlet:|lab's file|secret set", str(caught.value))
 
 
-def test_each_setting_that_a_message_of_the_library_names_has_a_term_for_programs():
-    # A program never gets these messages, because only deploy() has their features.
-    only_lab = re.compile(r"config/|names[/.]|dns_port|floating_address|certificate|program[_.]")
-    left = {
-        f"{file.name}: {found[0]}"
-        for file in (SOURCE / "components").rglob("*.[ps][yh]")
-        if not only_lab.search(str(file.relative_to(SOURCE)))
-        for line in file.read_text().splitlines()
-        if "cloudlet:" in line and not re.search(r"``|set_secret|^\s*#|`cloudlet:registry", line)
-        for text in [program_terms.for_program(line.replace("{{", "{"))]
-        if (found := re.search(r"cloudlet:(?!index)[a-z]\w+", text))
-    }
-    assert not left
-
-
 def test_move_and_restore_see_an_edit_that_up_has_refused(saved, monkeypatch):
     def preview(_, variable):
         os.environ[variable] = "declared"
@@ -231,13 +216,12 @@ def test_a_new_image_gets_the_advice_to_back_up(saved):
     assert re.search("run `cloudlet backup.*` before such an update", line)
 
 
-def test_a_plan_against_a_commit_has_the_programs_terms(monkeypatch):
-    lines = ("correct the lab's file",)
-    compared = Plan(lab="prod", notes=lines, warnings=lines)
-    monkeypatch.setattr(without_state, "Repository", Mock())
-    monkeypatch.setattr(without_state.passphrase, "is_lacking", lambda _: True)
-    monkeypatch.setattr(without_state, "_both", Mock(return_value=(Mock(), Mock(), [])))
-    monkeypatch.setattr(without_state.comparison, "plan", lambda *_: compared)
-    plan, _ = without_state.run(STACK, "HEAD")
-    assert plan.notes == plan.warnings
-    assert plan.notes[0] == "correct your program"
+def test_a_key_in_a_scripts_error_becomes_the_argument():
+    failed = Mock(status=1, stderr="no ip_vs; write cloudlet:routing: host")
+    with pytest.raises(PhoneError, match=re.escape('write Phone(routing="host")')):
+        scripts.checked(Mock(), failed)
+
+
+def test_a_quoted_log_keeps_its_words(capsys):
+    dynamic.echo(line := "web printed: cannot open the lab's file ssh.admins")
+    assert capsys.readouterr().out == f"{line}\n"

@@ -41,7 +41,7 @@ def read(key: Path, **ssh: Any) -> PhoneArgs:
 def test_an_older_lab_has_no_new_inputs_and_one_warning(own: Path, warned: list[str]) -> None:
     assert read(own).admission.to_inputs() == {}
     assert read(own, allowPasswords="anywhere").admission.to_inputs() == {}
-    assert warned == [ssh_login.OPEN_TO_PASSWORDS]
+    assert warned == [ssh_login.open_to_passwords()]
 
 
 @pytest.mark.parametrize("kind", ["ed25519", "ecdsa", "rsa"])
