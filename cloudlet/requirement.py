@@ -15,7 +15,8 @@ from pathlib import Path
 from typing import Any, Final
 from urllib.parse import urlsplit
 
-from components.project import atomic_file
+from cloudlet.toolchain.errors import ToolchainError
+from components.project import atomic_file, user_files
 from components.project.folder import SOURCE
 
 FILE: Final = "requirements.txt"
@@ -87,7 +88,12 @@ def _installed(source: Path) -> metadata.Distribution | None:
 
 
 def _read(folder: Path) -> str:
-    content = (folder / FILE).read_bytes() if (folder / FILE).exists() else b""
+    try:
+        content = user_files.read_bytes(folder / FILE)
+    except FileNotFoundError:
+        return ""
+    except user_files.FileTooLargeError as error:
+        raise ToolchainError(f"{FILE} cannot be read: {error.strerror}; make it smaller") from None
     # PowerShell's `pip freeze >requirements.txt` writes UTF-16.
     encoding = "utf-16" if content.startswith(codecs.BOM_UTF16_LE) else "utf-8-sig"
     return content.decode(encoding, errors="surrogateescape")

@@ -5,6 +5,7 @@ from collections import defaultdict
 from pathlib import Path
 from typing import Final
 
+from components.project import user_files
 from components.project.folder import SOURCE, is_clone
 from components.project.hints import hint
 
@@ -32,7 +33,8 @@ def compare(folder: Path) -> tuple[list[str], list[str]]:
         return outdated, edited
     for name, earlier in _earlier_versions().items():
         try:
-            own, shipped = (checksum((it / name).read_bytes()) for it in (folder, TEMPLATE))
+            own = checksum(user_files.read_bytes(folder / name))
+            shipped = checksum((TEMPLATE / name).read_bytes())
         except OSError:
             continue
         if own != shipped and own in earlier:

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from components.compose import Build
+from components.project import user_files
 from components.project.errors import CloudletError
 from components.project.slow_hash import slow_hash
 
@@ -105,15 +106,21 @@ def _display_path(file: Path, folder: Path, build: Build) -> str:
     return f'"{os.path.relpath(file, folder)}" in "{build.context}"'
 
 
+def read_text(file: Path, errors: str = "strict") -> str:
+    """Reads a Dockerfile or a .dockerignore, with Unix line ends. Raises OSError."""
+    text = user_files.read_bytes(file).decode("utf-8", errors)
+    return text.replace("\r\n", "\n").replace("\r", "\n")
+
+
 def _ignored(file: Path | None) -> IgnorePatterns:
-    return parse(file.read_text(encoding="utf-8")) if file else IgnorePatterns()
+    return parse(read_text(file)) if file else IgnorePatterns()
 
 
 def _mistake(dockerfile: Path, target: str) -> str:
     # buildah uses a preprocessor for such a file.
     if dockerfile.suffix == ".in":
         return ""
-    return mistake(dockerfile.read_text(encoding="utf-8", errors="replace"), target)
+    return mistake(read_text(dockerfile, errors="replace"), target)
 
 
 def _survey(
@@ -187,6 +194,7 @@ def _entries(
 
     Docker includes an ignored folder if a file in it is not ignored.
     """
+    user_files.check_folder_depth(folder, inside.count("/"))
     with os.scandir(folder) as entries:
         for entry in (it for it in entries if it.name != _STATE_FOLDER):
             path = f"{inside}{entry.name}"

@@ -73,7 +73,7 @@ def read(text: str, *, source: str) -> LockFile:
     try:
         written: dict[object, Any] = document.pop(STACKS, None) or {}
         stacks = {str(name): _stack_lock(own, source) for name, own in written.items()}
-    except (AttributeError, KeyError, TypeError, ValueError):
+    except (AttributeError, KeyError, OverflowError, TypeError, ValueError):
         raise image_lock.LockError(
             f"{source}: {STACKS}: is damaged; revert your edit, or {image_lock.remedy()}"
         ) from None

@@ -66,6 +66,10 @@ class AppFolder:
         return entry
 
     def walk(self, path: str, skip: Callable[[str], bool]) -> Iterator[DiskEntry]:
+        return self._walk(path, skip, depth=0)
+
+    def _walk(self, path: str, skip: Callable[[str], bool], depth: int) -> Iterator[DiskEntry]:
+        user_files.check_folder_depth(self._at(path), depth)
         with os.scandir(self._at(path)) as listing:
             files = sorted(listing, key=lambda it: it.name)
         for file in files:
@@ -73,7 +77,7 @@ class AppFolder:
             if not skip(inner) and (entry := self._entry(inner, file.stat(follow_symlinks=False))):
                 yield entry
                 if entry.kind == "folder":
-                    yield from self.walk(inner, skip)
+                    yield from self._walk(inner, skip, depth + 1)
 
     def _at(self, path: str) -> Path:
         if "\0" in path:

@@ -14,7 +14,7 @@ from components.compose import Service, StackSpec, image_volumes
 from components.compose.model import ImageVolumes
 from components.compose.report import one_line
 from components.compose.translation.filler import mark_of
-from components.images import dockerfile, image_lock
+from components.images import build_context, dockerfile, image_lock
 from components.remote.parallel import REGISTRY_LIMIT, map_all
 from components.services.fingerprints import content_name, spec_digest
 
@@ -115,5 +115,7 @@ def _origin(service: Service, lock: image_lock.Lock, folder: Path) -> tuple[str,
     with suppress(OSError, RuntimeError, ValueError):
         file = folder / Path(build.context).expanduser() / build.dockerfile
         if file.is_file():
-            return dockerfile.volumes(file.read_text("utf-8", "replace"), build.target, build.args)
+            return dockerfile.volumes(
+                build_context.read_text(file, "replace"), build.target, build.args
+            )
     return "", []

@@ -36,7 +36,7 @@ class Receipts:
             found = Receipt(**json.loads(self._file(volume, phone).read_bytes()))
             kept = {path: KeptBecause(why) for path, why in found.kept.items()}
             return replace(found, had={**found.had}, kept=kept)
-        except (AttributeError, OSError, TypeError, ValueError):
+        except (AttributeError, OSError, RecursionError, TypeError, ValueError):
             return Receipt()
 
     def phones(self, volume: str) -> list[str]:

@@ -20,6 +20,7 @@ def update(folder: Path) -> None:
 def copy_if_changed(source: Path, target: Path) -> None:
     """Copies a file only if `target` differs, because another run may be reading `target`."""
     content = source.read_bytes()
-    if not target.is_file() or target.read_bytes() != content:
+    has_same_size = target.is_file() and target.stat().st_size == len(content)
+    if not has_same_size or target.read_bytes() != content:
         target.parent.mkdir(parents=True, exist_ok=True)
         target.write_bytes(content)

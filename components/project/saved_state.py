@@ -68,6 +68,8 @@ def read(
             if is_sound or exported["deployment"].get("resources"):
                 return exported
             done.stderr = "its file has no checkpoint"
+    except RecursionError:
+        raise UnreadableStateError(stack, "its JSON is nested too deeply") from None
     except (OSError, subprocess.SubprocessError, ValueError, KeyError, TypeError) as error:
         raise UnreadableStateError(stack, error) from None
     if "no stack named" in done.stderr and not file:
@@ -80,7 +82,8 @@ def read(
 
 def from_file(file: Path) -> State | None:
     """Returns the state in a local backend's file; None if only Pulumi may be able to read it."""
-    with suppress(OSError, EOFError, zlib.error, ValueError, KeyError, TypeError, AttributeError):
+    wrong_json = (ValueError, KeyError, TypeError, AttributeError, RecursionError)
+    with suppress(OSError, EOFError, zlib.error, *wrong_json):
         content = file.read_bytes()
         saved = json.loads(gzip.decompress(content) if file.suffix == ".gz" else content)
         saved["deployment"] = saved.pop("checkpoint").get("latest") or {}

@@ -16,6 +16,8 @@ from .yaml_mistakes import explain
 
 MAX_FILE_MIB: Final = 4
 MAX_DEPTH: Final = 100
+# The functions that walk through folders are recursive, and Python allows 1,000 levels of calls.
+MAX_FOLDER_DEPTH: Final = 256
 # These two count an anchor's content again for each alias.
 MAX_VALUES: Final = 100_000
 MAX_TEXT_MIB: Final = 16
@@ -50,7 +52,16 @@ def read_bytes(file: Path) -> bytes:
             # A device or a pipe reports no size.
             if len(data := stream.read(limit + 1)) <= limit:
                 return data
-    raise FileTooLargeError(errno.EFBIG, f"it exceeds the size limit of {MAX_FILE_MIB} MiB")
+    reason = f"it exceeds the size limit of {MAX_FILE_MIB} MiB"
+    raise FileTooLargeError(errno.EFBIG, reason, str(file))
+
+
+def check_folder_depth(folder: Path, depth: int) -> None:
+    """Raises OSError if a walk has descended too far. ``folder`` is ``depth`` levels below the
+    walk's start. The error names the first of these levels."""
+    if depth > MAX_FOLDER_DEPTH:
+        reason = f"its folders are nested more than {MAX_FOLDER_DEPTH} deep"
+        raise OSError(errno.ENAMETOOLONG, reason, str(folder.parents[depth - 2]))
 
 
 def read_text(file: Path) -> str:

@@ -64,7 +64,8 @@ def _runs_once(use: PathUse) -> bool:
 
 def _replicas(service: Keys) -> int:
     written = text(entries(service, "deploy"), "replicas")
-    return int(written) if written.isdecimal() else 1
+    # `int` fails on thousands of digits. The parser of `deploy` refuses such a number later.
+    return int(written) if written.isdecimal() and len(written) < 20 else 1
 
 
 def with_content(

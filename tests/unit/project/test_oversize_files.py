@@ -1,17 +1,25 @@
 """Each reader of a user's file refuses one that would exhaust the processor or the memory."""
 
+from subprocess import CompletedProcess
+
 import pytest
 
+from cloudlet import project, shipped_files
 from cloudlet.operations import plain_file
 from cloudlet.program.stack_files import text_of
+from cloudlet.pulumi_run import checkpoint
 from cloudlet.simulator.images import needed
 from cloudlet.toolchain import lab_files, lab_yaml
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.project import parse_invocation
 from components import compose
-from components.images import lock_file
+from components.compose.model import Build
+from components.images import build_context, lock_file
 from components.images.image_lock import LockError
 from components.moving_in.app_folder import AppFolder
+from components.moving_in.kept_files import Receipt
+from components.moving_in.receipts import Receipts
+from components.project import saved_state
 from components.project.run_log import Log
 
 ALIASES = "a0: &a0 [x]\n" + "".join(
@@ -107,3 +115,80 @@ def test_variables_cannot_expand_a_small_file_beyond_the_limit(tmp_path, env, co
             ["compose.yaml"], stack="a", variables={}, disk=AppFolder(tmp_path, tmp_path)
         )
     assert len(caught.value.problems) == 1
+
+
+def load_service(folder, keys):
+    (folder / "compose.yaml").write_text(f"services: {{a: {{image: a, {keys}}}}}")
+    disk = AppFolder(folder, folder)
+    return compose.load_compose(["compose.yaml"], stack="a", variables={}, disk=disk)
+
+
+def test_a_huge_list_of_requirements_is_refused_with_the_limit(tmp_path):
+    huge(tmp_path / "requirements.txt")
+    with pytest.raises(ToolchainError, match=r"requirements.txt.* limit of 4 MiB"):
+        project.write_project(tmp_path)
+
+
+def test_a_huge_file_is_not_compared_with_the_shipped_one(tmp_path):
+    (tmp_path / "stacks").mkdir()
+    huge(tmp_path / "stacks/monitoring.yml")
+    assert shipped_files.compare(tmp_path) == ([], [])
+
+
+@pytest.mark.parametrize("name", ["Dockerfile", ".dockerignore"])
+def test_a_huge_file_of_a_build_is_refused_with_the_limit(tmp_path, name):
+    (tmp_path / "Dockerfile").write_text("FROM scratch")
+    (tmp_path / name).write_text("#" * 5_000_000)
+    with pytest.raises(build_context.ContextError, match=f"{name}.* limit of 4 MiB"):
+        build_context.find(Build(context="."), tmp_path)
+
+
+DEEP_JSON = "[" * 200_000
+
+
+def test_a_deeply_nested_state_is_unreadable(tmp_path):
+    file = tmp_path / "school.json"
+    file.write_text(DEEP_JSON)
+    with pytest.raises(saved_state.UnreadableStateError, match="nested too deeply"):
+        saved_state.read("school", file, lambda: CompletedProcess([], 0, DEEP_JSON, ""))
+    with pytest.raises(ToolchainError, match="are damaged"):
+        checkpoint.restore(file, killed=False)
+
+
+def test_a_deeply_nested_receipt_allows_no_deletion(tmp_path):
+    file = tmp_path / ".cloudlet/mirrors/school/site@.json"
+    file.parent.mkdir(parents=True)
+    file.write_text(DEEP_JSON)
+    assert Receipts(tmp_path, "school").of_volume("site") == Receipt()
+
+
+@pytest.fixture
+def deep_folder(tmp_path):
+    (tmp_path / ("d/" * 300)).mkdir(parents=True)
+    return tmp_path
+
+
+@pytest.mark.parametrize("mount", ["./d:/d", "./d:/d:ro"])
+def test_a_deeply_nested_mounted_folder_is_refused_with_the_limit(deep_folder, mount):
+    with pytest.raises(compose.ComposeError, match="nested more than 256 deep"):
+        load_service(deep_folder, f"volumes: ['{mount}']")
+
+
+def test_a_deeply_nested_build_context_is_refused_with_the_limit(deep_folder):
+    (deep_folder / "Dockerfile").write_text("FROM scratch")
+    with pytest.raises(build_context.ContextError, match=r'^"d" in .* nested more than 256 deep'):
+        build_context.find(Build(context="."), deep_folder)
+
+
+@pytest.mark.parametrize("number", ["9" * 5000, f"'{'9' * 5000}'"], ids=["plain", "quoted"])
+def test_an_endless_number_of_replicas_is_refused(tmp_path, number):
+    (tmp_path / "d").mkdir()
+    (tmp_path / "d/main.py").write_text("pass")
+    with pytest.raises(compose.ComposeError, match="replicas"):
+        load_service(tmp_path, f"volumes: ['./d:/d:ro'], deploy: {{replicas: {number}}}")
+
+
+@pytest.mark.parametrize("entry", ["rebuilt: {shop_web: .inf}", "undone: -.inf"])
+def test_an_infinite_time_in_the_lock_file_is_refused(entry):
+    with pytest.raises(LockError, match=r"^lock.yml: stacks: is damaged"):
+        lock_file.read(f"stacks: {{shop: {{{entry}}}}}", source="lock.yml")
