@@ -225,10 +225,9 @@ def _count_resting(spec: ServiceSpec, newest: Sequence[TaskObject]) -> int:
 def _count_running(current: Sequence[TaskObject], *, idle: int, desired: int) -> int:
     """Counts the running tasks. ``idle`` ones, which have ended or rest, make up for the others."""
     running = sum(task["Status"]["State"] == "running" for task in current)
-    if running >= desired:
-        # For a moment, more tasks may run: an update may start the new ones first.
-        return running
-    return min(running + idle, desired)
+    # For a moment, more tasks may run: an update may start the new ones first.
+    missing = max(0, desired - running)
+    return running + min(idle, missing)
 
 
 def _ends_as_intended(
