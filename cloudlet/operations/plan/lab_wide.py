@@ -1,6 +1,7 @@
 """Describes changes to hostnames, lab-wide settings and users' Pulumi resources. Does no I/O."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Final
 
 from cloudlet.pulumi_run.events import section
@@ -37,40 +38,39 @@ def names(steps: Sequence[PreviewStep]) -> Iterator[Item]:
 def settings(steps: Sequence[PreviewStep], *, phones_change: bool) -> Iterator[Item]:
     """Yields an entry of the `up` preview for each lab-wide setting that changes. If the flag
     ``phones_change`` is set, omits settings that are only applied again with the same values."""
-    for type_, (key, read) in _SETTINGS.items():
-        own = [it for it in steps if it.type == type_]
-        old, new = _sides(own)
-        before, after = (_texts(read(it)) if it else {} for it in (old, new))
-        action, changes = _action(old, new), compare(before, after) if new else ()
-        if not any(it.action for it in own) or (
-            type_ in _IMPLIED and action is not PlanAction.CHANGE
-        ):
+    for type_ in _SETTINGS:
+        resources = [step for step in steps if step.type == type_]
+        if not any(resource.action for resource in resources):
             continue
-        losses = tuple(_fewer_copies(own))
-        if action is not PlanAction.CHANGE:
-            summary = ", ".join(f"{it.key} {it.new}" for it in changes)
-            yield Item(
-                kind=ItemKind.SETTING, name=key, action=action, summary=summary, changes=changes
-            )
-        elif type_ in _PROGRAMS and old.get(_PROGRAMS[type_]) != new.get(_PROGRAMS[type_]):
-            yield Item(
-                kind=ItemKind.SETTING,
-                name=key,
-                action=action,
-                changes=changes,
-                remarks=("gets this release's program", *losses),
-                effects=(Effect.PROGRAM_RESTART,),
-            )
-        elif changes or losses:
-            yield Item(
-                kind=ItemKind.SETTING, name=key, action=action, changes=changes, remarks=losses
-            )
-        elif old.get("declared") != new.get("declared"):
-            # A volume comes or goes, which its stack's item shows.
-            continue
-        elif not phones_change and type_ not in _IMPLIED:
-            remarks = ("the phones get its settings again",)
-            yield Item(kind=ItemKind.SETTING, name=key, action=action, remarks=remarks)
+        if item := _setting(type_, resources, phones_change=phones_change):
+            yield item
+
+
+def _setting(type_: str, resources: Sequence[PreviewStep], *, phones_change: bool) -> Item | None:
+    """Returns the entry for a setting whose ``resources`` change; None if others explain that."""
+    key, read = _SETTINGS[type_]
+    old, new = _sides(resources)
+    old_values = _texts(read(old)) if old else {}
+    changes = compare(old_values, _texts(read(new))) if new else ()
+    item = Item(kind=ItemKind.SETTING, name=key, action=_action(old, new), changes=changes)
+
+    if item.action in (PlanAction.ADD, PlanAction.REMOVE):
+        if type_ in _IMPLIED:
+            return None
+        return replace(item, summary=", ".join(f"{change.key} {change.new}" for change in changes))
+    losses = tuple(_fewer_copies(resources))
+    program = _PROGRAMS.get(type_)
+    if program and old.get(program) != new.get(program):
+        remarks = ("gets this release's program", *losses)
+        return replace(item, remarks=remarks, effects=(Effect.PROGRAM_RESTART,))
+    if changes or losses:
+        return replace(item, remarks=losses)
+    if old.get("declared") != new.get("declared"):
+        # A volume comes or goes, which its stack's item shows.
+        return None
+    if phones_change or type_ in _IMPLIED:
+        return None
+    return replace(item, remarks=("the phones get its settings again",))
 
 
 def own_resources(steps: Sequence[PreviewStep]) -> Iterator[Item]:

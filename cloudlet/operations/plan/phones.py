@@ -22,6 +22,7 @@ _LOGIN: Final = {
 }
 # Resources whose changes follow from other resources, or that report their own repairs.
 _QUIET_PARTS: Final = ("contact", "facts", "condition", "membership", "wifi-joined")
+_Settings = Mapping[str, str | None]
 
 
 def items(steps: Sequence[PreviewStep]) -> Iterator[Item]:
@@ -42,59 +43,93 @@ def items(steps: Sequence[PreviewStep]) -> Iterator[Item]:
 def _item(
     phone: PreviewStep, parts: Mapping[str, PreviewStep], swarm: PreviewStep | None
 ) -> Item | None:
-    name = phone.name
-    olds, news = ({key: getattr(it, side) for key, it in parts.items()} for side in ("old", "new"))
-    if "membership" in parts:
-        # After a refresh, the outputs include manual changes.
-        olds["membership"] = parts["membership"].outputs
-    # In a comparison with a commit, the old side is a preview, too.
-    is_preview = section(olds, "membership").get("labels") == NOT_KNOWN_YET
-    old = _settings(olds, section(swarm.old if swarm and is_preview else {}, "members", name))
-    new = _settings(news, section(swarm.new if swarm else {}, "members", name))
+    old = _old_settings(phone.name, parts, swarm)
+    new = _new_settings(phone.name, parts, swarm)
     if phone.action is PlanAction.ADD:
-        return Item(
-            kind=ItemKind.PHONE,
-            name=name,
-            action=PlanAction.ADD,
-            summary=_summary(new),
-            changes=compare({}, {key: it for key, it in new.items() if _is_of_phone(key)}),
-        )
+        return _added(phone.name, new)
     if phone.action is PlanAction.REMOVE:
-        # Pulumi deletes with the `cleanup` that the state has, whatever the lab config says now.
-        data = Effect.DATA_DELETED if "volumes" in (old["cleanup"] or "") else Effect.DATA_STAYS
-        return Item(
-            kind=ItemKind.PHONE,
-            name=name,
-            action=PlanAction.REMOVE,
-            summary=_summary(old),
-            effects=(Effect.DRAIN, data),
-        )
-    if not section(olds, "condition", "programs"):
-        # An older release did not record these settings.
-        old = {key: new[key] for key in section(news, "condition", "programs")} | old
-    changes = compare(old, new)
-    if _has_new_wifi_password(parts):
-        changes += (ValueChange("wifiPassword", SECRET, NEW_SECRET),)
-    again = [key for key, it in parts.items() if it.action and key not in _QUIET_PARTS]
-    joins = "membership" in parts and parts["membership"].action in (
-        PlanAction.ADD,
-        PlanAction.REPLACE,
-    )
-    remarks = [
-        *([f"repeats its setup: {', '.join(again)}"] if again and not changes else []),
-        *(["joins the swarm again"] if joins else []),
-        *(["is repaired"] if _is_repaired(parts.get("condition")) else []),
-    ]
+        return _removed(phone.name, old)
+    changes = _changes(old, new, parts)
+    remarks = tuple(_remarks(changes, parts))
     if not changes and not remarks:
         return None
     return Item(
         kind=ItemKind.PHONE,
-        name=name,
+        name=phone.name,
         action=PlanAction.CHANGE,
         changes=changes,
-        remarks=tuple(remarks),
+        remarks=remarks,
         effects=tuple(_effects(changes, parts)),
     )
+
+
+def _added(name: str, settings: _Settings) -> Item:
+    return Item(
+        kind=ItemKind.PHONE,
+        name=name,
+        action=PlanAction.ADD,
+        summary=_summary(settings),
+        changes=compare({}, {key: value for key, value in settings.items() if _is_of_phone(key)}),
+    )
+
+
+def _removed(name: str, settings: _Settings) -> Item:
+    # Pulumi deletes with the `cleanup` that the state has, whatever the lab config says now.
+    deletes_volumes = "volumes" in (settings["cleanup"] or "")
+    return Item(
+        kind=ItemKind.PHONE,
+        name=name,
+        action=PlanAction.REMOVE,
+        summary=_summary(settings),
+        effects=(Effect.DRAIN, Effect.DATA_DELETED if deletes_volumes else Effect.DATA_STAYS),
+    )
+
+
+def _changes(
+    old: _Settings, new: _Settings, parts: Mapping[str, PreviewStep]
+) -> tuple[ValueChange, ...]:
+    condition = parts.get("condition")
+    if condition and not section(condition.old, "programs"):
+        # An older release did not record these settings, so they count as unchanged.
+        unrecorded = {key: new[key] for key in section(condition.new, "programs")}
+        old = {**unrecorded, **old}
+    changes = compare(old, new)
+    if _has_new_wifi_password(parts):
+        changes += (ValueChange("wifiPassword", SECRET, NEW_SECRET),)
+    return changes
+
+
+def _remarks(changes: Sequence[ValueChange], parts: Mapping[str, PreviewStep]) -> Iterator[str]:
+    repeated = [name for name, part in parts.items() if part.action and name not in _QUIET_PARTS]
+    # A changed setting already explains why steps run again.
+    if repeated and not changes:
+        yield f"repeats its setup: {', '.join(repeated)}"
+    membership = parts.get("membership")
+    if membership and membership.action in (PlanAction.ADD, PlanAction.REPLACE):
+        yield "joins the swarm again"
+    if _is_repaired(parts.get("condition")):
+        yield "is repaired"
+
+
+def _old_settings(
+    phone: str, parts: Mapping[str, PreviewStep], swarm: PreviewStep | None
+) -> _Settings:
+    props = {name: part.old for name, part in parts.items()}
+    if "membership" in parts:
+        # After a refresh, the outputs include manual changes.
+        props["membership"] = parts["membership"].outputs
+    # In a comparison with a commit, the old side is a preview, too.
+    is_preview = section(props, "membership").get("labels") == NOT_KNOWN_YET
+    if swarm and is_preview:
+        return _settings(props, section(swarm.old, "members", phone))
+    return _settings(props, {})
+
+
+def _new_settings(
+    phone: str, parts: Mapping[str, PreviewStep], swarm: PreviewStep | None
+) -> _Settings:
+    props = {name: part.new for name, part in parts.items()}
+    return _settings(props, section(swarm.new, "members", phone) if swarm else {})
 
 
 def _settings(parts: Mapping[str, Props], member: Props) -> dict[str, str | None]:
@@ -138,7 +173,7 @@ def _is_of_phone(key: str) -> bool:
     return key in ("role", "address", "availability") or key.startswith("labels.")
 
 
-def _summary(settings: Mapping[str, str | None]) -> str:
+def _summary(settings: _Settings) -> str:
     words = [
         f"{key.removeprefix('labels.')}={value}" if key.startswith("labels.") else value
         for key, value in settings.items()

@@ -40,61 +40,91 @@ def items(steps: Sequence[PreviewStep]) -> Iterator[Item]:
             yield from parts
 
 
-def _services(own: Sequence[PreviewStep], stack: str, phones: int) -> Iterator[Item]:
-    checks = [it for it in own if it.type == "Compatibility"]
-    changed = (it.new or it.old for it in own if it.type == "Rollout" and it.action)
-    has_others = any(RELEASE_LABEL not in section(it, "spec", "Labels") for it in changed)
-    for rollout in (it for it in own if it.type == "Rollout"):
-        # The rows of a folder's services show its new version.
-        is_filler = RELEASE_LABEL in section(rollout.new or rollout.old, "spec", "Labels")
-        if is_filler and rollout.action in (PlanAction.ADD, PlanAction.REMOVE) and has_others:
+def _services(steps: Sequence[PreviewStep], stack: str, phones: int) -> Iterator[Item]:
+    """Yields an entry for each service that the ``steps`` of one stack affect."""
+    checks = [step for step in steps if step.type == "Compatibility"]
+    rollouts = [step for step in steps if step.type == "Rollout"]
+    users_service_changes = any(rollout.action and not _is_filler(rollout) for rollout in rollouts)
+    for rollout in rollouts:
+        comes_or_goes = rollout.action in (PlanAction.ADD, PlanAction.REMOVE)
+        if _is_filler(rollout) and comes_or_goes and users_service_changes:
+            # The rows of a folder's services show its new version.
             continue
         name = rollout.name.removeprefix(f"{stack}-").removesuffix("-rollout")
         action = rollout.action or PlanAction.CHANGE
         bare = Item(kind=ItemKind.SERVICE, name=name, stack=stack, action=action)
-        eligible = sum(evictions.eligible_count(it, name) for it in checks) or phones
-        item = _service(rollout, bare, eligible) if rollout.action else None
-        lost = [phone for it in checks for phone in evictions.lost_phones(it, name)]
-        has_tasks = "job" not in rollout.new and _replicas(rollout.new) != 0
-        if lost and has_tasks and action is PlanAction.CHANGE:
-            item = item or bare
-            item = replace(
-                item,
-                remarks=(*item.remarks, f"may no longer run on {', '.join(lost)}"),
-                effects=item.effects or (Effect.MAY_MOVE,),
-            )
-        if item:
+        eligible = sum(evictions.eligible_count(check, name) for check in checks)
+        item = _service(rollout, bare, eligible or phones)
+        # A change of a phone can evict even a service that does not change itself.
+        if action is PlanAction.CHANGE and (lost := _lost_phones(rollout, name, checks)):
+            yield _with_eviction(item or bare, lost)
+        elif item:
             yield item
 
 
+def _is_filler(rollout: PreviewStep) -> bool:
+    """Returns whether this is cloudlet's own service that puts a folder's files on the phones."""
+    return RELEASE_LABEL in section(rollout.new or rollout.old, "spec", "Labels")
+
+
+def _lost_phones(rollout: PreviewStep, service: str, checks: Sequence[PreviewStep]) -> list[str]:
+    """Returns the phones that the service's tasks may have to leave."""
+    if "job" in rollout.new or _replicas(rollout.new) == 0:
+        return []
+    return [phone for check in checks for phone in evictions.lost_phones(check, service)]
+
+
+def _with_eviction(item: Item, phones: Sequence[str]) -> Item:
+    return replace(
+        item,
+        remarks=(*item.remarks, f"may no longer run on {', '.join(phones)}"),
+        effects=item.effects or (Effect.MAY_MOVE,),
+    )
+
+
 def _service(rollout: PreviewStep, item: Item, phones: int) -> Item | None:
+    """Fills a service's ``item`` with its changes. Returns None if there is nothing to show."""
+    if rollout.action is None:
+        return None
     if rollout.action is PlanAction.REMOVE:
         return replace(item, effects=(Effect.STOP,))
     plan = cast("ServicePlan", section(rollout.new, SERVICE_PLAN) or _NO_PLAN)
     changes = [ValueChange(str(key), old, new) for key, old, new in plan["changes"]]
-    # After a refresh, the outputs have the replica count that somebody set by hand.
-    old, new = (_replicas(it) for it in (rollout.outputs, rollout.new))
-    if old != new and (rollout.action is PlanAction.ADD or None not in (old, new)):
-        counts = as_text(old), as_text(new)
-        if hides_replicas(rollout.old, rollout.new):
-            counts = (None, SECRET) if old is None else (SECRET, NEW_SECRET)
-        changes.append(ValueChange("replicas", *counts))
+    if scaling := _replicas_change(rollout):
+        changes.append(scaling)
     if rollout.action is PlanAction.ADD:
         return replace(item, summary=_summary(changes), changes=tuple(changes))
+
     remarks = [*plan["remarks"]]
     edited = {*plan["edited"], *rollout.outputs.get("drifted_keys", ())}
     if "drift" in rollout.outputs:
         remarks.append("is repaired")
     if "updating" in rollout.new:
         remarks.append("its update has not ended")
-    if not changes and not remarks and edited:
-        remarks.append(f"cloudlet's own part of {', '.join(sorted(edited))} changes")
-    if not changes and not remarks and rollout.action is PlanAction.CHANGE:
-        return None
+    if not changes and not remarks:
+        if edited:
+            remarks.append(f"cloudlet's own part of {', '.join(sorted(edited))} changes")
+        elif rollout.action is PlanAction.CHANGE:
+            return None
     effect = _effect(rollout, edited, phones)
     return replace(
         item, changes=tuple(changes), remarks=tuple(remarks), effects=(effect,) if effect else ()
     )
+
+
+def _replicas_change(rollout: PreviewStep) -> ValueChange | None:
+    # After a refresh, the outputs have the replica count that somebody set by hand.
+    old, new = _replicas(rollout.outputs), _replicas(rollout.new)
+    if old == new:
+        return None
+    if rollout.action is not PlanAction.ADD and None in (old, new):
+        # A global service has no count to compare.
+        return None
+    if not hides_replicas(rollout.old, rollout.new):
+        return ValueChange("replicas", as_text(old), as_text(new))
+    if old is None:
+        return ValueChange("replicas", None, SECRET)
+    return ValueChange("replicas", SECRET, NEW_SECRET)
 
 
 def _replicas(props: Props) -> int | None:

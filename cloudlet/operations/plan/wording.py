@@ -109,33 +109,61 @@ def summary(plan: Plan, quote: Callable[[str], str] = str) -> list[str]:
             f"No phone, service or name changes. {option_hint('verbose')} shows the "
             f"{count_of(plan.steps, 'resource')} of cloudlet that `up` updates."
         ]
+    sentences = [*_starts_and_restarts(plan), *_effect_sentences(plan, quote)]
     services = plan.of_kind(ItemKind.SERVICE)
-    sentences: list[str] = []
-    if starting := sum(it.action is PlanAction.ADD for it in services):
-        sentences.append(f"{count_of(starting, 'service')} start{'s' * (starting == 1)}.")
-    restarting = sum(bool({Effect.RESTART, Effect.PAUSE} & {*it.effects}) for it in services)
-    if restarting:
-        sentences.append(f"{count_of(restarting, 'service')} restart{'s' * (restarting == 1)}.")
-    elif not any(_DISTURBING.intersection(it.effects) for it in plan.items):
-        is_new_lab = all(it.action is PlanAction.ADD for it in plan.items) and plan.of_kind(
-            ItemKind.PHONE
-        )
-        sentences += [] if is_new_lab and starting else ["No service restarts."]
-    several_stacks = len({it.stack for it in services if it.effects}) > 1
-    for (kind, effect), forms in _SENTENCES.items():
-        names = [
-            f"{it.stack}_{it.name}" if it.stack and several_stacks else it.name
-            for it in plan.of_kind(kind)
-            if effect in it.effects
-        ]
-        if names:
-            sentences.append(
-                forms[len(names) > 1].format(listed([*map(quote, names)], most=_MOST_NAMES))
-            )
-    loses_data = any(Effect.DATA_DELETED in it.effects for it in plan.items)
-    if not loses_data and any(it.action is PlanAction.REMOVE for it in services):
+    removes_service = any(service.action is PlanAction.REMOVE for service in services)
+    deletes_data = any(Effect.DATA_DELETED in item.effects for item in plan.items)
+    if removes_service and not deletes_data:
         sentences.append("No volume is deleted.")
     return sentences
+
+
+def _starts_and_restarts(plan: Plan) -> Iterator[str]:
+    services = plan.of_kind(ItemKind.SERVICE)
+    starting = [service for service in services if service.action is PlanAction.ADD]
+    restarting = [
+        service
+        for service in services
+        if Effect.RESTART in service.effects or Effect.PAUSE in service.effects
+    ]
+    if starting:
+        yield _count_sentence(len(starting), "start")
+    if restarting:
+        yield _count_sentence(len(restarting), "restart")
+    elif not _may_disturb_services(plan) and not _is_first_deployment(plan):
+        yield "No service restarts."
+
+
+def _count_sentence(services: int, verb: str) -> str:
+    ending = "s" if services == 1 else ""
+    return f"{count_of(services, 'service')} {verb}{ending}."
+
+
+def _may_disturb_services(plan: Plan) -> bool:
+    return any(effect in _DISTURBING for item in plan.items for effect in item.effects)
+
+
+def _is_first_deployment(plan: Plan) -> bool:
+    """Returns whether the plan adds phones and services, and changes nothing that exists."""
+    if not plan.of_kind(ItemKind.PHONE) or not plan.of_kind(ItemKind.SERVICE):
+        return False
+    return all(item.action is PlanAction.ADD for item in plan.items)
+
+
+def _effect_sentences(plan: Plan, quote: Callable[[str], str]) -> Iterator[str]:
+    services = plan.of_kind(ItemKind.SERVICE)
+    affected_stacks = {service.stack for service in services if service.effects}
+
+    def name_of(item: Item) -> str:
+        if item.stack and len(affected_stacks) > 1:
+            return f"{item.stack}_{item.name}"
+        return item.name
+
+    for (kind, effect), (for_one, for_several) in _SENTENCES.items():
+        names = [quote(name_of(item)) for item in plan.of_kind(kind) if effect in item.effects]
+        if names:
+            sentence = for_one if len(names) == 1 else for_several
+            yield sentence.format(listed(names, most=_MOST_NAMES))
 
 
 def listed(names: Sequence[str], *, most: int) -> str:
