@@ -68,35 +68,37 @@ class _Sender:
             return
         able = [phone for phone in phones if phone.platform in builds]
         lacking = [phone for phone in able if not phone.has(builds[phone.platform])]
-        if len(able) - len(lacking) >= wanted.tasks or len(lacking) < 2:
+        enough_have_it = len(able) - len(lacking) >= wanted.tasks
+        # For a single phone, a download through this computer saves nothing.
+        if enough_have_it or len(lacking) < 2:
             arrivals.resolve(wanted.image, is_there=not lacking)
             return
-        for phone in lacking:
-            phone.claim(builds[phone.platform])
-        layers = {
-            layer["digest"]: layer["size"]
-            for phone in lacking
-            for layer in phone.lacks(builds[phone.platform])
-        }
+
+        layers = _claim_layers(lacking, builds)
         size = sum(layers.values())
         downloads = {digest: SharedDownload() for digest in layers}
         show(f"{wanted.image}: downloading {size / _MEGABYTE:.0f} MB for {len(lacking)} phones")
-        if size <= _SMALL:
-            seconds = _download(wanted.image, source, downloads, layers)
-            if seconds * len(lacking) < _QUICK_SECONDS:
-                _close(downloads)
-                name = untagged(wanted.image.partition("@")[0])
-                for phone in lacking:
-                    phone.pull(f"{name}@{builds[phone.platform].top}", wanted.login)
-                arrivals.resolve(wanted.image, is_there=False)
-                return
-        jobs = {phone.name: phone.enqueue(builds[phone.platform], downloads) for phone in lacking}
-        self.pool.submit(_await_transfers, wanted.image, jobs, downloads, started)
+
+        def start_transfers() -> None:
+            jobs = {
+                phone.name: phone.enqueue(builds[phone.platform], downloads) for phone in lacking
+            }
+            self.pool.submit(_await_transfers, wanted.image, jobs, downloads, started)
+
         if size > _SMALL:
+            # The phones receive a large image while it is still downloading.
+            start_transfers()
             _download(wanted.image, source, downloads, layers)
             # If the wifi is the slow part, phones that will not run an image should not get it.
             slowest = min(phone.progress for phone in lacking)
             self.is_worthwhile = wanted.tasks >= len(able) or slowest * wanted.tasks >= 1
+            return
+        seconds = _download(wanted.image, source, downloads, layers)
+        if seconds * len(lacking) < _QUICK_SECONDS:
+            _close(downloads)
+            _pull_directly(wanted, lacking, builds)
+        else:
+            start_transfers()
 
     def _find(
         self, wanted: ImageTransfer, platforms: Collection[str]
@@ -135,6 +137,28 @@ def _builds(
         for each in chosen.values()
     }
     return {platform: builds[each.digest] for platform, each in chosen.items()}
+
+
+def _claim_layers(
+    phones: Sequence[Receiver], builds: Mapping[str, PlatformImage]
+) -> dict[str, int]:
+    """Claims each phone's build of an image. Returns the missing layers' sizes by digest."""
+    for phone in phones:
+        phone.claim(builds[phone.platform])
+    return {
+        layer["digest"]: layer["size"]
+        for phone in phones
+        for layer in phone.lacks(builds[phone.platform])
+    }
+
+
+def _pull_directly(
+    wanted: ImageTransfer, phones: Sequence[Receiver], builds: Mapping[str, PlatformImage]
+) -> None:
+    repository = untagged(wanted.image.partition("@")[0])
+    for phone in phones:
+        phone.pull(f"{repository}@{builds[phone.platform].top}", wanted.login)
+    arrivals.resolve(wanted.image, is_there=False)
 
 
 def _download(
