@@ -171,25 +171,38 @@ def value_at(spec: ServiceSpec, key: str) -> Any:
 
 
 def _normalize(key: str, value: Any, *, sort: bool) -> Any:
+    """Returns the value of a compose key in a form that is equal for equivalent specs."""
     if key == "stop_grace_period":
         return _GRACE if value is None else value
     if key == "healthcheck" and _is_default_check(value):
         return None
-    if key == "extra_hosts" and value:
-        value = [line for line in value if not _is_own_host(line)]
-    if key == "volumes" and value:
-        value = [mount for mount in value if not is_mark(mount)]
-    if key == "deploy.labels" and value:
-        value = {name: it for name, it in value.items() if name != RESULTS_LABEL}
+    if value:
+        value = _without_additions(key, value)
     if key in _EXACT:
-        return value if isinstance(value, bool) else value or None
+        # `init: false` overrides the daemon's default, so it differs from no value.
+        if value is False:
+            return False
+        return value or None
     value = _strip_empty(value, sort=sort and key not in _IN_ORDER)
-    if key == "deploy.placement" and value:
-        # Docker's own client adds the platforms of the image.
-        value.pop("Platforms", None)
     if key in POLICIES:
         return {**POLICIES[key], **cast("Mapping[str, Any]", value or {})}
     return value or _DEFAULTS.get(key)
+
+
+def _without_additions(key: str, value: Any) -> Any:
+    """Drops the entries that cloudlet or Docker adds to those of the compose file."""
+    match key:
+        case "extra_hosts":
+            return [line for line in value if not _is_own_host(line)]
+        case "volumes":
+            return [mount for mount in value if not is_mark(mount)]
+        case "deploy.labels":
+            return {name: text for name, text in value.items() if name != RESULTS_LABEL}
+        case "deploy.placement":
+            # Docker's own client adds the platforms of the image.
+            return {name: rule for name, rule in value.items() if name != "Platforms"}
+        case _:
+            return value
 
 
 def _is_default_check(check: HealthSpec | None) -> bool:
