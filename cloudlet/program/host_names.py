@@ -56,74 +56,58 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
         ConfigError: the CA or certificate does not match the hostnames, or a hostname
             lacks its password, or would become public without its access control.
     """
-    names, name, now = lab.names, pulumi.get_stack(), datetime.now(UTC)
+    names, lab_name, now = lab.names, pulumi.get_stack(), datetime.now(UTC)
     if names is None:
         return None
     if problems := [*_newly_public_errors(names, stacks), *_missing_passwords(names)]:
         raise config.ConfigError(problems)
-    front_page, address = names.front_page(name), lab.proxy_address
-    services = (it for spec in stacks.specs.values() for it in spec.services.values())
-    secrets = lab.secret_values | marked_values(services, "deploy.labels")
-    sites = site.by_host(stacks.routes, lambda each: names.host(each, name))
+
+    front_page, address = names.front_page(lab_name), lab.proxy_address
+    secrets = _secrets_in_labels(lab, stacks)
+    sites = site.by_host(stacks.routes, lambda name: names.host(name, lab_name))
     by_host = {host: _without_secrets(routes[-1], secrets) for host, routes in sites.items()}
     hosts = [front_page, *by_host]
-    ordered = acme.settings(lab)
-    served = _NOT_SIGNED if ordered else _certificate(names, hosts, now)
-    root_for = None if names.certificate or ordered else names.suffix
+
+    acme_settings = acme.settings(lab)
+    certificate = _NOT_SIGNED if acme_settings else _certificate(names, hosts, now)
+    has_own_authority = not names.certificate and not acme_settings
+
     notes = [*public.notes(sites, stacks.specs), *_login_notes(names)]
-    if served is _NOT_SIGNED and not ordered:
+    if certificate is _NOT_SIGNED and not acme_settings:
         notes.append(f"names: `{hint('up')}` creates the lab's authority, saved in the lab's file")
     if names.domain:
         notes.append(f"names: your name server needs this entry: *.{names.domain}. A {address}")
-    ends = certificates.expiry(served.expires, now) if names.certificate else ""
+
     at_localhost = stack_variables.is_at_localhost(lab)
-    logins = {
-        site.link(host, route.name, at_localhost): {
-            "user": login.USER,
-            "secret": login.secret_name(route.name),
-        }
-        for host, route in by_host.items()
-        if route.login
-    }
-    named = _pages(by_host, at_localhost)
-    links = [*named.items(), *_pages_at_ports(lab, stacks, secrets)]
+    offers_root = has_own_authority and not at_localhost
+    named_pages = _pages(by_host, at_localhost)
+    links = [*named_pages.items(), *_pages_at_ports(lab, stacks, secrets)]
+    # Over HTTP, because a visitor downloads the root certificate from this page.
+    front_page_url = localhost.FRONT_PAGE if at_localhost else f"http://{front_page}"
     return LabNames(
         site=ProxySiteArgs(
             address=address,
             announced=[] if names.domain else hosts,
-            routes={
-                host + route.path: route.in_words
-                for host, routes in sites.items()
-                for route in routes
-            },
+            routes=_routes_in_words(sites),
             caddyfile=site.caddyfile(
                 front_page,
                 sites,
-                ordered["ID"] if ordered else "proxy",
-                logins=login.hashes(names, name),
+                acme_settings["ID"] if acme_settings else "proxy",
+                logins=login.hashes(names, lab_name),
                 at_localhost=at_localhost,
             ),
-            page=site.page(name, links, root_for=None if at_localhost else root_for),
-            chain=served.chain,
-            key=served.key,
-            root=served.root,
-            expires=int(served.expires.timestamp()),
+            page=site.page(lab_name, links, root_for=names.suffix if offers_root else None),
+            chain=certificate.chain,
+            key=certificate.key,
+            root=certificate.root,
+            expires=int(certificate.expires.timestamp()),
         ),
-        acme=ordered,
+        acme=acme_settings,
         managers={phone.name: phone.address for phone in lab.managers},
-        # Over HTTP, because a visitor downloads the root certificate from this page.
-        pages={
-            FRONT_PAGE_TITLE: localhost.FRONT_PAGE if at_localhost else f"http://{front_page}",
-            **named,
-        },
-        output={
-            "address": address,
-            "certificateExpires": served.expires.isoformat() if served.chain else "",
-            "rootFingerprint": served.fingerprint,
-            **({"logins": logins} if logins else {}),
-        },
+        pages={FRONT_PAGE_TITLE: front_page_url, **named_pages},
+        output=_output(address, certificate, by_host, at_localhost),
         notes=notes,
-        warnings=[f"certificate: {ends}; {_certificate_hint(names)}"] if ends else [],
+        warnings=_expiry_warnings(names, certificate, now),
     )
 
 
@@ -157,6 +141,41 @@ def make(
     ]
     # So a failed certificate order changes neither the proxy nor the stacks.
     return dict.fromkeys(stacks, ordered) | {proxy.STACK: sites}
+
+
+def _secrets_in_labels(lab: config.LabConfig, stacks: LabStacks) -> Collection[str]:
+    """Returns the secret values that a service's labels could bring onto the front page."""
+    services = (service for spec in stacks.specs.values() for service in spec.services.values())
+    return lab.secret_values | marked_values(services, "deploy.labels")
+
+
+def _routes_in_words(sites: site.Sites) -> dict[str, str]:
+    return {host + route.path: route.in_words for host, routes in sites.items() for route in routes}
+
+
+def _output(
+    address: str, certificate: ServerCertificate, by_host: Mapping[str, Route], at_localhost: bool
+) -> dict[str, object]:
+    output: dict[str, object] = {
+        "address": address,
+        "certificateExpires": certificate.expires.isoformat() if certificate.chain else "",
+        "rootFingerprint": certificate.fingerprint,
+    }
+    logins: dict[str, dict[str, str]] = {}
+    for host, route in by_host.items():
+        if route.login:
+            url = site.link(host, route.name, at_localhost)
+            logins[url] = {"user": login.USER, "secret": login.secret_name(route.name)}
+    if logins:
+        output["logins"] = logins
+    return output
+
+
+def _expiry_warnings(names: Names, certificate: ServerCertificate, now: datetime) -> list[str]:
+    """Warns only of a certificate that the user has supplied, because cloudlet cannot renew it."""
+    if names.certificate and (expiry := certificates.expiry(certificate.expires, now)):
+        return [f"certificate: {expiry}; {_certificate_hint(names)}"]
+    return []
 
 
 def _newly_public_errors(names: Names, stacks: LabStacks) -> Iterator[str]:

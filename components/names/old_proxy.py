@@ -125,27 +125,56 @@ def _traefik_guards(service: Service, every: list[Service]) -> Iterator[str]:
     labels = _labels(service)
     if labels.get("traefik.enable") == "false":
         return
-    defined = {key: value for each in every for key, value in _labels(each).items()}
+    # A router may use a middleware that another service defines.
+    all_labels = {key: value for other in every for key, value in _labels(other).items()}
     for key, value in labels.items():
-        router = _ROUTER.fullmatch(key)
-        option = router[1].partition("[")[0] if router else ""
-        if (
-            (option == "middlewares" and _may_refuse(value, defined))
-            or (option == "tls.options" and value.partition("@")[0] != "default")
-            or (option == "rule" and _NARROW_RULE.search(value))
-            or (option == "entrypoints" and _PRIVATE_ENTRY.search(value))
-        ):
+        if _restricts_router(key, value, all_labels):
             yield f"the label {key}"
-    # Some platforms attach each middleware that a service defines.
-    used = re.split(r"[\s,@]+", " ".join(v for k, v in defined.items() if ".middlewares" in k))
+    yield from _unattached_guards(labels, all_labels)
+    has_traefik_labels = any(key.startswith("traefik.") for key in labels)
+    if has_traefik_labels and not reads_labels(service):
+        yield from _entry_point_guards(every, all_labels)
+
+
+def _restricts_router(key: str, value: str, all_labels: Mapping[str, str]) -> bool:
+    router = _ROUTER.fullmatch(key)
+    if not router:
+        return False
+    # An option may have an index, as in middlewares[0].
+    match router[1].partition("[")[0]:
+        case "middlewares":
+            return _may_refuse(value, all_labels)
+        case "tls.options":
+            # Other options may require a client certificate.
+            return value.partition("@")[0] != "default"
+        case "rule":
+            return bool(_NARROW_RULE.search(value))
+        case "entrypoints":
+            return bool(_PRIVATE_ENTRY.search(value))
+        case _:
+            return False
+
+
+def _unattached_guards(labels: Mapping[str, str], all_labels: Mapping[str, str]) -> Iterator[str]:
+    """Names the ``labels`` that define access control which no label uses. Some platforms attach
+    each middleware that a service defines."""
+    references = " ".join(value for key, value in all_labels.items() if ".middlewares" in key)
+    attached = re.split(r"[\s,@]+", references)
     for key in labels:
-        if (own := _MIDDLEWARE.match(key)) and own[1] not in used and _may_refuse(own[1], defined):
-            yield f"the label {key}"
-    if any(key.startswith("traefik.") for key in labels) and not reads_labels(service):
-        for traefik in filter(reads_labels, every):
-            lists = _ENTRY_MIDDLEWARES.findall(" ".join(traefik.command).lower())
-            if any(_may_refuse(each, defined) for each in lists):
-                yield f"the middlewares in the command of {traefik.name}"
+        if definition := _MIDDLEWARE.match(key):
+            middleware = definition[1]
+            if middleware not in attached and _may_refuse(middleware, all_labels):
+                yield f"the label {key}"
+
+
+def _entry_point_guards(
+    services: Iterable[Service], all_labels: Mapping[str, str]
+) -> Iterator[str]:
+    """Names the access control that Traefik's command puts before all routers of an entry point."""
+    for traefik in filter(reads_labels, services):
+        lists = _ENTRY_MIDDLEWARES.findall(" ".join(traefik.command).lower())
+        if any(_may_refuse(middlewares, all_labels) for middlewares in lists):
+            yield f"the middlewares in the command of {traefik.name}"
 
 
 def _may_refuse(middlewares: str, defined: Mapping[str, str]) -> bool:
