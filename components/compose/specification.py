@@ -7,7 +7,7 @@ allowed form. It is a data file of this package (see ``schema/README.md``).
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from typing import TYPE_CHECKING, Any, cast
 
@@ -83,31 +83,41 @@ def _of_another_kind(error: ValidationError) -> bool:
 
 
 def _report(error: ValidationError, part: Part) -> None:
-    section, *rest = (str(step) if isinstance(step, str) else step for step in error.absolute_path)
+    section, *steps = error.absolute_path
     path = str(section)
-    for step in rest:
-        path = f"{path}[{step}]" if isinstance(step, int) else join(path, step)
+    for step in steps:
+        path = f"{path}[{step}]" if isinstance(step, int) else join(path, str(step))
     report = part[str(section)].report
-    value = cast("Value", error.instance)
-    # A key without a value counts as missing.
-    if value is None:
+    node = YamlNode(value=cast("Value", error.instance), path=path, report=report)
+    if _is_tolerated(error, node):
         return
-    # Compose checks after it has merged the files and removed repeated items.
-    if report.compose and error.validator in ("uniqueItems", "required"):
-        return
-    if report.compose and value is False and path.endswith(".restart"):
-        return
-    texts = [item for item in (value if isinstance(value, list) else [value]) if type(item) is Text]
-    if any(text.broken for text in texts):
-        return
-    if unset := [name for text in texts for name in text.unset]:
-        if not report.has_problem_at(path):
-            report.problem(path, not_set(unset[0]))
-        return
-    node = YamlNode(value=value, path=path, report=report)
-    for place, text in _texts(error, node):
+    for place, text in _problems(error, node):
         if not report.has_problem_at(place):
             report.problem(place, text)
+
+
+def _is_tolerated(error: ValidationError, node: YamlNode) -> bool:
+    # A key without a value counts as missing.
+    if node.value is None:
+        return True
+    if not node.report.compose:
+        return False
+    # Compose checks after it has merged the files and removed repeated items.
+    if error.validator in ("uniqueItems", "required"):
+        return True
+    return node.value is False and node.path.endswith(".restart")
+
+
+def _problems(error: ValidationError, node: YamlNode) -> Iterable[tuple[str, str]]:
+    """Returns the path and text of each problem. If a variable is the cause, only that counts."""
+    values = node.value if isinstance(node.value, list) else [node.value]
+    texts = [value for value in values if type(value) is Text]
+    if any(text.broken for text in texts):
+        # The failed substitution has its own message.
+        return []
+    if unset := [name for text in texts for name in text.unset]:
+        return [(node.path, not_set(unset[0]))]
+    return _texts(error, node)
 
 
 def _texts(error: ValidationError, node: YamlNode) -> Iterator[tuple[str, str]]:
