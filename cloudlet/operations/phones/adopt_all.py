@@ -5,7 +5,7 @@ import select
 import sys
 import threading
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Future
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -115,6 +115,33 @@ class _Adoption:
         return f"adopted, {self.address}" if self.ended else self.step
 
 
+class _BatchTimer:
+    """Tells when the user has finished connecting a batch of phones."""
+
+    def __init__(self, connected: Iterable[Cable]) -> None:
+        self._connected = set(connected)
+        self._complete_at = self._timeout_at = clock.now()
+
+    def observe(self, connected: Sequence[Cable]) -> bool:
+        """Notes which cables are connected now, and returns whether the batch is complete."""
+        now = clock.now()
+        if set(connected) != self._connected:
+            self._connected = set(connected)
+            begins_batch = now >= self._complete_at
+            if begins_batch:
+                self._timeout_at = now + BATCH_TIMEOUT_SECONDS
+            self._complete_at = min(now + QUIET_SECONDS, self._timeout_at)
+        return now >= self._complete_at
+
+
+def _await_enter(seconds: float) -> bool:
+    """Returns whether the user presses Enter within this time."""
+    readable, _, _ = select.select([sys.stdin], [], [], seconds)
+    if readable:
+        sys.stdin.readline()
+    return bool(readable)
+
+
 class _AdoptAll:
     """One run of `adopt --all`. It remembers which phones were seen, were adopted or failed."""
 
@@ -165,31 +192,37 @@ class _AdoptAll:
 
     def next_batch(self) -> list[Cable]:
         """Waits for newly plugged-in phones, and returns them; an empty list ends the command."""
-        terminal = sys.stdin.isatty()
-        if terminal and not self._prompt_is_last:
+        at_terminal = sys.stdin.isatty()
+        if at_terminal and not self._prompt_is_last:
             self._echo("Connect the next phones, or press Enter to end.")
             self._prompt_is_last = True
-        before = set(self._seen)
-        settled = latest = clock.now()
+        timer = _BatchTimer(self._seen)
         while True:
-            present, now = cables.find(), clock.now()
-            if set(present) != before:
-                if now >= settled:
-                    latest = now + BATCH_TIMEOUT_SECONDS
-                before, settled = set(present), min(now + QUIET_SECONDS, latest)
-            for cable in [cable for cable in self._seen if cable not in before]:
-                if name := self._seen.pop(cable):
-                    self._echo(f"you unplugged {name} (USB port {cable.port})")
-            if now >= settled:
-                due = {cable for cable, at in self._retry_at.items() if terminal and at.expired}
-                new = [cable for cable in present if cable not in self._seen or cable in due]
-                if new or not terminal:
-                    return new
-            if not terminal:
+            present = cables.find()
+            is_complete = timer.observe(present)
+            self._forget_unplugged(present)
+            if is_complete:
+                batch = self._waiting_cables(present, with_retries=at_terminal)
+                # Without a terminal, nobody is there to connect more phones.
+                if batch or not at_terminal:
+                    return batch
+            if not at_terminal:
                 clock.sleep(_POLL_SECONDS)
-            elif select.select([sys.stdin], [], [], _POLL_SECONDS)[0]:
-                sys.stdin.readline()
+            elif _await_enter(_POLL_SECONDS):
                 return []
+
+    def _forget_unplugged(self, present: Sequence[Cable]) -> None:
+        unplugged = [cable for cable in self._seen if cable not in present]
+        for cable in unplugged:
+            if name := self._seen.pop(cable):
+                self._echo(f"you unplugged {name} (USB port {cable.port})")
+
+    def _waiting_cables(self, present: Sequence[Cable], *, with_retries: bool) -> list[Cable]:
+        """Returns the new cables, and optionally those whose phone is due for another try."""
+        due: list[Cable] = []
+        if with_retries:
+            due = [cable for cable, deadline in self._retry_at.items() if deadline.expired]
+        return [cable for cable in present if cable not in self._seen or cable in due]
 
     def end(self) -> None:
         self._echo(f"adopted {count_of(len(self._adopted), 'phone')}")
