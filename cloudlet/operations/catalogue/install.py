@@ -2,8 +2,9 @@
 
 import re
 import shutil
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import ExitStack, suppress
+from dataclasses import dataclass
 from pathlib import Path
 
 from cloudlet.operations import recorded
@@ -27,6 +28,16 @@ _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_. -]*(?<!\.yml)(?<!\.yaml)")
 _STACK = re.compile(r"[a-z0-9]([a-z0-9-]{0,28}[a-z0-9])?")
 
 
+@dataclass(frozen=True, kw_only=True)
+class _TargetFolder:
+    """The stack's folder as the command found it. ``shown`` is its path in messages."""
+
+    path: Path
+    shown: str
+    existed: bool
+    made_from: origin.TemplateOrigin | None
+
+
 def is_name(word: str) -> bool:
     """Returns whether the argument is a template's name rather than a compose file or folder."""
     return bool(_NAME.fullmatch(word)) and not compose_files(Path(word))
@@ -40,73 +51,117 @@ def install(
     If the stack was added before, its folder and secrets are kept. If OperationError is raised,
     nothing has been written.
     """
-    name = name or re.sub(r"[^a-z0-9]+", "-", app.lower())[:30].strip("-")
-    other_name = f"choose a different name with {option_hint('name', '<name>', 'add')}"
+    name = _stack_name(app, name)
+    folder = _inspect_folder(stack.file.absolute().parent / "apps" / name, root)
+    made_from = folder.made_from
+    if made_from and made_from.template.lower() in (search.usual_template(app), app.lower()):
+        template = made_from.template
+        try:
+            catalogue = lookup.catalogue_of(stack, root, made_from)
+        except OperationError as error:
+            show(f"warning: cloudlet cannot compare {folder.shown} with its template: {error}")
+            add.add(stack, [folder.path], name, root, show, yes=yes)
+            return
+    else:
+        catalogue = source.offered(stack, root, search.usual_template(app))
+        template = search.find(catalogue, app)
+        _refuse_other_folder(folder, template)
+
+    with ExitStack() as undo:
+        with add.editing(stack, root, without_files="" if folder.existed else name) as edit:
+            _add_stack(edit, name, folder, catalogue, template, undo=undo, show=show, yes=yes)
+        # The new folder stays only if the lab's config file was saved, too.
+        undo.pop_all()
+    _show_next_steps(edit, name, folder.path, show)
+
+
+def _stack_name(app: str, chosen: str) -> str:
+    name = chosen or re.sub(r"[^a-z0-9]+", "-", app.lower())[:30].strip("-")
     if not _STACK.fullmatch(name):
         raise OperationError(
             f"{name} cannot be part of an address; use at most 30 lower-case letters, digits and "
             "hyphens, with no hyphen at the start or end"
         )
-    folder = stack.file.absolute().parent / "apps" / name
-    shown = portable(folder, root)
-    has_folder = folder.exists() or folder.is_symlink()
-    known = origin.of_file(folder / COMPOSE_FILE)
-    if not known and compose_files(folder):
+    return name
+
+
+def _inspect_folder(path: Path, root: Path) -> _TargetFolder:
+    """Reads the folder's origin. Raises OperationError if it has the user's own compose file."""
+    shown = portable(path, root)
+    existed = path.exists() or path.is_symlink()
+    made_from = origin.of_file(path / COMPOSE_FILE)
+    if not made_from and compose_files(path):
         raise OperationError(
             f"{shown} exists, and is not from a template; to add that folder, run "
-            f"`{hint('add', app=shown)}`. For a template, {other_name}"
+            f"`{hint('add', app=shown)}`. For a template, {_other_name_hint()}"
         )
-    if known and known.template.lower() in (search.usual_template(app), app.lower()):
-        try:
-            catalogue, template = lookup.catalogue_of(stack, root, known), known.template
-        except OperationError as error:
-            show(f"warning: cloudlet cannot compare {shown} with its template: {error}")
-            add.add(stack, [folder], name, root, show, yes=yes)
-            return
+    return _TargetFolder(path=path, shown=shown, existed=existed, made_from=made_from)
+
+
+def _refuse_other_folder(folder: _TargetFolder, template: str) -> None:
+    is_from_template = folder.made_from is not None and folder.made_from.template == template
+    if folder.existed and not is_from_template:
+        raise OperationError(
+            f"{folder.shown} exists, and is not from this template; {_other_name_hint()}"
+        )
+
+
+def _other_name_hint() -> str:
+    return f"choose a different name with {option_hint('name', '<name>', 'add')}"
+
+
+def _add_stack(
+    edit: LabEdit,
+    name: str,
+    folder: _TargetFolder,
+    catalogue: source.Catalogue,
+    template: str,
+    *,
+    undo: ExitStack,
+    show: Callable[[str], None],
+    yes: bool,
+) -> None:
+    """Creates what the stack lacks of its folder, settings and secrets, and reviews the result."""
+    kept_secrets = edit.get("stackSecrets", name)
+    application = lookup.converted(edit, catalogue, template, name)
+    version = earlier.version_line(catalogue.templates[template])
+    is_new = add.enter(edit, name, [folder.path], show, new_from="" if folder.existed else template)
+    if folder.existed:
+        show("\n".join(earlier.comparison(folder.path, folder.shown, application, version)))
     else:
-        catalogue = source.offered(stack, root, search.usual_template(app))
-        template = search.find(catalogue, app)
-        if has_folder and (not known or known.template != template):
-            raise OperationError(f"{shown} exists, and is not from this template; {other_name}")
-    with ExitStack() as undo:
-        with add.editing(stack, root, without_files="" if has_folder else name) as edit:
-            kept = edit.get("stackSecrets", name)
-            application = lookup.converted(edit, catalogue, template, name)
-            version = earlier.version_line(catalogue.templates[template])
-            is_new = add.enter(edit, name, [folder], show, new_from="" if has_folder else template)
-            if has_folder:
-                show("\n".join(earlier.comparison(folder, shown, application, version)))
-            else:
-                header = origin.TemplateOrigin(
-                    template=template, is_built_in=template in catalogue.built_in
-                ).line
-                compose = header + version + application.files[COMPOSE_FILE]
-                _write(folder, {**application.files, COMPOSE_FILE: compose}, undo)
-            if is_new:
-                edit.set(("stacks", name, "sandbox"), True)
-                lookup.enter_names(edit, application)
-            made = [
-                key
-                for key in sorted(application.secrets.keys() - kept.keys())
-                if not has_folder or earlier.needs(folder, key)
-            ]
-            for key in made:
-                edit.set_secret(("stackSecrets", name, key), application.secrets[key])
-            spec, privileges = add.check(edit, name, show)
-            images = TemplateImages(spec, edit.lab(), _processors(edit))
-            warnings = [
-                *application.warnings,
-                *images.warnings(),
-                *_review(edit, spec, application),
-            ]
-            if may_have_data := bool(has_folder or kept or not is_new):
-                warnings += _reinstall_warnings(spec, made, is_new=is_new, has_folder=has_folder)
-            for line in warnings:
-                show(one_line(f"warning: stacks.{name}: {line}"))
-            add.ask(name, privileges, yes=yes)
-            images.offer_newer(None if may_have_data else folder / COMPOSE_FILE, show, yes=yes)
-        undo.pop_all()
-    _show_next_steps(edit, name, folder, show)
+        is_built_in = template in catalogue.built_in
+        header = origin.TemplateOrigin(template=template, is_built_in=is_built_in).line
+        compose = header + version + application.files[COMPOSE_FILE]
+        _write(folder.path, {**application.files, COMPOSE_FILE: compose}, undo)
+    if is_new:
+        edit.set(("stacks", name, "sandbox"), True)
+        lookup.enter_names(edit, application)
+    new_secrets = _missing_secrets(application, kept_secrets, folder)
+    for key in new_secrets:
+        edit.set_secret(("stackSecrets", name, key), application.secrets[key])
+
+    spec, privileges = add.check(edit, name, show)
+    images = TemplateImages(spec, edit.lab(), _processors(edit))
+    warnings = [*application.warnings, *images.warnings(), *_review(edit, spec, application)]
+    may_have_data = folder.existed or bool(kept_secrets) or not is_new
+    if may_have_data:
+        warnings += _reinstall_warnings(spec, new_secrets, is_new=is_new, has_folder=folder.existed)
+    for line in warnings:
+        show(one_line(f"warning: stacks.{name}: {line}"))
+    add.ask(name, privileges, yes=yes)
+    # A newer image could migrate existing data without a backup.
+    editable = None if may_have_data else folder.path / COMPOSE_FILE
+    images.offer_newer(editable, show, yes=yes)
+
+
+def _missing_secrets(
+    application: Application, kept: Collection[str], folder: _TargetFolder
+) -> list[str]:
+    missing = sorted(key for key in application.secrets if key not in kept)
+    if folder.existed:
+        # The folder may be from a version of the template that had fewer secrets.
+        return [key for key in missing if earlier.needs(folder.path, key)]
+    return missing
 
 
 def _show_next_steps(edit: LabEdit, name: str, folder: Path, show: Callable[[str], None]) -> None:

@@ -84,45 +84,35 @@ def convert(
     settings, compose = _read(files)
     correction = corrections.correction_of(template, compose)
     compose = corrections.without_dropped(correction, compose)
+
     marks = _Marks(settings.variables)
     variables = {name: marks.variable(name) for name in marks.written}
     environment = _environment(settings.config, marks)
-    mounts = {
-        _path(marks.fill(mount.path, "path")): marks.fill(mount.content, "file")
-        for mount in settings.config.mounts
-        if mount.path and not mount.path.endswith("/") and mount.path not in correction.dropped
-    }
-    # Dokploy sets APP_NAME. Many compose files also use a variable that is missing under env.
-    known = {name.upper(): value for name, value in {"APP_NAME": stack, **variables}.items()}
-    for name in re.findall(r"\$\{([A-Za-z_][A-Za-z0-9_]*)\}", compose):
-        if name.upper() in known:
-            environment.setdefault(name, known[name.upper()])
-    values, more_files = corrections.additions(correction, pool)
+    mounts = _mounted_files(settings.config, marks, correction.dropped)
+    for name, value in _implied_variables(compose, variables, stack).items():
+        environment.setdefault(name, value)
+
+    corrected_values, added_files = corrections.additions(correction, pool)
     environment = {
         name: trusted_proxies.in_variable(name, value, pool)
-        for name, value in (environment | values).items()
+        for name, value in (environment | corrected_values).items()
     }
     mounts = {path: trusted_proxies.in_file(content, pool) for path, content in mounts.items()}
+
     names, paths, hosts, warnings = _names(settings.config, marks, stack)
     secret_names = marks.name_secrets(environment, compose)
-
-    def finished(text: str, write: Callable[[str], str]) -> str:
-        for host in sorted(hosts, key=len, reverse=True):
-            text = _use_https(text, re.escape(host), hosts[host][1])
-            text = text.replace(host, f"\0{hosts[host][0]}\0")
-        text = _DOMAIN.sub(f"\0{name_variables.HOST if names else 'ENTRY_ADDRESS'}\0", text)
-        return _MARK.sub(lambda it: write(secret_names.get(it[0], it[1])), text)
-
-    for name, value in environment.items():
-        if value in hosts:
-            compose = _use_https(compose, rf"\$(?:{name}\b|\{{{name}\}})", hosts[value][1])
-    lines = [
-        f"{name}={finished(_quoted(it), '${{{}}}'.format)}\n" for name, it in environment.items()
-    ]
-    made = {name: files[name] for name in (source.LICENSE, source.INSTRUCTIONS) if name in files}
-    made |= {path: finished(content, sandbox.placeholder) for path, content in mounts.items()}
+    default_host = name_variables.HOST if names else "ENTRY_ADDRESS"
+    renderer = _MarkRenderer(hosts=hosts, default_host=default_host, secret_names=secret_names)
     return Application(
-        files=made | more_files | {".env": "".join(lines), COMPOSE_FILE: compose},
+        files={
+            **{
+                name: files[name] for name in (source.LICENSE, source.INSTRUCTIONS) if name in files
+            },
+            **{path: renderer.mounted_file(content) for path, content in mounts.items()},
+            **added_files,
+            ".env": renderer.env_file(environment),
+            COMPOSE_FILE: renderer.compose_file(compose, environment),
+        },
         secrets=marks.make_secrets(secret_names, kept),
         names=names,
         paths=paths,
@@ -131,6 +121,64 @@ def convert(
         warnings=[*warnings, *correction.advice_for(stack, pool)],
         login=correction.login,
     )
+
+
+def _mounted_files(config: _Config, marks: _Marks, dropped: Container[str]) -> dict[str, str]:
+    files: dict[str, str] = {}
+    for mount in config.mounts:
+        is_file = mount.path and not mount.path.endswith("/")
+        if is_file and mount.path not in dropped:
+            path = _path(marks.fill(mount.path, "path"))
+            files[path] = marks.fill(mount.content, "file")
+    return files
+
+
+def _implied_variables(compose: str, variables: Mapping[str, str], stack: str) -> dict[str, str]:
+    """Returns the template's variables that the compose file uses, in upper or lower case. Many
+    templates do not list them under env. Dokploy itself sets APP_NAME."""
+    known = {name.upper(): value for name, value in {"APP_NAME": stack, **variables}.items()}
+    used = re.findall(r"\$\{([A-Za-z_][A-Za-z0-9_]*)\}", compose)
+    return {name: known[name.upper()] for name in used if name.upper() in known}
+
+
+@dataclass(frozen=True, kw_only=True)
+class _MarkRenderer:
+    """Replaces marks with references to variables, in the syntax of each output file."""
+
+    hosts: Mapping[str, tuple[str, int]]
+    """The variable and the container port of each hostname that the proxy serves."""
+    default_host: str
+    """The variable for any other hostname."""
+    secret_names: Mapping[str, str]
+    """The variable of each secret, by its mark."""
+
+    def mounted_file(self, content: str) -> str:
+        return self._render(content, sandbox.placeholder)
+
+    def env_file(self, environment: Mapping[str, str]) -> str:
+        lines: list[str] = []
+        for name, value in environment.items():
+            rendered = self._render(_quoted(value), lambda variable: "${" + variable + "}")
+            lines.append(f"{name}={rendered}\n")
+        return "".join(lines)
+
+    def compose_file(self, compose: str, environment: Mapping[str, str]) -> str:
+        """Switches to HTTPS each URL that the compose file builds from a hostname's variable."""
+        for name, value in environment.items():
+            if value in self.hosts:
+                _, port = self.hosts[value]
+                compose = _use_https(compose, rf"\$(?:{name}\b|\{{{name}\}})", port)
+        return compose
+
+    def _render(self, text: str, reference: Callable[[str], str]) -> str:
+        # The longest first, because a subdomain contains its domain.
+        for host in sorted(self.hosts, key=len, reverse=True):
+            variable, port = self.hosts[host]
+            text = _use_https(text, re.escape(host), port)
+            text = text.replace(host, f"\0{variable}\0")
+        text = _DOMAIN.sub(f"\0{self.default_host}\0", text)
+        # Each mark that is not a secret's now holds the name of its variable.
+        return _MARK.sub(lambda mark: reference(self.secret_names.get(mark[0], mark[1])), text)
 
 
 def _read(files: Mapping[str, str]) -> tuple[_TemplateSettings, str]:
