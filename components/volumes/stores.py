@@ -53,8 +53,11 @@ def outdated(scan: VolumeScan, stack: str, verdicts: Collection[VolumeVerdict]) 
     if _has_open_store_in_use(scan, stack):
         return []
     homes = {phone for verdict in verdicts for phone in verdict.homes}
-    moving_out = [phone for phone in homes if _is_still_moving_out(scan, stack, phone)]
-    return [phone for phone in phones_with(scan, stack) if phone not in moving_out]
+    return [
+        phone
+        for phone in phones_with(scan, stack)
+        if not (phone in homes and _is_still_moving_out(scan, stack, phone))
+    ]
 
 
 def _may_need_store(verdict: VolumeVerdict) -> bool:

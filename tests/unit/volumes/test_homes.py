@@ -166,6 +166,13 @@ def test_replicas_that_an_older_lab_has_spread_keep_their_phones(phones):
     assert phones.up(has_replicas=True) == phones.up(has_replicas=True) == ["a", "c"]
 
 
+def test_spread_replicas_keep_their_phones_while_one_of_them_is_off(phones):
+    phones.volumes |= {"a": {DATA: IN_USE}, "c": {DATA: IN_USE}}
+    phones.up(has_replicas=True)
+    phones.off = {"c"}
+    assert phones.up(has_replicas=True) == ["a", "c"]
+
+
 def test_a_silent_phone_that_may_have_the_data_stops_up(phones):
     phones.off = {"c"}
     assert re.search(r"(?s)may be on c\..*c does not answer; switch it on", phones.doubt())
