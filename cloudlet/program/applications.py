@@ -1,7 +1,7 @@
 """Builds the Pulumi output ``applications``: each stack's ports and admin login. Does no I/O."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from components import config
@@ -15,8 +15,18 @@ from components.project import localhost
 from . import stack_variables
 from .stack_files import LabStacks, layout_of
 
-# SSH, mail, DNS, MQTT, databases and Syncthing.
-_NOT_HTTP = frozenset({22, 25, 53, 465, 587, 993, 1883, 3306, 5432, 5672, 6379, 22000, 27017})
+_NOT_HTTP = (
+    *(22, 23, 2222, 3389, 5900),  # SSH, Telnet, remote desktops
+    *(20, 21, 111, 137, 138, 139, 445, 548, 873, 989, 990, 2049),  # FTP, NFS, SMB, AFP, rsync
+    *(25, 110, 143, 465, 587, 993, 995),  # mail
+    *(53, 389, 514, 636, 853),  # DNS, LDAP, syslog
+    *(1883, 5222, 5269, 5671, 5672, 6667, 6697, 8883),  # MQTT, XMPP, AMQP, IRC
+    *(1433, 3306, 5432, 6379, 11211, 27017),  # databases
+    *(554, 1935, 8554, 25565),  # video streams, Minecraft
+    *(6881, 22000, 51413),  # BitTorrent, Syncthing
+)
+# So many consecutive ports of one service are a pool for data connections, as of passive FTP.
+_MIN_POOL_SIZE = 5
 _PASSWORD = re.compile(r"(.*?)(?:PASSWORD|PASSWD|PASS|PWD?)|(.*ADMIN_)TOKEN")
 # Passwords with which one service logs in to a different one.
 _INTERNAL_PASSWORD = re.compile(
@@ -66,27 +76,40 @@ def describe(lab: config.LabConfig, stacks: LabStacks) -> dict[str, dict[str, An
 
 
 def _addresses(service: Service, name: str, lab: config.LabConfig) -> list[str]:
-    if service.written_ports or not service.host_ports:
-        return [_address(it, name, lab) for it in service.written_ports if it.protocol == "tcp"]
-    numbers = [port.target for port in service.host_ports if port.protocol == "tcp"]
+    all_ports = service.written_ports or service.host_ports or ()
+    ports = [port for port in all_ports if port.protocol == "tcp"]
+    targets = {port.target for port in ports}
+    if service.written_ports or not ports:
+        return [_address(port, _scheme(port.target, targets), name, lab) for port in ports]
     phones = host_network.phones_of(service, layout_of(lab).nodes)
     if len(phones) != 1:
-        return [f"port {number} of the phone that runs {name}" for number in numbers]
-    return [f"{_scheme(number)}{lab.phones[phones[0]].address}:{number}" for number in numbers]
+        return [f"port {port.target} of the phone that runs {name}" for port in ports]
+    host = lab.phones[phones[0]].address
+    return [f"{_scheme(port.target, targets)}{host}:{port.target}" for port in ports]
 
 
-def _address(port: Port, service: str, lab: config.LabConfig) -> str:
+def _address(port: Port, scheme: str, service: str, lab: config.LabConfig) -> str:
     if port.published is None:
         return f"a port that Swarm chooses for {service}:{port.target}"
     if port.mode == "host" and lab.routing == "mesh":
         return f"port {port.published} of the phone that runs {service}"
     is_local = stack_variables.is_at_localhost(lab)
     host = localhost.address_for(port.published) if is_local else lab.entry_address
-    return f"{_scheme(port.target)}{host}:{port.published}"
+    return f"{scheme}{host}:{port.published}"
 
 
-def _scheme(port: int) -> str:
-    return "" if port in _NOT_HTTP else "https://" if port in (443, 8443) else "http://"
+def _scheme(port: int, service_ports: Collection[int]) -> str:
+    """Returns the start of a container port's URL; empty if the port seems to have no web page."""
+    if port in _NOT_HTTP or _is_in_pool(port, service_ports):
+        return ""
+    return "https://" if port in (443, 8443) else "http://"
+
+
+def _is_in_pool(port: int, service_ports: Collection[int]) -> bool:
+    for first in range(port - _MIN_POOL_SIZE + 1, port + 1):
+        if all(number in service_ports for number in range(first, first + _MIN_POOL_SIZE)):
+            return True
+    return False
 
 
 def _login(spec: StackSpec, secrets: Mapping[str, str]) -> dict[str, str]:

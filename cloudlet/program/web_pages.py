@@ -20,12 +20,17 @@ def labelled(
         for service in (it for it in stack.services.values() if not it.stopped):
             for label, title in service.labels.items():
                 port = label.removeprefix(PAGE_LABEL)
-                if port != label and is_valid(address := f"http://{entry_address}:{port}"):
-                    if at_localhost:
-                        address = f"http://{localhost.address_for(urlsplit(address).port)}:{port}"
-                    # Pulumi cannot encrypt the key of a map, and visitors read the front page.
-                    is_secret = _is_secret(service, label, secrets)
-                    yield f"{stack.name}_{service.name}:{port}" if is_secret else title, address
+                # Any other text could put a different host, or a secret, into the link.
+                if port == label or not port.isdecimal():
+                    continue
+                address = f"http://{entry_address}:{port}"
+                if not is_valid(address):
+                    continue
+                if at_localhost:
+                    address = f"http://{localhost.address_for(int(port))}:{port}"
+                # Pulumi cannot encrypt the key of a map, and visitors read the front page.
+                is_secret = _is_secret(service, label, secrets)
+                yield f"{stack.name}_{service.name}:{port}" if is_secret else title, address
 
 
 def is_valid(address: str) -> bool:

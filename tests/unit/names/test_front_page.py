@@ -44,6 +44,13 @@ def test_the_simulated_lab_links_to_its_phone_for_a_port_that_it_does_not_forwar
     ]
 
 
+def test_ports_of_other_protocols_and_port_ranges_get_no_link(tmp_path):
+    ports = ["21:21", "445:445", "21100-21110:21100-21110", "8001-8002:8001-8002"]
+    more = f"  files: {{image: a, ports: {ports}}}\n"
+    page = read(tmp_path, more=more, names={"notes": "notes_web:80"}).names.site.page
+    assert {*re.findall(r"10.0.0.1:(21\d*|445|800[12])/", page)} == {"8001", "8002"}
+
+
 def test_a_stopped_application_is_not_listed(tmp_path):
     stacks = {it: {"file": f"{it}.yml", "stopped": True} for it in ("wiki", "notes")}
     assert links(read(tmp_path, more=with_page("a", 81, "Admin"), stacks=stacks)) == []
@@ -62,7 +69,21 @@ def test_a_title_with_a_secret_is_replaced(tmp_path):
     assert "not-for-visitors" not in lab.names.site.page
 
 
-@pytest.mark.parametrize("key", ["${PORT}", "http", "99999", "0", "", "81: Admin"])
+@pytest.mark.parametrize(
+    "key",
+    [
+        "${PORT}",
+        "http",
+        "99999",
+        "0",
+        "",
+        "81: Admin",
+        "81@127.0.0.1:9",
+        "81/key",
+        "81?key",
+        "81#key",
+    ],
+)
 def test_a_label_without_a_valid_port_gives_a_warning_and_no_page(tmp_path, key):
     lab = read(tmp_path, more=with_page("a", 81, "Admin", key))
     assert any("cloudlet.page." in it for it in lab.warnings)
