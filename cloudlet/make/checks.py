@@ -12,31 +12,30 @@ from pathlib import Path
 from typing import Final
 
 from cloudlet.make.targets import TARGETS, WITH_SHELL_LINE, MakeCall, UsageError, command
+from cloudlet.make.typos import intended_name
 from cloudlet.simulator import lab_name
 
 # These targets refuse each unknown variable, because a typo would make them do the opposite.
 _STRICT: Final = ("use", "passphrase", "update", "cp")
 # Even a strict target accepts these variables.
 _COMMON: Final = "STACK DEBUG PYTHON MADE CLOUDLET* PULUMI_* DOCKER_* SSH_* AWS_* *_proxy *_PROXY"
-# For each target and variable, the wrong names that users write instead.
-_TYPOS: Final[Mapping[str, Mapping[str, str]]] = {
-    "up": {"FORCE": "force", "RENEW": "renew"},
-    "preview": {"JSON": "json", "MARKDOWN": "markdown"},
-    "search": {"WORD": "APP word"},
-    "add": {"NAME": "name"},
-    "update": {"APP": "app SERVICE NAME", "UNDO": "undo"},
-    "upgrade": {"PHONE": "phone phones PHONES"},
-    "delete-volume": {"PHONE": "phone phones PHONES"},
-    "backup": {"VOLUMES": "VOLUME volume volumes APP"},
-    "restore": {
-        "VOLUMES": "VOLUME volume volumes APP",
-        "AT": "at",
-        "PHONE": "phone PHONES",
-        "LIST": "list",
-        "IMAGES": "IMAGE images",
-    },
-    "campaign": {"OWNER": "owner", "SEED": "seed SEEDS"},
-    "bench": {"PHONES": "PHONE phone phones", "RUNS": "RUN runs"},
+# For each target and variable, the variables of other targets that users write instead.
+_MIX_UPS: Final[Mapping[str, Mapping[str, str]]] = {
+    "search": {"WORD": "APP"},
+    "update": {"APP": "SERVICE NAME"},
+    "upgrade": {"PHONE": "PHONES"},
+    "delete-volume": {"PHONE": "PHONES"},
+    "backup": {"VOLUMES": "VOLUME APP"},
+    "restore": {"VOLUMES": "VOLUME APP", "PHONE": "PHONES"},
+    "bench": {"PHONES": "PHONE"},
+}
+# The variables of the targets in tests/rules.mk, which run no command of cloudlet.
+_DEVELOPMENT_TARGETS: Final = {
+    "bench": ("PHONES", "RUNS"),
+    "test-lab": ("MARKS",),
+    "test-long": ("PART",),
+    "test-release": ("PART",),
+    "test-soak": ("PART",),
 }
 # What to write instead of a bare word, which is a word that is neither a target nor a variable.
 _BARE_WORD_ADVICE: Final = {
@@ -71,6 +70,7 @@ def check(target: str, make: MakeCall) -> None:
     if target.startswith("test"):
         _check_test_selection(target, make)
         _check_test_lab(make)
+    _check_spelling(target, make)
     if make.bare_words and target in _BARE_WORD_ADVICE:
         word = make.bare_words[0]
         advice = "UNDO=1" if (target, word) == ("update", "undo") else _BARE_WORD_ADVICE[target]
@@ -120,8 +120,7 @@ def _refuse_lab_names(target: str, words: Sequence[str]) -> None:
 def _check_names(target: str, make: MakeCall) -> None:
     """Refuses make variables that the make target would ignore."""
     has_no = f"`make {target}` has no"
-    typos = {"STACK": "stack Stack STAK STCK STAKC", **_TYPOS.get(target, {})}
-    for right, wrong_names in typos.items():
+    for right, wrong_names in _MIX_UPS.get(target, {}).items():
         for wrong in wrong_names.split():
             if wrong in make.given:
                 raise UsageError(f"{has_no} {wrong}; write {right}={make.value(wrong)}")
@@ -134,7 +133,28 @@ def _check_names(target: str, make: MakeCall) -> None:
         known = [variable.name for variable in TARGETS[target]]
         for name in make.typed:
             if not any(fnmatchcase(name, pattern) for pattern in known + _COMMON.split()):
-                raise UsageError(f"{has_no} {name}; it has {' '.join(known)}")
+                right = intended_name(name, _variables_of(target))
+                advice = f"; write {right}={make.value(name)}" if right else ""
+                raise UsageError(f"{has_no} {name}; it has {' '.join(known)}{advice}")
+
+
+def _check_spelling(target: str, make: MakeCall) -> None:
+    """Refuses a variable that is close to one of the target's. Others may be the user's own."""
+    # All goals share one command line. A nested make also inherits that of unknown outer goals.
+    goals = [*TARGETS, *_DEVELOPMENT_TARGETS] if make.is_nested else [target, *make.goals]
+    valid_names = {name for goal in goals for name in _variables_of(goal)}
+    for name in make.given:
+        if name in valid_names:
+            continue
+        if right := intended_name(name, _variables_of(target)):
+            raise UsageError(f"`make {target}` has no {name}; write {right}={make.value(name)}")
+
+
+def _variables_of(target: str) -> list[str]:
+    names = [variable.name for variable in TARGETS.get(target, ())]
+    if target in WITH_SHELL_LINE:
+        names.append("CMD")
+    return [*names, *_DEVELOPMENT_TARGETS.get(target, ()), "STACK", "DEBUG", "PYTHON"]
 
 
 def _check_test_selection(target: str, make: MakeCall) -> None:

@@ -23,8 +23,9 @@ class MakeCall:
         self.bare_words = self.value("FROM_MAKE_BARE_WORDS").split()
         # The names of the variables on the command line, as opposed to those in the environment.
         self.given = self.value("FROM_MAKE_VARIABLES").split()
+        self.is_nested = self.value("MAKELEVEL") not in ("", "1")
         # A nested make inherits the command line of the outer one, whose variables are no typos.
-        self.typed = self.given if self.value("MAKELEVEL") in ("", "1") else []
+        self.typed = [] if self.is_nested else self.given
 
     def value(self, name: str) -> str:
         return self._environment.get(name, "")
