@@ -48,4 +48,12 @@ def _refuse_hidden_library() -> None:
         )
 
 
+def _support_newer_launcher() -> None:
+    """Repeats the first patch of ``components.pulumi_compat``, for a program that fails before it
+    has loaded that module, or cannot load it."""
+    if settings := sys.modules.get("pulumi.runtime.settings"):
+        vars(settings).setdefault("_ErrorAlreadyReported", type("NeverRaised", (Exception,), {}))
+
+
+_support_newer_launcher()
 _refuse_hidden_library()

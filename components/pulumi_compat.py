@@ -34,6 +34,12 @@ THREADS = 128
 _resource: Any = resource
 _settings: Any = settings
 
+# The program's launcher comes with the CLI. That of Pulumi 3.281 evaluates this name whenever the
+# program raises an error, and prints a traceback if the SDK lacks it:
+# https://github.com/pulumi/pulumi/blob/v3.281.0/sdk/python/cmd/pulumi-language-python-exec
+# It is set on import, because a program may fail before its first resource.
+vars(settings).setdefault("_ErrorAlreadyReported", type("NeverRaised", (Exception,), {}))
+
 
 def speed_up_program() -> None:
     """Patches Pulumi's SDK to speed up the program. Call it before creating any resource."""

@@ -24,6 +24,7 @@ ROOT = Path(__file__).parents[3]
 # Any release of the SDK may rename these. Look for a public way before you add one.
 PRIVATE_NAMES = {
     "_CallbackServicer",
+    "_ErrorAlreadyReported",
     "_get_stack_trace",
     "_monitor",
     "_props",
