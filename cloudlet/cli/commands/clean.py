@@ -3,10 +3,16 @@ from cloudlet.cli import prepare
 from cloudlet.cli.root import Section, command
 from cloudlet.toolchain.layout import current_layout
 from components.project.hints import DEFAULT_STACK
+from components.project.selection import is_simulated
 
 
 @command(Section.TOOLS)
 def run() -> int:
     """Remove the lab `dev` and all that cloudlet installed here."""
-    prepare.stack(DEFAULT_STACK, check=False, install=lifecycle.has_state(current_layout()))
+    has_state = lifecycle.has_state(current_layout())
+    prepared = prepare.stack(DEFAULT_STACK, check=False, install=has_state)
+    if has_state and is_simulated(DEFAULT_STACK):
+        from cloudlet.operations.lifecycle import protection
+
+        protection.refuse_removal(prepared)
     return lifecycle.clean(current_layout())
