@@ -24,7 +24,7 @@ from components.volumes.copies import Copies, CopiesArgs
 from components.volumes.volume_homes import Volumes
 from components.volumes.volume_labels import VolumeLabels
 
-from . import failover
+from . import failover, left_volumes
 from .cluster import Cluster
 from .gates import Gate, GatedStack, Gates, Homes
 
@@ -75,6 +75,8 @@ class Storage:
 
     async def _create(self) -> Homes | None:
         await self._swarm.stacks.complete
+        swarm_id = self._swarm.access.swarm_id
+        left_volumes.warn(f"{self._prefix}volumes", self._parent, swarm_id, self._specs.values())
         with without_source_positions():
             self.gates.backups = copies = self._copies()
             if not (groups := volume_groups(self._specs.values(), protected=self._args.stores)):

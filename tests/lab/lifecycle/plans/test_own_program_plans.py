@@ -65,6 +65,19 @@ def test_an_edit_has_one_plan(project, case):
     assert "plum" not in str(plans)
 
 
+@pytest.mark.parametrize(
+    ("edit", "warnings"),
+    [(stack('"store"'), 1), (("__main__.py", 'Stack("shop"', "# "), 1), (MEMORY, 0)],
+    ids=["renamed stack", "removed stack", "other edit"],
+)
+def test_plain_pulumi_names_a_volume_that_an_edit_leaves_behind(project, edit, warnings):
+    project.replace(*edit)
+    done = project.cloudlet("pulumi", "preview", "--stack", "dev")
+    assert done.returncode == 0, done.stdout + done.stderr
+    diagnostics = done.stdout.partition("Diagnostics:")[2]
+    assert diagnostics.count("shop_data is no longer used; its data stays on phone-1") == warnings
+
+
 def test_folders_that_git_lacks_count_as_unchanged(project):
     for name in ("../outside", "boxed"):
         (project.folder / name / "data").mkdir(parents=True)

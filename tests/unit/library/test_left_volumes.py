@@ -1,0 +1,55 @@
+"""A plain `pulumi preview` names each volume that a change leaves behind."""
+
+import pulumi
+import pytest
+from recorder import run
+
+from components.dynamic import program_state
+from components.project import run_options
+from tests.unit.library.test_keywords import DATABASE, folder, stack, swarm  # noqa: F401
+
+LEFT = ["the volume shop_data is no longer used; its data stays on one"]
+VOLUMES = "pulumi-python:dynamic/cloudlet:Volumes"
+
+
+@pytest.fixture
+def preview(monkeypatch):
+    """Returns the warnings of a program, in whose last `up` the stack shop had a volume."""
+    warnings = []
+    monkeypatch.setattr(pulumi, "warn", lambda text, *_, **__: warnings.append(text))
+
+    def reader():
+        program = f"{pulumi.get_stack()}::{pulumi.get_project()}"
+        saved = {
+            "urn": f"urn:pulumi:{program}::{VOLUMES}::swarm-volumes",
+            "type": VOLUMES,
+            "inputs": {"groups": [{"stack": "shop", "volumes": {"shop_data": {}}}]},
+            "outputs": {"homes": {"shop_data": ["one"], "long_gone": ["one"]}},
+        }
+        return lambda: [saved]
+
+    def warnings_of(program):
+        run(program, preview=True)
+        return [text for text in warnings if "no longer used" in text]
+
+    monkeypatch.setattr(program_state, "reader", reader)
+    return warnings_of
+
+
+def test_a_renamed_stack_leaves_its_volume_behind(preview):
+    assert preview(lambda: stack(DATABASE, "store")) == LEFT
+
+
+def test_the_last_volume_of_a_swarm_is_named_too(preview):
+    assert preview(swarm) == LEFT
+
+
+@pytest.mark.parametrize("mode", ["replicated", "global"])
+def test_a_volume_that_a_service_still_mounts_is_not_named(preview, mode):
+    text = DATABASE.replace("image: db", f"image: db, deploy: {{mode: {mode}}}")
+    assert preview(lambda: stack(text, "shop")) == []
+
+
+def test_cloudlets_own_plan_gets_no_second_line(preview, monkeypatch):
+    monkeypatch.setenv(run_options.VARIABLE, '{"for_plan": true}')
+    assert preview(swarm) == []
