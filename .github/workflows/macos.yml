@@ -15,7 +15,11 @@ concurrency:
 
 jobs:
   preview:
-    if: vars.CLOUDLET_DEVELOPMENT == 'true'
+    # GitHub gives a fork's pull request no variables.
+    if: >-
+      vars.CLOUDLET_DEVELOPMENT == 'true' ||
+      (github.event_name == 'pull_request' &&
+      github.event.pull_request.head.repo.full_name != github.repository)
     strategy:
       fail-fast: false
       matrix:

@@ -13,7 +13,7 @@ concurrency: manual
 
 jobs:
   build:
-    if: vars.CLOUDLET_DEVELOPMENT == 'true' && (vars.CLOUDLET_PUBLISH_MANUAL == 'true')
+    if: vars.CLOUDLET_PUBLISH_MANUAL == 'true'
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:

@@ -13,9 +13,10 @@ concurrency:
 
 jobs:
   test:
+    # GitHub gives a fork's pull request no variables.
     if: >-
-      vars.CLOUDLET_DEVELOPMENT == 'true' &&
-      (github.event_name == 'push' ||
+      (github.event_name == 'push' && vars.CLOUDLET_DEVELOPMENT == 'true') ||
+      (github.event_name == 'pull_request' &&
       github.event.pull_request.head.repo.full_name != github.repository)
     runs-on: ubuntu-24.04
     timeout-minutes: 60

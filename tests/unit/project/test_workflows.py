@@ -50,12 +50,38 @@ def test_tests_run_on_every_push_and_previews_on_pull_requests() -> None:
     assert list(named("preview")[True]) == ["pull_request"]
 
 
+def starts(workflow: Path, event: str, head: str = "", **variables: str) -> bool:
+    """Whether GitHub starts a job in the repository `ours`, for a pull request from `head`."""
+    values = {f"vars.{name}": value for name, value in variables.items()} | {
+        "github.event_name": event,
+        "github.repository": "ours",
+        "github.event.pull_request.head.repo.full_name": head,
+    }
+
+    def holds(condition: str) -> bool:
+        filled = re.sub(r"\w+\.[\w.]+", lambda name: repr(values.get(name[0], "")), condition)
+        return eval(filled.replace("&&", "and").replace("||", "or"))
+
+    # GitHub skips a job that needs a skipped one.
+    jobs = [job for job in load(workflow)["jobs"].values() if "needs" not in job]
+    return event in load(workflow)[True] and any(holds(job.get("if", "True")) for job in jobs)
+
+
 def test_a_users_repository_runs_only_the_preview(workflow: Path) -> None:
-    for job in load(workflow)["jobs"].values():
-        opt_in = r"vars.CLOUDLET_DEVELOPMENT == 'true'( && \([^()]*\))?"
-        # GitHub skips a job that needs a skipped one.
-        if "needs" not in job:
-            assert bool(re.fullmatch(opt_in, job.get("if", ""))) == (workflow.stem != "preview")
+    assert starts(workflow, "pull_request", "ours") == (workflow.stem == "preview")
+    assert not starts(workflow, "push")
+    assert not starts(workflow, "schedule")
+
+
+def test_a_forks_pull_request_is_tested_although_it_gets_no_variables(workflow: Path) -> None:
+    expected = workflow.stem in ("tests", "macos", "preview")
+    assert starts(workflow, "pull_request", "fork") == expected
+
+
+def test_one_variable_enables_the_tests_and_one_the_manual(workflow: Path) -> None:
+    is_test = workflow.stem in ("tests", "macos")
+    assert starts(workflow, "push", CLOUDLET_DEVELOPMENT="true") == is_test
+    assert starts(workflow, "push", CLOUDLET_PUBLISH_MANUAL="true") == (workflow.stem == "manual")
 
 
 def test_a_mac_of_each_processor_installs_and_previews() -> None:
