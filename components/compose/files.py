@@ -24,6 +24,7 @@ FROM_VARIABLE = "x-cloudlet-environment"
 
 _WRITTEN = ("file", "content")
 _SOURCES = (*_WRITTEN, "environment", FROM_VARIABLE)
+_KEYS = ("name", "external", "labels", "template_driver", BEGINS_WITH, FORMAT, *_SOURCES)
 LARGEST = {"secret": 500 * 1024, "config": 1000 * 1024}
 
 
@@ -44,52 +45,32 @@ def contents(
 def _content(
     key: str, node: YamlNode, *, kind: Kind, stack: str, variables: Mapping[str, str], read: Read
 ) -> Content:
-    no_driver = (
-        f"the phones have no driver for {kind}s; remove this key, and write file: or environment:"
-    )
-    refused = {"driver": no_driver, "driver_opts": no_driver}
-    known = {"name", "external", "labels", "template_driver", BEGINS_WITH, FORMAT, *_SOURCES}
-    if kind == "secret":
-        known -= {"content"}
-        refused["content"] = (
-            "a secret must not be in the file; write environment: NAME and put NAME under "
-            f"{setting_name('cloudlet:secrets')}"
-        )
-    fields = node.fields(known, refused=refused)
-    given = [source for source in _SOURCES if source in fields]
-    outside = None if FROM_VARIABLE in fields else external_name(key, fields)
-    if outside is not None:
-        for source in given:
+    refused = _refused_keys(kind)
+    fields = node.fields({known for known in _KEYS if known not in refused}, refused=refused)
+    sources = [source for source in _SOURCES if source in fields]
+
+    external = None if FROM_VARIABLE in fields else external_name(key, fields)
+    if external is not None:
+        for source in sources:
             fields[source].problem(
                 f"has no effect on an external {kind}; remove this key, or external"
             )
-        return Content(name=outside, external=True)
+        return Content(name=external, external=True)
+
     given_name = own_name(fields)
     name = given_name or f"{stack}_{key}"
     check_content_name(fields["name"] if given_name else node, name, pinned=given_name is not None)
+
     data = b""
-    if len(given) == 1:
-        place = fields[given[0]]
-        if (kind, given[0]) == ("secret", "file"):
-            node.report.secret_files.add(place.text())
-        data = _data(place, given[0], variables, read)
-        if data is not None and not 0 < len(data) <= LARGEST[kind]:
-            what = "empty" if not data else f"larger than {LARGEST[kind]} bytes"
-            remedy = _correction(place, given[0])
-            place.problem(f"the {kind} is {what}, which Swarm refuses; {remedy}")
-        elif (
-            data and BEGINS_WITH in fields and (wrong := missing_prefix(data, fields[BEGINS_WITH]))
-        ):
-            what = f"the {kind}" if given[0] in _WRITTEN else f"the value of {place.shown}"
-            place.problem(f"{what} {wrong}; {_correction(place, given[0])}")
-        elif data and BEGINS_WITH in fields:
-            warn_of_address(data.decode(errors="replace"), place)
-        if data and FORMAT in fields and len(data) <= LARGEST[kind]:
-            check_format(data, fields[FORMAT], place)
-    elif not any(key in node.entries() for key in refused):
-        chooseable = "file, environment" + (", content" if kind == "config" else "")
-        what = "has no content" if not given else "has several contents"
-        node.report.problem(node.path, f"{what}; write one of {chooseable} or external: true")
+    if len(sources) == 1:
+        (source,) = sources
+        if kind == "secret" and source == "file":
+            node.report.secret_files.add(fields[source].text())
+        data = _data(fields[source], source, variables, read)
+        if data is not None:
+            _check_data(data, kind, source, fields)
+    else:
+        _report_source_count(node, kind, len(sources))
     return Content(
         name=name,
         data=data,
@@ -97,6 +78,45 @@ def _content(
         pinned_name=given_name is not None,
         template_driver=fields.read("template_driver", YamlNode.text, ""),
     )
+
+
+def _refused_keys(kind: Kind) -> dict[str, str]:
+    no_driver = (
+        f"the phones have no driver for {kind}s; remove this key, and write file: or environment:"
+    )
+    refused = {"driver": no_driver, "driver_opts": no_driver}
+    if kind == "secret":
+        refused["content"] = (
+            "a secret must not be in the file; write environment: NAME and put NAME under "
+            f"{setting_name('cloudlet:secrets')}"
+        )
+    return refused
+
+
+def _report_source_count(node: YamlNode, kind: Kind, count: int) -> None:
+    if any(key in node.entries() for key in _refused_keys(kind)):
+        # That key's own message already says what to write.
+        return
+    choices = "file, environment, content" if kind == "config" else "file, environment"
+    what = "has no content" if count == 0 else "has several contents"
+    node.report.problem(node.path, f"{what}; write one of {choices} or external: true")
+
+
+def _check_data(data: bytes, kind: Kind, source: str, fields: Fields) -> None:
+    """Checks the size of the data, and the prefix and format that the compose file demands."""
+    place = fields[source]
+    if not data or len(data) > LARGEST[kind]:
+        what = f"larger than {LARGEST[kind]} bytes" if data else "empty"
+        place.problem(f"the {kind} is {what}, which Swarm refuses; {_correction(place, source)}")
+        return
+    if BEGINS_WITH in fields:
+        if mistake := missing_prefix(data, fields[BEGINS_WITH]):
+            what = f"the {kind}" if source in _WRITTEN else f"the value of {place.shown}"
+            place.problem(f"{what} {mistake}; {_correction(place, source)}")
+        else:
+            warn_of_address(data.decode(errors="replace"), place)
+    if FORMAT in fields:
+        check_format(data, fields[FORMAT], place)
 
 
 def _data(node: YamlNode, source: str, variables: Mapping[str, str], read: Read) -> bytes | None:

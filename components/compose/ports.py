@@ -72,40 +72,52 @@ def _long(node: YamlNode) -> Port:
     )
 
 
-def _short(node: YamlNode) -> Iterator[Port]:
-    spec = node.scalar()
-    if not spec:
-        if node.value is None or node.is_text:
-            node.problem(f"{node.shown} is not a port; {_HOW}")
-        return
-    address, _, pair = spec.rpartition(":")
-    address, _, host = address.rpartition(":")
-    container, slash, protocol_name = pair.partition("/")
-    protocol: Protocol | None = "tcp"
-    if slash and protocol_name:
-        protocol = next((known for known in _PROTOCOLS if known == protocol_name.lower()), None)
-    inside, outside = _range(container, 1), _range(host, 0) if host else None
-    lengths_fit = (
-        host == "" or inside is None or outside is None or len(inside) in (1, len(outside))
-    )
-    if inside is None or protocol is None or (host and outside is None) or not lengths_fit:
+def _short(node: YamlNode) -> list[Port]:
+    """Reads ``[[ADDRESS:]PUBLISHED:]TARGET[/PROTOCOL]``, where each port may be a range."""
+    text = node.scalar()
+    if not text and node.value is not None and not node.is_text:
+        # `scalar` has reported the wrong type.
+        return []
+    # From the right, because an IPv6 address has colons of its own.
+    host_side, _, container_side = text.rpartition(":")
+    address, _, published = host_side.rpartition(":")
+    target, _, protocol_name = container_side.partition("/")
+
+    pairs = _port_pairs(published, target)
+    protocol = protocol_name.lower() or "tcp"
+    if not pairs or protocol not in _PROTOCOLS:
         node.problem(f"{node.shown} is not a port; {_HOW}")
-        return
+        return []
     if address and not _is_address(address):
         node.problem(f"{node.shown} must start with an IP address; {_HOW}")
-        return
+        return []
     if address and not ipaddress.ip_address(address.strip("[]")).is_unspecified:
         node.warn(
             "Swarm publishes this port on all addresses, not only on this one; to keep a port of "
             f"127.0.0.1 closed, {use_compose()}"
         )
+    return [
+        Port(target=inside, published=outside or None, protocol=protocol)
+        for outside, inside in pairs
+    ]
+
+
+def _port_pairs(published: str, target: str) -> list[tuple[int, int]]:
+    """Returns each published port with its target; nothing if the ranges are invalid or do not
+    match. For the published port 0, Swarm chooses a number."""
+    inside = _range(target, minimum=1)
+    if inside is None:
+        return []
+    if not published:
+        return [(0, port) for port in inside]
+    outside = _range(published, minimum=0)
     if outside is None:
-        for target in inside:
-            yield Port(target=target, protocol=protocol)
-        return
-    targets = list(inside) if len(inside) == len(outside) else [inside[0]] * len(outside)
-    for target, published in zip(targets, outside, strict=True):
-        yield Port(target=target, published=published or None, protocol=protocol)
+        return []
+    if len(inside) == 1:
+        return [(port, inside[0]) for port in outside]
+    if len(inside) == len(outside):
+        return list(zip(outside, inside, strict=True))
+    return []
 
 
 def _range(text: str, minimum: int) -> range | None:

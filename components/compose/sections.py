@@ -76,28 +76,32 @@ def warn_of_ignored_extensions(root: YamlNode, sections: Part) -> None:
 
 
 def _warn_in_section(section: YamlNode) -> None:
-    for entry in section.entries().values() if section.is_mapping else ():
-        keys = entry.entries() if entry.is_mapping else {}
-        mounts = keys.get("volumes")
-        nodes = list(keys.items())
-        if mounts is not None and isinstance(mounts.value, list):
-            nodes += [
-                it for one in mounts.items() if one.is_mapping for it in one.entries().items()
-            ]
-        for key, node in nodes:
-            meant = key.startswith("x-") and _meant_by(key)
-            if meant and meant != key:
-                node.warn(f"cloudlet ignores this key; write {meant}")
-            elif key == ROLE and node is keys.get(ROLE):
+    for entry in _children(section).values():
+        keys = _children(entry)
+        for key, node in keys.items():
+            if key == ROLE:
                 node.warn("cloudlet ignores this key here; write it in a mount's long syntax")
-            elif key == IMPORT and section.path != "volumes":
-                node.warn(
-                    "cloudlet ignores this key here; write it at the volume, under the top-level "
-                    "key volumes"
-                )
-            elif key == "bind" and (role := _children(node).get(ROLE)):
-                role.warn("cloudlet ignores this key here; write it beside source")
+            else:
+                _warn_of_key(key, node, section.path)
+        if "volumes" in keys and keys["volumes"].is_list:
+            for mount in keys["volumes"].items():
+                for key, node in _children(mount).items():
+                    _warn_of_key(key, node, section.path)
         _report_ignored_schedule(keys)
+
+
+def _warn_of_key(key: str, node: YamlNode, section: str) -> None:
+    """Warns if one of cloudlet's keys is misspelt, or stands where nothing reads it."""
+    meant = _meant_by(key) if key.startswith("x-") else None
+    if meant and meant != key:
+        node.warn(f"cloudlet ignores this key; write {meant}")
+    elif key == IMPORT and section != "volumes":
+        node.warn(
+            "cloudlet ignores this key here; write it at the volume, under the top-level "
+            "key volumes"
+        )
+    elif key == "bind" and (role := _children(node).get(ROLE)):
+        role.warn("cloudlet ignores this key here; write it beside source")
 
 
 def _report_ignored_schedule(service: Mapping[str, YamlNode]) -> None:

@@ -20,7 +20,17 @@ from .image_references import is_reference
 from .keys import SERVICE_IGNORED, SERVICE_KEYS, SERVICE_LOSSES, service_refusals
 from .labels import check_names, check_pages, check_places
 from .merge import merged
-from .model import Build, Content, Logging, Network, RestartPolicy, Service, Ulimit
+from .model import (
+    Attachment,
+    Build,
+    Content,
+    Logging,
+    Network,
+    Port,
+    RestartPolicy,
+    Service,
+    Ulimit,
+)
 from .mounts import Volume, mounts
 from .networks import HOST_MODE, attachments
 from .node import Fields, YamlNode
@@ -61,43 +71,26 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
     each file that defines it, and is never empty."""
     node = nodes[0]
     check_service_name(node, name, around.stack)
-    layers = [
-        each.fields(
-            {*SERVICE_KEYS, "group_add"} if node.report.compose else SERVICE_KEYS,
-            refused=service_refusals(),
-            ignored=SERVICE_IGNORED,
-            optional={"dns", "dns_search", "restart"},
-        )
-        for each in nodes
-    ]
+    layers = _layers(nodes)
     fields = Fields(merged(layers))
-    for each in nodes:
-        for key, lost in each.entries().items():
-            if key in SERVICE_LOSSES and lost.value:
-                lost.warn(f"is ignored, so {SERVICE_LOSSES[key]}; {use_compose()}")
-    made = _build(layers, fields, around)
-    image = _image(nodes, fields, f"{around.stack}-{name}" if made else "")
+    _warn_of_lost_keys(nodes)
+
+    built = _build(layers, fields, around)
+    image = _image(nodes, fields, f"{around.stack}-{name}" if built else "")
     deploy_node = fields.get("deploy", node.at("deploy", None))
     deployed = deploy(deploy_node)
-    attached = attachments(fields.get("networks"), name, around.networks)
-    is_on_host = any(around.networks[each.network].name == "host" for each in attached)
-    declared = ports([layer.get("ports") for layer in layers])
-    # Compose publishes nothing with `network_mode: host`.
-    has_host_mode = is_on_host and node.report.compose and attached[0].network == HOST_MODE
-    published = () if has_host_mode else declared
-    if deployed.endpoint_mode == "dnsrr" and any(port.mode == "ingress" for port in published):
-        fields["ports"].problem(
-            "Swarm cannot publish ports through its mesh with endpoint_mode dnsrr; write mode: "
-            "host for each port, or endpoint_mode: vip"
-        )
+    networking = _networking(node, name, layers, fields, around)
+    _check_endpoint_mode(deployed.endpoint_mode, networking.published_ports, fields)
     mounted = mounts([layer.get("volumes") for layer in layers], around.volumes)
+
     if "labels" in fields:
         check_places(fields["labels"], deployed.labels)
     if deployed.labels:
         on_service = deploy_node.entries()["labels"]
         check_names(on_service, mounted, around.stack)
-        check_pages(on_service, declared)
-    own = {NAMESPACE_LABEL: around.stack}
+        check_pages(on_service, networking.declared_ports)
+    stack_label = {NAMESPACE_LABEL: around.stack}
+
     added, dropped = capabilities(fields)
     schedule = schedule_node(nodes)
     if schedule and "restart" in fields and fields["restart"].value in ("no", False):
@@ -106,15 +99,16 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
     needed = fields.read("depends_on", lambda it: depends_on(it, around.services), Dependencies())
     command = fields.read("command", _command, ())
     variables = environment(layers, around.variables, around.read)
+
     parsed = Service(
         name=name,
         image=image,
-        build=made,
+        build=built,
         entrypoint=_entrypoint(fields["entrypoint"], command) if "entrypoint" in fields else (),
         command=command,
         environment={key: value for key, (value, _) in variables.items()},
-        labels=dict(deployed.labels) | own | {IMAGE_LABEL: image},
-        container_labels=fields.string_map("labels") | own,
+        labels=dict(deployed.labels) | stack_label | {IMAGE_LABEL: image},
+        container_labels=fields.string_map("labels") | stack_label,
         hostname=fields.read("hostname", YamlNode.text, None),
         user=fields.read("user", YamlNode.text, None),
         group_add=fields.read("group_add", lambda it: tuple(map(YamlNode.scalar, it.items())), ()),
@@ -133,9 +127,9 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
         isolation=fields.read("isolation", YamlNode.text, None),
         healthcheck=fields.read("healthcheck", healthcheck, None),
         mounts=mounted,
-        attachments=attached,
-        ports=published,
-        host_ports=declared if is_on_host and "ports" in fields else None,
+        attachments=networking.attachments,
+        ports=networking.published_ports,
+        host_ports=networking.host_ports,
         secrets=references([layer.get("secrets") for layer in layers], "secret", around.secrets),
         configs=references([layer.get("configs") for layer in layers], "config", around.configs),
         mode=deployed.mode,
@@ -159,6 +153,59 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
     )
     parsed = with_devices(parsed, fields, nodes)
     return as_job(parsed, schedule) if schedule else parsed
+
+
+def _layers(nodes: Sequence[YamlNode]) -> list[Fields]:
+    """Returns the service's keys in each of its files, and reports those that are not allowed."""
+    known = {*SERVICE_KEYS, "group_add"} if nodes[0].report.compose else SERVICE_KEYS
+    return [
+        node.fields(
+            known,
+            refused=service_refusals(),
+            ignored=SERVICE_IGNORED,
+            optional={"dns", "dns_search", "restart"},
+        )
+        for node in nodes
+    ]
+
+
+def _warn_of_lost_keys(nodes: Sequence[YamlNode]) -> None:
+    for node in nodes:
+        for key, entry in node.entries().items():
+            if key in SERVICE_LOSSES and entry.value:
+                entry.warn(f"is ignored, so {SERVICE_LOSSES[key]}; {use_compose()}")
+
+
+@dataclass(frozen=True, kw_only=True)
+class _Networking:
+    attachments: tuple[Attachment, ...]
+    declared_ports: tuple[Port, ...]
+    published_ports: tuple[Port, ...]
+    host_ports: tuple[Port, ...] | None
+
+
+def _networking(
+    node: YamlNode, name: str, layers: Sequence[Fields], fields: Fields, around: FileContext
+) -> _Networking:
+    attached = attachments(fields.get("networks"), name, around.networks)
+    is_on_host = any(around.networks[attachment.network].name == "host" for attachment in attached)
+    declared = ports([layer.get("ports") for layer in layers])
+    # Compose publishes nothing with `network_mode: host`.
+    has_host_mode = is_on_host and node.report.compose and attached[0].network == HOST_MODE
+    return _Networking(
+        attachments=attached,
+        declared_ports=declared,
+        published_ports=() if has_host_mode else declared,
+        host_ports=declared if is_on_host and "ports" in fields else None,
+    )
+
+
+def _check_endpoint_mode(mode: str | None, published: Sequence[Port], fields: Fields) -> None:
+    if mode == "dnsrr" and any(port.mode == "ingress" for port in published):
+        fields["ports"].problem(
+            "Swarm cannot publish ports through its mesh with endpoint_mode dnsrr; write mode: "
+            "host for each port, or endpoint_mode: vip"
+        )
 
 
 def _build(
