@@ -91,36 +91,54 @@ def _https_warnings(service: Service, spec: StackSpec, plain: set[int]) -> Itera
 
 
 def _address_warnings(service: Service, spec: StackSpec, named: set[int]) -> Iterator[str]:
-    text = settings_of(service, spec)
-    published = {port.published for port in service.ports}
-    for key, value in service.environment.items():
-        url = _LOCAL_URL.fullmatch(value)
-        port = int(url[1] or 80) if url else 0
-        if port in published | named or (named and port == 80):
-            address = "${CLOUDLET_URL}" if named else f"http://${{ENTRY_ADDRESS}}:{port}"
-            yield (
-                f"{key} leads to localhost, where a browser does not find the lab; if it is the "
-                f"application's public address, write {address}"
-            )
-    if published and not named and _OWN_ADDRESS.search(text):
+    """Warns of addresses that work only on one machine. The ``named`` ports have a hostname."""
+    yield from _localhost_url_warnings(service, named)
+    if service.ports and not named and _OWN_ADDRESS.search(settings_of(service, spec)):
         yield (
             "published ports arrive at a different address than that of the container's host name; "
             f"if the service listens at that one, let it listen at {_EVERY_ADDRESS}"
         )
     if is_on_host(service, spec):
-        for other in spec.services.values():
-            if any(calls_localhost(text, port.published) for port in other.ports):
-                yield (
-                    f"{other.name} may publish its ports on a different phone; write "
-                    "${ENTRY_ADDRESS} instead of localhost"
-                )
+        yield from _localhost_call_warnings(service, spec)
     elif any(address == "host-gateway" for _, address in service.extra_hosts):
-        for other in spec.services.values():
-            if is_on_host(other, spec):
-                yield (
-                    f"host-gateway may be a different phone than that of {other.name}; give both "
-                    "services a constraint for the ingress phone under deploy.placement"
-                )
+        yield from _host_gateway_warnings(spec)
+
+
+def _localhost_url_warnings(service: Service, named: set[int]) -> Iterator[str]:
+    """Warns of each variable that seems to give browsers the service's own URL at localhost."""
+    browser_ports = [port.published for port in service.ports]
+    if named:
+        browser_ports += [*named, 80]
+    for key, value in service.environment.items():
+        url = _LOCAL_URL.fullmatch(value)
+        if not url:
+            continue
+        port = int(url[1] or 80)
+        if port in browser_ports:
+            address = "${CLOUDLET_URL}" if named else f"http://${{ENTRY_ADDRESS}}:{port}"
+            yield (
+                f"{key} leads to localhost, where a browser does not find the lab; if it is the "
+                f"application's public address, write {address}"
+            )
+
+
+def _localhost_call_warnings(service: Service, spec: StackSpec) -> Iterator[str]:
+    settings = settings_of(service, spec)
+    for other in spec.services.values():
+        if any(calls_localhost(settings, port.published) for port in other.ports):
+            yield (
+                f"{other.name} may publish its ports on a different phone; write "
+                "${ENTRY_ADDRESS} instead of localhost"
+            )
+
+
+def _host_gateway_warnings(spec: StackSpec) -> Iterator[str]:
+    for other in spec.services.values():
+        if is_on_host(other, spec):
+            yield (
+                f"host-gateway may be a different phone than that of {other.name}; give both "
+                "services a constraint for the ingress phone under deploy.placement"
+            )
 
 
 def _docker_warnings(service: Service, spec: StackSpec, named: set[int]) -> Iterator[str]:
