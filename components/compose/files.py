@@ -13,7 +13,7 @@ from .identifiers import NAMESPACE_LABEL, check_content_name, external_name, own
 from .model import Content, FileReference
 from .node import Fields, YamlNode, no_such
 from .prefixes import BEGINS_WITH, missing_prefix, warn_of_address
-from .report import as_secret
+from .report import VARIABLE_PLACES, as_secret
 from .substitution import Text
 
 Kind = Literal["secret", "config"]
@@ -127,8 +127,8 @@ def _data(node: YamlNode, source: str, variables: Mapping[str, str], read: Read)
     value = variables.get(node.name())
     if value is None:
         node.problem(
-            f"variable {node.shown} is not defined; write it under the stack's variables or in "
-            f"the .env of a compose: folder, or {as_secret(_plain_name(node))}"
+            f"variable {node.shown} is not defined; write it {VARIABLE_PLACES}, or "
+            f"{as_secret(_plain_name(node))}"
         )
         return None
     return value.encode()

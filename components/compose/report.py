@@ -56,6 +56,9 @@ def use_compose() -> str:
     )
 
 
+VARIABLE_PLACES = "under the stack's variables or in the .env of a compose: folder"
+
+
 def as_secret(name: str) -> str:
     """Returns advice with the command that stores the variable ``name`` as a secret."""
     advice = by_form(
@@ -178,8 +181,8 @@ class Report:
             what, them = f"variables {_list(names)} have", "them"
         plain = "; write $$ for a plain $" if any(self.unset.values()) else ""
         return (
-            f"{self.source}: {what} no value, so cloudlet leaves {them} out; write {them} under "
-            f'the stack\'s variables or in the .env of a compose: folder, "" for an empty one, or '
+            f"{self.source}: {what} no value, so cloudlet leaves {them} out; write {them} "
+            f'{VARIABLE_PLACES}, "" for an empty one, or '
             f"{as_secret(names[0] if len(names) == 1 else 'NAME')}{plain}"
         )
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from . import origin
 from .interpolate import Missing, TemplateError
-from .report import Report, as_secret, join
+from .report import VARIABLE_PLACES, Report, as_secret, join
 from .yaml_text import Value
 
 
@@ -103,7 +103,6 @@ def _undefined(missing: Missing, further: int) -> str:
     reason = f" ({missing.message})" if missing.message else ""
     more = f" ({further} more place{'s use' if further > 1 else ' uses'} it)" if further else ""
     return (
-        f"variable {name} {what}{reason}{more}; write it under the stack's variables or in the "
-        f".env of a compose: folder, give a default here, as in ${{{name}:-…}}, or "
-        f"{as_secret(name)}"
+        f"variable {name} {what}{reason}{more}; write it {VARIABLE_PLACES}, give a default here, "
+        f"as in ${{{name}:-…}}, or {as_secret(name)}"
     )
