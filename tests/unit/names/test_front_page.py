@@ -46,8 +46,9 @@ def test_the_simulated_lab_links_to_its_phone_for_a_port_that_it_does_not_forwar
 
 def test_ports_of_other_protocols_and_port_ranges_get_no_link(tmp_path):
     ports = ["21:21", "445:445", "21100-21110:21100-21110", "8001-8002:8001-8002"]
-    more = f"  files: {{image: a, ports: {ports}}}\n"
-    page = read(tmp_path, more=more, names={"notes": "notes_web:80"}).names.site.page
+    (tmp_path / "files.yml").write_text(f"services: {{ftp: {{image: a, ports: {ports}}}}}")
+    stacks = {name: {"file": f"{name}.yml"} for name in ("wiki", "notes", "files")}
+    page = read(tmp_path, stacks=stacks).names.site.page
     assert {*re.findall(r"10.0.0.1:(21\d*|445|800[12])/", page)} == {"8001", "8002"}
 
 
