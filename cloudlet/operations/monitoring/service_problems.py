@@ -160,64 +160,111 @@ def _fault(
     recorded: RecordedState,
     failures: Sequence[TaskFailure],
 ) -> tuple[str, str] | None:
-    replicas = recorded.replicas.get(service.name, 0)
-    foreign = is_foreign(service, recorded)
-    apply = _ELSEWHERE if foreign else f"and run `{hint('refresh up')}`"
-    logs = f"`{hint('logs', service=service.name)}` shows what it prints"
-    fix = f"{logs}. Remove the cause{'' if foreign else ','} {apply}"
-    if service.rollback_failed and not foreign:
+    """Returns the kind and the description of the service's problem, if it has one."""
+    if _is_in_crash_loop(service, failures):
+        last = failures[-1]
+        return "service-restarts", (
+            f"keeps restarting: {len(failures)} tasks failed, the last one on {last.phone} "
+            f"with: {last.error}; {_remedy(service, recorded)}"
+        )
+    deployed_replicas = recorded.replicas.get(service.name, 0)
+    if service.wanted < deployed_replicas and not service.job:
+        return "service-scaled-down", (
+            f"was scaled down from {deployed_replicas} to {service.wanted} tasks; "
+            f"`{hint('refresh up')}` scales it back"
+        )
+    if service.resting and failures and _is_last_run(failures[-1], service, running):
+        error = failures[-1].error
+        return "job-failed", (
+            f"waits for its restart after it failed: {error}; {_remedy(service, recorded)}"
+        )
+    if _has_its_tasks(service):
+        return None
+    reason = _why_no_phone_fits(service, running, recorded)
+    if not reason:
+        reason = _why_a_task_does_not_run(service, running, recorded, failures)
+    return "service-lacks-tasks", f"runs {service.running} of {service.wanted} tasks: {reason}"
+
+
+def _is_in_crash_loop(service: SwarmService, failures: Sequence[TaskFailure]) -> bool:
+    if service.given_up or service.ended:
+        return False
+    return keeps_restarting(failures, service.wanted)
+
+
+def _has_its_tasks(service: SwarmService) -> bool:
+    if service.running >= service.wanted:
+        return True
+    # A job may run fewer tasks at a time than its total.
+    return service.job and service.running > service.ended
+
+
+def _why_no_phone_fits(
+    service: SwarmService, running: SwarmSnapshot, recorded: RecordedState
+) -> str:
+    """Returns why Swarm cannot place a task, and what to do; empty if no task waits for a phone."""
+    deployed_replicas = recorded.replicas.get(service.name, 0)
+    # Swarm's error names only the guard port, which blocks a second writer of the volume.
+    is_kept_off_volume = service.writes_volume and "already in use" in service.waiting
+    if is_kept_off_volume and 0 < deployed_replicas < service.wanted:
+        return (
+            f"somebody scaled it up from {deployed_replicas}, but a volume has only one writer; "
+            f"`{hint('refresh up')}` scales it back"
+        )
+    if phones := _needed_phones_that_are_down(service, running):
+        names = " or ".join(phones)
+        needs = f"its data is on {names}" if service.local_volumes else f"it needs {names}"
+        return (
+            f"no phone can take a task: {needs}, which is down. The task starts when that phone "
+            "is back"
+        )
+    if service.waiting:
+        how = _ELSEWHERE if is_foreign(service, recorded) else f"and run `{hint('refresh up')}`"
+        return (
+            f"no phone can take a task: {service.waiting}; start the phone that it needs, or "
+            f"change its placement or resources {how}"
+        )
+    return ""
+
+
+def _why_a_task_does_not_run(
+    service: SwarmService,
+    running: SwarmSnapshot,
+    recorded: RecordedState,
+    failures: Sequence[TaskFailure],
+) -> str:
+    """Returns why a task does not run although it has got a phone, and what to do."""
+    error = service.error
+    if not error and failures:
+        error = failures[-1].error
+    if service.given_up:
+        # A task that lost its phone has ended without an error.
+        end = f"failed with: {error}; {_logs_advice(service)}" if error else "was stopped"
+        restart = hint("restart", service=service.name)
+        return f"its last task {end}. Swarm does not start it again, but `{restart}` does"
+    if error:
+        return f"its last task failed with: {error}; {_remedy(service, recorded)}"
+    states = sorted({task.state for task in running.of(service.name) if task.state != "running"})
+    detail = f"a task is in the state {' or '.join(states)}; " if states else ""
+    return f"{detail}if this does not change, {_remedy(service, recorded)}"
+
+
+def _remedy(service: SwarmService, recorded: RecordedState) -> str:
+    """Returns what to do about a service whose tasks fail."""
+    logs = _logs_advice(service)
+    if is_foreign(service, recorded):
+        return f"{logs}. Remove the cause {_ELSEWHERE}"
+    if service.rollback_failed:
         # A plain `up` would send the failed version again.
         restore = hint("restore", file="<file>", volumes=service.stack)
-        fix = (
+        return (
             f"{logs}. Its last update failed, and the old version did not start either, perhaps "
             "because the new one has changed the data. If you have a backup from before the "
             f"update, `{restore}` brings the old data back. Or correct the new version, and run "
             f"`{hint('up')}`"
         )
-    if not service.given_up and not service.ended and keeps_restarting(failures, service.wanted):
-        return "service-restarts", (
-            f"keeps restarting: {len(failures)} tasks failed, the last one on {failures[-1].phone} "
-            f"with: {failures[-1].error}; {fix}"
-        )
-    if service.wanted < replicas and not service.job:
-        return "service-scaled-down", (
-            f"was scaled down from {replicas} to {service.wanted} tasks; `{hint('refresh up')}` "
-            "scales it back"
-        )
-    if service.resting and failures and _is_last_run(failures[-1], service, running):
-        return "job-failed", f"waits for its restart after it failed: {failures[-1].error}; {fix}"
-    # A job may run fewer tasks at a time than its total.
-    if service.running >= service.wanted or (service.job and service.running > service.ended):
-        return None
-    error = service.error or (failures[-1].error if failures else "")
-    # Swarm's error names only the guard port, which blocks a second writer of the volume.
-    is_kept_off_volume = service.writes_volume and "already in use" in service.waiting
-    if is_kept_off_volume and 0 < replicas < service.wanted:
-        why = (
-            f"somebody scaled it up from {replicas}, but a volume has only one writer; "
-            f"`{hint('refresh up')}` scales it back"
-        )
-    elif phones := _needed_phones_that_are_down(service, running):
-        names = " or ".join(phones)
-        needs = f"its data is on {names}" if service.local_volumes else f"it needs {names}"
-        why = (
-            f"no phone can take a task: {needs}, which is down. The task starts when that phone "
-            "is back"
-        )
-    elif service.waiting:
-        why = (
-            f"no phone can take a task: {service.waiting}; start the phone that it needs, or "
-            f"change its placement or resources {apply}"
-        )
-    elif service.given_up:
-        # A task that lost its phone has ended without an error.
-        end = f"failed with: {error}; {logs}" if error else "was stopped"
-        again = hint("restart", service=service.name)
-        why = f"its last task {end}. Swarm does not start it again, but `{again}` does"
-    elif error:
-        why = f"its last task failed with: {error}; {fix}"
-    else:
-        states = {task.state for task in running.of(service.name)} - {"running"}
-        detail = f"a task is in the state {' or '.join(sorted(states))}; " if states else ""
-        why = f"{detail}if this does not change, {fix}"
-    return "service-lacks-tasks", f"runs {service.running} of {service.wanted} tasks: {why}"
+    return f"{logs}. Remove the cause, and run `{hint('refresh up')}`"
+
+
+def _logs_advice(service: SwarmService) -> str:
+    return f"`{hint('logs', service=service.name)}` shows what it prints"
