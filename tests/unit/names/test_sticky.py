@@ -83,3 +83,27 @@ def test_a_client_keeps_its_replica_by_cookie_or_else_by_address(caddy, tmp_path
         for client, it in first.items():
             assert ask(client)["Replica"] == it["Replica"]
             assert ask(99, it["Set-Cookie"].partition(";")[0])["Replica"] == it["Replica"]
+
+
+@pytest.mark.parametrize("is_public", [False, True])
+def test_a_client_leaves_a_dead_replica_that_is_still_in_dns(caddy, tmp_path, is_public):
+    def ask(cookie=""):
+        with closing(http.client.HTTPConnection("127.0.0.1", port, 30)) as connection:
+            headers = {"X-Forwarded-For": "127.0.1.1", "Cookie": cookie}
+            connection.request("GET", "/", headers=headers)
+            return connection.getresponse().headers
+
+    one = HTTPServer((REPLICAS[0], 0), Replica)
+    other = HTTPServer((REPLICAS[1], one.server_port), Replica)
+    servers = {server.server_address[0]: server for server in (one, other)}
+    with (
+        loopback.serving(one) as upstream,
+        loopback.serving(other),
+        proxy(caddy, tmp_path, upstream, is_public=is_public) as port,
+    ):
+        first = ask()
+        dead = servers.pop(first["Replica"])
+        dead.shutdown()
+        dead.server_close()
+        assert ask(first["Set-Cookie"].partition(";")[0])["Replica"] in servers
+        assert ask()["Replica"] in servers
