@@ -17,7 +17,27 @@ def open_session(transport: paramiko.Transport, seconds: float) -> paramiko.Chan
     """Wraps ``transport.open_session``, so that the channel sends nothing after it has closed."""
     channel = transport.open_session(timeout=seconds)
     channel.transport = cast(paramiko.Transport, _UntilClosed(transport))
+    # paramiko creates the channel itself, and has no hook for its class.
+    channel.__class__ = _Channel
     return channel
+
+
+class _Channel(paramiko.Channel):
+    def makefile(self, *params: Any) -> paramiko.ChannelFile:
+        if params == ("rb",):
+            return _Reader(self, "rb")
+        return super().makefile(*params)
+
+
+class _Reader(paramiko.ChannelFile):
+    """A file that has nothing to flush.
+
+    paramiko flushes each file in its finalizer. The error of a timeout keeps the file in a
+    reference cycle, where its write buffer may be closed first. Python then prints a traceback.
+    """
+
+    def flush(self) -> None:
+        pass
 
 
 class _UntilClosed:
