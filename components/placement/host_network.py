@@ -56,7 +56,7 @@ def with_notes(stacks: Mapping[str, StackSpec]) -> dict[str, StackSpec]:
 
 
 def warnings(stacks: Mapping[str, StackSpec]) -> Iterator[str]:
-    """Yields a warning for each service in the host network whose ports are missing or mapped."""
+    """Yields a warning for each service in the host network whose ports cannot work as written."""
     for spec, service in services_by_name(stacks).values():
         key = f"stacks.{spec.name}: services.{service.name}"
         may_listen = not service.schedule and not service.stopped
@@ -66,6 +66,12 @@ def warnings(stacks: Mapping[str, StackSpec]) -> Iterator[str]:
                 "firewall blocks every client; write the ports on which it listens, as in ports: "
                 "[8123], with 1900/udp and 5353/udp if it discovers devices, or ports: [] if it "
                 "needs none"
+            )
+        # Only a warning, because a server with SO_REUSEPORT can share its port.
+        if service.host_ports and service.update.order == "start-first":
+            yield (
+                f"{key}.deploy.update_config.order: in the phone's own network, a new task finds "
+                "its ports taken by the old one; write stop-first"
             )
         for port in service.host_ports or ():
             if port.published not in (None, port.target):

@@ -51,6 +51,7 @@ def place(
     """
     if ingress.routing == "mesh":
         stacks = {name: keep_connections(stack) for name, stack in stacks.items()}
+    stacks = {name: _free_host_ports_first(stack) for name, stack in stacks.items()}
     services = _by_swarm_name(stacks)
     for name, service in services.items():
         placed = service
@@ -62,6 +63,32 @@ def place(
     return add_guards(_with_services(stacks, services), reserved_ports)
 
 
+def _free_host_ports_first(stack: StackSpec) -> StackSpec:
+    """Replaces ``start-first`` for each service with a fixed host port. On the same phone, the new
+    task would wait forever for the old task's port."""
+    services, notes = dict(stack.services), list(stack.notes)
+    for key, service in stack.services.items():
+        if storage.has_host_port(service) and _starts_first(service):
+            services[key] = _stop_first(service)
+            notes.append(
+                f"stacks.{stack.name}: services.{key}: uses order: stop-first instead of "
+                "start-first, because its old and its new task cannot share a port with mode: host"
+            )
+    return replace(stack, services=services, notes=tuple(notes))
+
+
+def _starts_first(service: Service) -> bool:
+    return "start-first" in (service.update.order, service.rollback.order)
+
+
+def _stop_first(service: Service) -> Service:
+    return replace(
+        service,
+        update=replace(service.update, order="stop-first"),
+        rollback=replace(service.rollback, order="stop-first"),
+    )
+
+
 # Step 1: with `routing: host`, a service with ports runs where the requests arrive.
 
 
@@ -69,13 +96,8 @@ def _route_on_host(service: Service, ingress: Ingress) -> Service:
     service = replace(service, endpoint_mode="dnsrr")
     if not service.ports:
         return service
-    service = replace(
-        service,
-        ports=tuple(replace(port, mode="host") for port in service.ports),
-        # The old and the new task need the same port.
-        update=replace(service.update, order="stop-first"),
-        rollback=replace(service.rollback, order="stop-first"),
-    )
+    ports = tuple(replace(port, mode="host") for port in service.ports)
+    service = _stop_first(replace(service, ports=ports))
     if service.mode != "replicated":
         return service
     if not ingress.entry_moves or not service.replicas or mounts_volume(service):
@@ -156,8 +178,7 @@ def wants_one_writer(service: Service) -> bool:
 def tasks_overlap(service: Service) -> bool:
     """Returns whether the compose file requests two tasks on one phone. The second would never
     start if cloudlet added a host port to keep tasks apart (a guard port)."""
-    orders = (service.update.order, service.rollback.order)
-    return storage.shares_a_phone(service) or "start-first" in orders
+    return storage.shares_a_phone(service) or _starts_first(service)
 
 
 def _free_port(service: str, taken: Container[int]) -> int:

@@ -3,6 +3,7 @@
 import pulumi
 import pytest
 
+from components.placement import pipeline
 from components.services.fingerprints import spec_digest
 from tests.unit.home_lab import on_phones, read, spec_of, warned, web_of
 
@@ -102,3 +103,33 @@ def test_the_plan_warns_of_a_port_on_which_a_task_cannot_listen(tmp_path, keys, 
 def test_an_undeclared_network_host_leads_to_the_network_mode(tmp_path):
     with pytest.raises(pulumi.RunError, match=f"write {HOST}"):
         read(tmp_path, "networks: [host]")
+
+
+START_FIRST = "deploy: {update_config: {order: start-first}, rollback_config: {order: start-first}}"
+
+
+def test_start_first_in_the_phones_own_network_is_a_warning(tmp_path):
+    assert "write stop-first" in warned(read(tmp_path, f"{HOST}, ports: [8123], {START_FIRST}"))
+    assert "stop-first" not in warned(read(tmp_path, f"{HOST}, ports: [], {START_FIRST}"))
+
+
+@pytest.mark.parametrize("key", ["file", "compose"])
+@pytest.mark.parametrize("routing", ["mesh", "host"])
+def test_the_old_task_frees_its_host_port_first_and_that_restarts_nothing(
+    tmp_path, monkeypatch, routing, key
+):
+    web = f"ports: [{{published: 8000, target: 80, mode: host}}], {START_FIRST}"
+    lab = read(tmp_path, web, routing=routing, key=key)
+    spec = spec_of(lab)
+    assert "start-first" not in str(spec)
+    assert any("uses order: stop-first" in note for note in lab.stacks["app"].notes)
+    monkeypatch.setattr(pipeline, "_stop_first", lambda service: service)
+    as_written = spec_of(read(tmp_path, web, routing=routing, key=key))
+    for part in ("TaskTemplate", "EndpointSpec"):
+        assert spec[part] == as_written[part]
+
+
+@pytest.mark.parametrize("port", ["'8000:80'", "{target: 80, mode: host}"])
+def test_start_first_stays_where_two_tasks_can_publish_the_port(tmp_path, port):
+    spec = spec_of(read(tmp_path, f"ports: [{port}], {START_FIRST}", routing="mesh", key="file"))
+    assert spec["UpdateConfig"]["Order"] == "start-first"
