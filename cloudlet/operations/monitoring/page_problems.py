@@ -32,6 +32,14 @@ CONNECT_TIMEOUT_SECONDS = 5.0
 READ_TIMEOUT_SECONDS = 15.0
 _TIMED_OUT = "no answer in time"
 _NO_MANAGER = "no manager answers"
+# What the proxy, a published port, and a relay through SSH answer if a task's port is closed.
+_NOBODY_LISTENS = (
+    "it reports the error 502",
+    "connection refused",
+    "connection reset by peer",
+    "remote end closed connection without response",
+)
+_MUST_LISTEN = "must listen on 0.0.0.0, not on 127.0.0.1, at the port to which this address leads"
 
 
 def probe_pages(lab: DeployedLab) -> dict[str, str]:
@@ -63,17 +71,27 @@ def of_pages(
             text = f'cloudlet cannot check the page "{title}" at {pages[title]}, because {fault}'
             yield Problem(kind="page-silent", subject=title, message=text)
         elif fault:
-            advice = (
-                f"`{hint('logs', service=services[title])}` shows what its service prints, and "
-                f"`{hint('restart', service=services[title])}` restarts it"
-                if title in services
-                else f"`{hint('ps')}` shows whether its service runs"
-            )
-            phones = {*map(running.phone_of, running.of(services.get(title, "")))}
-            if phones and phones <= {*off}:
-                advice = f"its service is on {' and '.join(sorted(phones))}"
+            advice = _advice(fault, services.get(title, ""), running, off)
             text = f'the page "{title}" does not answer at {pages[title]}: {fault}; {advice}'
             yield Problem(kind="page-silent", subject=title, message=text)
+
+
+def _advice(fault: str, service: str, running: SwarmSnapshot, off: Collection[str]) -> str:
+    """Returns what to do about a page's ``fault``. ``service`` is empty if it is not known."""
+    if not service:
+        advice = f"`{hint('ps')}` shows whether its service runs"
+        return f"{advice}. If so, it {_MUST_LISTEN}" if fault in _NOBODY_LISTENS else advice
+    tasks = running.of(service)
+    phones = sorted({running.phone_of(task) for task in tasks})
+    if phones and all(phone in off for phone in phones):
+        return f"its service is on {' and '.join(phones)}"
+    advice = (
+        f"`{hint('logs', service=service)}` shows what its service prints, and "
+        f"`{hint('restart', service=service)}` restarts it"
+    )
+    if fault in _NOBODY_LISTENS and any(task.state == "running" for task in tasks):
+        return f"{service} runs, but {_MUST_LISTEN}. {advice}"
+    return advice
 
 
 def _fault(lab: DeployedLab, address: str) -> str:

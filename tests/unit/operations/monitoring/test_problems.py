@@ -265,6 +265,15 @@ def test_a_page_that_no_manager_can_ask_is_not_blamed() -> None:
     assert problem.message.startswith('cloudlet cannot check the page "The shop"')
 
 
+@pytest.mark.parametrize("labels", [{}, {"cloudlet.page.80": "Shop"}], ids=["hostname", "port"])
+@pytest.mark.parametrize("status", [500, 502])
+def test_a_server_that_runs_but_cannot_be_reached_is_told_where_to_listen(labels, status) -> None:
+    web = service("shop_web", Labels=labels)
+    faults = {"Shop": f"it reports the error {status}"}
+    (problem,) = page_problems.of_pages({"Shop": "url"}, faults, swarm([web], [task(web)]))
+    assert ("must listen on 0.0.0.0" in problem.message) is (status == 502)
+
+
 def test_a_closed_page_is_named_with_the_service_to_look_at() -> None:
     web = service("shop_web", Labels={"cloudlet.page.80": "The shop"})
     with socket.socket() as closed:
