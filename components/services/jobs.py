@@ -95,8 +95,7 @@ def state_of(
     except (ValueError, KeyError):
         # Somebody has edited the labels. The job counts as overdue, and `refresh up` repairs it.
         schedule, due = Schedule(cron=schedule.cron), 0
-    is_guarded = GUARDED_LABEL in spec["Labels"]
-    last = _run(max(tasks, key=created_at), down, is_guarded=is_guarded) if tasks else None
+    last = _last_run(spec, tasks, down)
     results = _recorded(spec)
     if last and last.has_ended and all(it.label != last.label for it in results):
         results = [last, *results][:_KEPT_RESULTS]
@@ -110,6 +109,19 @@ def state_of(
         results=results,
         needs=[it.partition(":")[0] for it in spec["Labels"].get(NEEDS_LABEL, "").split()],
     )
+
+
+def _last_run(
+    spec: ServiceSpec, tasks: Sequence[TaskObject], down: Collection[str]
+) -> JobRun | None:
+    """Returns the newest run that has a task, but no earlier run that has ended. Swarm keeps the
+    tasks of those even when it removes that of the last run."""
+    is_guarded = GUARDED_LABEL in spec["Labels"]
+    for task in sorted(tasks, key=created_at, reverse=True):
+        run = _run(task, down, is_guarded=is_guarded)
+        if not run.has_ended or run.label == str(last_run_time(spec)):
+            return run
+    return None
 
 
 def _recorded(spec: ServiceSpec) -> list[JobRun]:

@@ -113,6 +113,14 @@ def test_the_preview_refuses_a_wrong_schedule(tmp_path, written, words):
         read(tmp_path, f"x-cloudlet-schedule: {written}")
 
 
+def test_the_task_of_an_earlier_run_hides_no_later_result(tmp_path):
+    earlier = run_of(deployed(tmp_path, ran_ago=86400), "complete")
+    spec = deployed(tmp_path)["Spec"]
+    spec["Labels"]["cloudlet.schedule.results"] = f"{NOW:.0f}:timeout"
+    state = jobs.state_of(spec, [earlier])
+    assert [run.error for run in state.results] == ["it exceeded its timeout"]
+
+
 def test_a_job_with_no_replicas_is_said_to_run_all_the_same(tmp_path):
     assert "does not pause" in warned(read(tmp_path, f"{HOURLY}, deploy: {{replicas: 0}}"))
     assert "does not pause" not in warned(read(tmp_path, HOURLY, stack={"stopped": True}))
