@@ -41,14 +41,21 @@ def unmanaged_users(host: Host, volume: str) -> list[str]:
 
 
 def tasks(host: Host) -> list[tuple[int, str, str]]:
-    """Returns creation time, service and image of each task's container, even a stopped one."""
+    """Returns creation time, service and image of each task's container. A stopped one counts only
+    if its service does not run on the phone, because it may be that of a failed update."""
     with engine(host) as client:
-        return [
-            (it["Created"], it["Labels"][_SERVICE_LABEL], it["Image"])
-            for it in client.get("/containers/json", all=True)
-            # Docker shows only the id of an image that has lost its name.
-            if _SERVICE_LABEL in it["Labels"] and not it["Image"].startswith("sha256:")
-        ]
+        listed = client.get("/containers/json", all=True)
+    containers = [it for it in listed if _SERVICE_LABEL in it["Labels"]]
+    running = {it["Labels"][_SERVICE_LABEL] for it in containers if it["State"] == "running"}
+    found: list[tuple[int, str, str]] = []
+    for container in containers:
+        service = container["Labels"][_SERVICE_LABEL]
+        if service in running and container["State"] != "running":
+            continue
+        # Docker shows only the id of an image that has lost its name.
+        if not container["Image"].startswith("sha256:"):
+            found.append((container["Created"], service, container["Image"]))
+    return found
 
 
 def stack_of(host: Host, volume: str) -> str:

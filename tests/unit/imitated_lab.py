@@ -188,6 +188,7 @@ class Machine:
                 "Labels": {SERVICE_LABEL: name},
                 "Image": image,
                 "Created": 0,
+                "State": "running",
                 "Mounts": [{"Name": volume}],
             }
             for name, (image, volume) in self.lab.tasks.items()

@@ -119,7 +119,7 @@ class ScriptedMachine(Machine):
     def _containers(self):
         return [
             {"Id": name, "Labels": {SERVICE_LABEL: name}, "Image": image, "Created": 0}
-            | {"Mounts": [{"Name": it} for it in self.lab.mounts(name)]}
+            | {"State": "running", "Mounts": [{"Name": it} for it in self.lab.mounts(name)]}
             for name, (image, volume) in self.lab.tasks.items()
             if self.phone in self.lab.labels[volume]
         ]
