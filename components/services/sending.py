@@ -8,7 +8,7 @@ from components.remote.engine_api import Engine, EngineError, auth_headers
 from components.remote.swarm_api import CONFLICT_PAUSES, inspect_service
 from components.remote.swarm_objects import ModeSpec, ServiceObject, ServiceSpec
 
-from . import disks, job_runs, jobs
+from . import disks, job_runs, jobs, task_history
 from .docker_spec import constraints_of
 from .drift import changed_keys
 
@@ -20,6 +20,8 @@ def update_service(manager: Engine, service: str, spec: ServiceSpec, login: str)
     """
     for is_last in attempts(CONFLICT_PAUSES):
         running = inspect_service(manager, service)
+        if task_history.clear_before_start(manager, running["Spec"]):
+            running = inspect_service(manager, service)
         # `docker service update --force` increases this number. Keep it, because another number
         # restarts all tasks.
         forced = running["Spec"]["TaskTemplate"].get("ForceUpdate", 0)

@@ -31,19 +31,23 @@ def drop(manager: Engine, service: str) -> None:
     update_spec(manager, f"/services/{service}", lambda _spec: None, even_unchanged=True)
 
 
-def clear_before_start(manager: Engine, stopped: ServiceSpec) -> None:
-    """Removes the old tasks that could keep a stopped service from starting.
+def clear_before_start(manager: Engine, stopped: ServiceSpec) -> bool:
+    """Removes the old tasks that could keep a stopped service from starting. Returns whether
+    it has updated the service for that.
 
     An old task that Swarm would not restart counts as its replica. If it has the spec with which
     the service starts, as after a rollback, Swarm starts no task.
     """
     if not _may_be_blocked(stopped):
-        return
+        return False
+    has_updated = False
     for _ in poll(_CLEAR_TIMEOUT_SECONDS, every=0.5):
         tasks = manager.get("/tasks", filters={"service": [stopped["Name"]]})
         if not any(map(_is_old, tasks)):
-            return
+            break
         drop(manager, stopped["Name"])
+        has_updated = True
+    return has_updated
 
 
 def _is_old(task: TaskObject) -> bool:

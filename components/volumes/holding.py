@@ -11,9 +11,9 @@ from functools import partial
 from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import Host
-from components.remote.swarm_api import update_spec
+from components.remote.swarm_api import inspect_service, update_spec
 from components.remote.swarm_objects import ServiceSpec
-from components.services import holds
+from components.services import holds, task_history
 from components.services.holds import Hold
 
 from . import image_records, in_swarm
@@ -81,4 +81,5 @@ def release(manager: Engine, service: str) -> None:
         for reason in _ENDED_BY_ADMISSION:
             holds.end(spec, reason)
 
+    task_history.clear_before_start(manager, inspect_service(manager, service)["Spec"])
     update_spec(manager, f"/services/{service}", change)

@@ -13,7 +13,7 @@ from components.remote.engine_api import Engine, suppress_status
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id, update_node, update_spec
 from components.remote.swarm_objects import NodeSpec, ServiceSpec
-from components.services import holds
+from components.services import holds, task_history
 from components.services.disk_marks import mounts_of
 from components.services.docker_spec import constraints_of, set_constraints
 from components.services.holds import Hold
@@ -104,6 +104,7 @@ def resume(
     for name, spec in sorted(services_of(manager, volumes).items()):
         before = holds.of(spec)
         if hold in before:
+            task_history.clear_before_start(manager, spec)
             update_spec(manager, f"/services/{name}", change)
         if before == [hold]:
             started.append(name)

@@ -15,10 +15,10 @@ from components.images.image_lock import Lock, Locked, find
 from components.images.update_record import Versions
 from components.remote.engine_api import Engine, EngineError, engine
 from components.remote.swarm_api import inspect_service, name_of, nodes_by_id, update_spec
-from components.services import holds, job_runs, one_time, stopping, updating
+from components.services import holds, job_runs, one_time, stopping, task_history, updating
 from components.services.convergence import assess
 from components.services.holds import Hold
-from components.services.task_records import tasks_by_service
+from components.services.task_records import last_of_each, tasks_by_service
 from components.services.verdict import PULL_TIMEOUT_SECONDS
 from components.volumes import in_swarm
 
@@ -49,7 +49,7 @@ def read(manager: Engine) -> dict[str, RunningService]:
         container = spec["TaskTemplate"]["ContainerSpec"]
         tasks = all_tasks[service["ID"]]
         progress = assess(service, tasks)
-        phones = {nodes.get(task.get("NodeID", "")) for task in tasks}
+        phones = {nodes.get(task.get("NodeID", "")) for task in last_of_each(tasks)}
         for mount in container.get("Mounts") or ():
             phones.update(homes.get(mount.get("Source", ""), ()))
         has_ended = one_time.is_kept_ended(service) or 0 < progress.ended == progress.desired
@@ -101,6 +101,7 @@ def resume(manager: Engine, stack: str, versions: Versions) -> None:
     """Sets the image versions of the stack's services, and starts those stopped by :func:`stop`."""
     for name in (name for name, it in read(manager).items() if it.stack == stack):
         image = versions[name].reference() if name in versions else ""
+        task_history.clear_before_start(manager, inspect_service(manager, name)["Spec"])
         update_spec(manager, f"/services/{name}", partial(updating.resume, image=image))
 
 
