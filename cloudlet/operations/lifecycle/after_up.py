@@ -16,7 +16,7 @@ from cloudlet.operations.labs import RecordedLab, open_without_secrets
 from cloudlet.operations.monitoring import service_problems, task_reports
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.recorded import RecordedState
-from cloudlet.operations.services import running
+from cloudlet.operations.services import failed_tasks, running
 from cloudlet.toolchain import terminal
 from cloudlet.toolchain.layout import current_layout
 from components.project.hints import hint
@@ -96,6 +96,7 @@ def warnings(lab: RecordedLab) -> list[str]:
             return []
         # Only the phones have the tasks' errors, and a healthy lab should not wait for them.
         failures = task_reports.failures(task_reports.collect(lab.hosts, found))
+        found = failed_tasks.with_causes(lab.hosts, found, failed_tasks.newest(found))
         lines = [it.message for it in service_problems.of_services(found, lab.recorded, failures)]
     except OperationError as error:
         return _unchecked(error)

@@ -11,7 +11,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab, RecordedLab
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.recorded import RecordedState, not_up
-from cloudlet.operations.services import foreign, running
+from cloudlet.operations.services import failed_tasks, foreign, running
 from cloudlet.operations.services.running import SwarmSnapshot
 from cloudlet.operations.updates.problems import unfinished
 from cloudlet.operations.volumes import copies, doubts, standbys
@@ -100,7 +100,8 @@ def _swarm(lab: DeployedLab) -> tuple[SwarmSnapshot | None, Mapping[str, TaskRep
         _, found = running.ask_manager(lab.managers, status.SLOW_TIMEOUT_SECONDS)
     except OperationError:
         return None, {}
-    return found, task_reports.collect(lab.hosts, found)
+    reports = in_background(partial(task_reports.collect, lab.hosts, found))
+    return failed_tasks.with_causes(lab.hosts, found, failed_tasks.newest(found)), reports()
 
 
 def _phones(seen: HealthReport) -> Iterable[Problem]:

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from cloudlet.operations.problems import Problem
+from cloudlet.operations.services import failed_tasks
 from cloudlet.operations.services.running import SwarmSnapshot
 from components.project.hints import hint
 from components.project.spans import format_duration
@@ -20,9 +21,10 @@ def of_jobs(running: SwarmSnapshot, now: float) -> Iterator[Problem]:
             continue
         if job.last and job.last.result == "failed":
             logs = f"`{hint('logs', service=name)}` shows what it printed, and "
+            error = failed_tasks.explain(job.last.error, name, running)
             text = (
                 f"the last run of {name}, {format_duration(int(now - job.last.began))} ago, has "
-                f"failed: {job.last.error}; {logs if job.last.task else ''}"
+                f"failed: {error}; {logs if job.last.task else ''}"
                 f"`{hint('run', service=name)}` runs it again"
             )
             yield Problem(kind="job-failed", subject=name, message=text)

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.recorded import RecordedState
+from cloudlet.operations.services import failed_tasks
 from cloudlet.operations.services.foreign import is_foreign
 from cloudlet.operations.services.running import SwarmService, SwarmSnapshot
 from components.compose import Placement
@@ -149,7 +150,7 @@ def _needed_phones_that_are_down(service: SwarmService, running: SwarmSnapshot) 
 
 
 def _is_last_run(failure: TaskFailure, service: SwarmService, running: SwarmSnapshot) -> bool:
-    """Returns whether a waiting task has replaced the failed one, which Swarm has deleted."""
+    """Returns whether a waiting task has replaced the failed one."""
     waiting = (task.since for task in running.of(service.name) if task.state != "running")
     return any(since - failure.at < _SUCCESSOR_SECONDS for since in waiting)
 
@@ -163,9 +164,10 @@ def _fault(
     """Returns the kind and the description of the service's problem, if it has one."""
     if _is_in_crash_loop(service, failures):
         last = failures[-1]
+        error = failed_tasks.explain(last.error, service.name, running)
         return "service-restarts", (
             f"keeps restarting: {len(failures)} tasks failed, the last one on {last.phone} "
-            f"with: {last.error}; {_remedy(service, recorded)}"
+            f"with: {error}; {_remedy(service, recorded)}"
         )
     deployed_replicas = recorded.replicas.get(service.name, 0)
     if service.wanted < deployed_replicas and not service.job:
@@ -174,7 +176,7 @@ def _fault(
             f"`{hint('refresh up')}` scales it back"
         )
     if service.resting and failures and _is_last_run(failures[-1], service, running):
-        error = failures[-1].error
+        error = failed_tasks.explain(failures[-1].error, service.name, running)
         return "job-failed", (
             f"waits for its restart after it failed: {error}; {_remedy(service, recorded)}"
         )
@@ -237,6 +239,7 @@ def _why_a_task_does_not_run(
     error = service.error
     if not error and failures:
         error = failures[-1].error
+    error = failed_tasks.explain(error, service.name, running)
     if service.given_up:
         # A task that lost its phone has ended without an error.
         end = f"failed with: {error}; {_logs_advice(service)}" if error else "was stopped"

@@ -1,6 +1,7 @@
 """Queries the phones for failed tasks and unresolvable service names, which managers do not track.
 
-cloudlet sets Swarm's task history limit to 1, so only each phone's Docker log has past failures.
+Swarm keeps only a few tasks of a replica, and does not tell a crash from a restart of Docker. So
+crash loops are counted in each phone's Docker log.
 """
 
 import re

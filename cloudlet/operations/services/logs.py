@@ -24,14 +24,29 @@ def show(
     """
     manager, found = running.ask_manager(lab.managers)
     names = [service.name for service in service_lookup.services(name, found, lab.recorded)]
+    sources = names if follow else [" ".join(_in_order(service, found)) for service in names]
     options = [
         f"--tail={tail or ('all' if since else LINES)}",
         *([f"--since={since}"] if since else []),
         *(["--follow"] if follow else []),
         *(["--timestamps"] if timestamps else []),
     ]
-    command = ["sh", "-c", shell.text("logs.sh"), "sh", " ".join(options), *names]
+    command = ["sh", "-c", shell.text("logs.sh"), "sh", " ".join(options), *sources]
     # The script runs until its input ends, so ssh gets a pipe that ends with this process.
     reader, _writer = os.pipe()
     os.dup2(reader, 0)
     return ssh_command.stream_output(manager, command)
+
+
+def _in_order(service: str, found: running.SwarmSnapshot) -> list[str]:
+    """Returns the logs to print for a service, as ``logs.sh`` takes them.
+
+    Docker mixes the lines of all tasks, and stops at an old task that it cannot read. So a service
+    with old tasks is read task by task, and its newest lines come last.
+    """
+    ended = [task for task in found.ended if task.service == service]
+    if not ended:
+        return [service]
+    ready = {node.id for node in found.nodes if node.state == "ready"}
+    old = [f"old:{task.id}" for task in ended if task.container and task.node in ready]
+    return old + [task.id for task in found.of(service) if task.container]

@@ -18,12 +18,8 @@ def collect(
     hosts: Mapping[str, Host], running: SwarmSnapshot, tasks: Iterable[Task]
 ) -> dict[str, int]:
     """Maps task ids to memory usage in bytes. Omits tasks whose phone does not answer in time."""
-    phones = {it.id: it.phone for it in running.nodes if it.phone in hosts and it.state == "ready"}
-    by_phone: dict[str, list[Task]] = {}
-    for task in tasks:
-        if task.container and task.node in phones:
-            by_phone.setdefault(phones[task.node], []).append(task)
-    asked = {phone: hosts[phone] for phone in by_phone}
+    by_phone = running.containers_by_phone(tasks)
+    asked = {phone: hosts[phone] for phone in by_phone if phone in hosts}
     answers = query_reachable(lambda it: _read_usage(it, by_phone[it.name]), asked, TIMEOUT_SECONDS)
     return {task: used for answer in answers.values() for task, used in answer.items()}
 

@@ -1,7 +1,7 @@
 """Builds the output of `ps`: all services, or the tasks of selected services. Does no I/O."""
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any
 from zoneinfo import ZoneInfo
@@ -13,8 +13,9 @@ from components.compose.image_references import untagged
 from components.project.spans import format_duration
 from components.services.jobs import JobState
 
+from . import failed_tasks
 from .foreign import is_foreign
-from .running import SwarmService, SwarmSnapshot
+from .running import SwarmService, SwarmSnapshot, Task
 
 # The unit of the lab's config file, where 512m means 512 MiB.
 _MB = 1024 * 1024
@@ -58,21 +59,36 @@ def record(
         "image": service.image,
         "ports": service.ports,
         "schedule": service.scheduled and _schedule(service.scheduled),
-        "tasks": [
-            {
-                "id": task.id,
-                "slot": task.slot,
-                "phone": running.phone_of(task),
-                "state": task.state,
-                "since": int(task.since),
-                "error": task.error,
-                "image": task.image,
-                "memory": memory.get(task.id),
-                "memoryLimit": task.memory_limit or None,
-            }
-            for task in running.of(service.name)
+        "tasks": [_task(task, running, memory) for task in running.of(service.name)],
+        "failedTasks": [
+            _task(task, running, memory) for task in reversed(running.failed_of(service.name))
         ],
     }
+
+
+def _task(task: Task, running: SwarmSnapshot, memory: Mapping[str, int]) -> dict[str, Any]:
+    return {
+        "id": task.id,
+        "slot": task.slot,
+        "phone": running.phone_of(task),
+        "state": task.state,
+        "since": int(task.since),
+        "error": failed_tasks.error_of(task),
+        "image": task.image,
+        "memory": memory.get(task.id),
+        "memoryLimit": task.memory_limit or None,
+    }
+
+
+def memory_notes(running: SwarmSnapshot, now: float) -> Iterator[str]:
+    """Yields a line for each service that last failed for lack of memory, with today's limit."""
+    for failed in failed_tasks.newest(running):
+        limits = [task.memory_limit for task in running.of(failed.service)]
+        if failed.ran_out_of_memory and all(limit == failed.memory_limit for limit in limits):
+            yield (
+                f"{failed.service} ran {failed_tasks.error_of(failed)} on "
+                f"{running.phone_of(failed)}, {format_duration(int(now - failed.since))} ago"
+            )
 
 
 def services_table(services: Sequence[dict[str, Any]], *, wide: bool = False) -> str:
@@ -104,7 +120,7 @@ def tasks_table(services: Sequence[dict[str, Any]], now: float, *, wide: bool = 
     for service in services:
         rows += [
             (
-                f"{service['name']}.{task['slot']}" if task["slot"] else service["name"],
+                _task_name(service, task),
                 task["id"][:12],
                 task["phone"] or "-",
                 task["state"],
@@ -116,6 +132,25 @@ def tasks_table(services: Sequence[dict[str, Any]], now: float, *, wide: bool = 
             for task in service["tasks"]
         ] or [(service["name"], "-", "-", service["state"], "-", "-", "-", "")]
     return "\n".join(table(rows, optional=("id", "version", "memory"), wide=wide))
+
+
+def failures_table(
+    services: Sequence[dict[str, Any]], now: float, *, wide: bool = False
+) -> list[str]:
+    """Formats the failed tasks that Swarm still has of the services."""
+    rows = [
+        (
+            _task_name(service, task),
+            task["id"][:_DIGITS],
+            task["phone"] or "-",
+            f"{format_duration(int(now - task['since']))} ago",
+            task["error"],
+        )
+        for service in services
+        for task in service["failedTasks"]
+    ]
+    columns = ("failed task", "id", "phone", "when", "error")
+    return table([columns, *rows], optional=("id",), wide=wide) if rows else []
 
 
 def jobs_table(services: Sequence[dict[str, Any]], *, wide: bool = False) -> list[str]:
@@ -144,6 +179,10 @@ def results_table(services: Sequence[dict[str, Any]], *, wide: bool = False) -> 
         for run in job["results"]
     ]
     return table([("job", "run", "result", "error"), *rows], wide=wide) if rows else []
+
+
+def _task_name(service: dict[str, Any], task: dict[str, Any]) -> str:
+    return f"{service['name']}.{task['slot']}" if task["slot"] else service["name"]
 
 
 def _local_time(at: int | None, zone: str) -> str:

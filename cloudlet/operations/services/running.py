@@ -1,6 +1,6 @@
 """Queries a manager for the swarm's services, tasks and nodes."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 
@@ -23,17 +23,24 @@ from components.remote.swarm_objects import (
     ServiceSpec,
     TaskObject,
 )
-from components.services import unnamed_data
+from components.services import out_of_memory, unnamed_data
 from components.services.convergence import assess
 from components.services.docker_spec import constraints_of
 from components.services.jobs import JobState, state_of
-from components.services.task_records import is_wanted, tasks_by_service
+from components.services.task_records import (
+    COMPLETED,
+    FAILED,
+    is_serving,
+    is_wanted,
+    last_of_each,
+    tasks_by_service,
+)
 
 
 @dataclass(frozen=True, kw_only=True)
 class Task:
-    """A task that should run. ``state`` is running, starting (until it is healthy), or the reason
-    why it waits. ``since`` is the Unix time at which it entered that state.
+    """A service's task. ``state`` is running, starting (until it is healthy), the reason why it
+    waits, or how it has ended. ``since`` is the Unix time at which it entered that state.
 
     ``node`` is its node's id, or empty. ``container`` and ``pid`` are on that node. ``addresses``
     are by network id. ``image`` includes the digest, if Swarm knows one. ``memory_limit`` is in
@@ -52,6 +59,12 @@ class Task:
     addresses: Mapping[str, str] = field(default_factory=dict[str, str])
     image: str = ""
     memory_limit: int = 0
+    ran_out_of_memory: bool = False
+    """Set by ``failed_tasks.with_causes``, because only the task's phone knows."""
+
+    @property
+    def has_failed(self) -> bool:
+        return self.state in FAILED
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -61,7 +74,7 @@ class SwarmService:
     ``wanted`` is the desired task count. ``running`` counts running and completed tasks, ``ended``
     only completed ones. If ``job`` is set, all tasks should complete. ``image`` has no digest.
     ``changed`` is when its spec or update status last changed. ``waiting`` is why a task cannot be
-    scheduled, and ``error`` why a task in Swarm's history failed. ``given_up`` means that Swarm
+    scheduled, and ``error`` why a replica that is down has failed. ``given_up`` means that Swarm
     will not restart a failed task. ``rollback_failed`` means that after a failed update, the old
     version did not start either. ``addresses`` are its virtual IPs, and ``pages`` the titles of its
     web UIs. ``writes_volume`` means that it has a writable volume, or a dummy published port that
@@ -99,11 +112,13 @@ class SwarmService:
 
 @dataclass(frozen=True, kw_only=True)
 class SwarmSnapshot:
-    """All services, sorted by name, their tasks, and the nodes."""
+    """All services, sorted by name, the tasks that should run, and the nodes."""
 
     services: Sequence[SwarmService]
     tasks: Sequence[Task]
     nodes: Sequence[SwarmNode] = ()
+    ended: Sequence[Task] = ()
+    """The tasks in Swarm's history, oldest first."""
 
     def on(self, node: str) -> dict[str, list[Task]]:
         there: dict[str, list[Task]] = {}
@@ -115,6 +130,19 @@ class SwarmSnapshot:
     def of(self, service: str) -> list[Task]:
         own = (task for task in self.tasks if task.service == service)
         return sorted(own, key=lambda task: (task.slot, self.phone_of(task)))
+
+    def failed_of(self, service: str) -> list[Task]:
+        """Returns the service's failed tasks, oldest first."""
+        return [task for task in self.ended if task.service == service and task.has_failed]
+
+    def containers_by_phone(self, tasks: Iterable[Task]) -> dict[str, list[Task]]:
+        """Groups the tasks that have a container on a ready phone by that phone's name."""
+        ready = {node.id: node.phone for node in self.nodes if node.phone and node.state == "ready"}
+        by_phone: dict[str, list[Task]] = {}
+        for task in tasks:
+            if task.container and task.node in ready:
+                by_phone.setdefault(ready[task.node], []).append(task)
+        return by_phone
 
     def phone_of(self, task: Task) -> str:
         return next((it.phone or it.hostname for it in self.nodes if it.id == task.node), "")
@@ -151,6 +179,12 @@ def parse(
     down = {node.id for node in known if node.state == "down"}
     absent = {node.id for node in known if not node.joined}
     found = (_service(service, own[service["ID"]], down, absent) for service in containers)
+    ended = [
+        _task(service["Spec"]["Name"], task)
+        for service in containers
+        for task in own[service["ID"]]
+        if _has_ended(task)
+    ]
     return SwarmSnapshot(
         services=sorted(found, key=lambda service: service.name),
         tasks=[
@@ -160,6 +194,7 @@ def parse(
             if is_wanted(task) or _is_working(task)
         ],
         nodes=known,
+        ended=sorted(ended, key=lambda task: task.since),
     )
 
 
@@ -172,12 +207,25 @@ def _is_working(task: TaskObject) -> bool:
     return task["DesiredState"] == "complete" and task["Status"]["State"] == "running"
 
 
+def _has_ended(task: TaskObject) -> bool:
+    return not is_wanted(task) and task["Status"]["State"] in (COMPLETED, "shutdown", *FAILED)
+
+
+def _present_error(tasks: Sequence[TaskObject], errors: Mapping[str, str]) -> str:
+    """Returns why a replica is down; empty if no failure is the reason. ``errors`` are by task id,
+    and include those from which the service has long recovered."""
+    have_run = [
+        task for task in tasks if is_serving(task) or _has_ended(task) or task["ID"] in errors
+    ]
+    failed = [task for task in last_of_each(have_run) if task["ID"] in errors]
+    failed.sort(key=lambda task: seconds_of(task["Status"]["Timestamp"]))
+    return errors[failed[-1]["ID"]] if failed else ""
+
+
 def _task(service: str, task: TaskObject) -> Task:
     status = task["Status"]
     container = status.get("ContainerStatus") or {}
     networks = task.get("NetworksAttachments") or ()
-    resources = task["Spec"].get("Resources") or {}
-    limits = resources.get("Limits") or {}
     return Task(
         service=service,
         node=task.get("NodeID", ""),
@@ -195,7 +243,7 @@ def _task(service: str, task: TaskObject) -> Task:
             if (addresses := it.get("Addresses")) and not it["Network"]["Spec"].get("Ingress")
         },
         image=task["Spec"]["ContainerSpec"]["Image"],
-        memory_limit=limits.get("MemoryBytes", 0),
+        memory_limit=out_of_memory.limit_of(task),
     )
 
 
@@ -223,7 +271,7 @@ def _service(
         is_stopped=OWNER_STOPPED_LABEL in labels,
         changed=seconds_of(service["UpdatedAt"]),
         waiting=progress.waiting,
-        error=next(reversed([*progress.failed.values()]), ""),
+        error=_present_error(tasks, progress.failed),
         given_up=progress.given_up,
         rollback_failed=update.get("State") == "rollback_paused",
         keeps_image_volumes=unnamed_data.can_be_kept(spec),

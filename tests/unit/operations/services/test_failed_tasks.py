@@ -1,0 +1,86 @@
+"""`ps`, `status` and `logs` with the tasks in Swarm's history."""
+
+from contextlib import nullcontext
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+
+from cloudlet.operations.monitoring.service_problems import TaskFailure, of_services
+from cloudlet.operations.recorded import RecordedState
+from cloudlet.operations.services import failed_tasks, logs, ps
+from components.remote.ssh import PhoneError
+from tests.unit.swarm_answers import NOW, service, swarm, task, time
+
+KILLED = "task: non-zero exit (137)"
+OUT_OF_MEMORY = {"State": {"OOMKilled": True}}
+
+
+def limited(megabytes):
+    web = service("shop_web")
+    web["Spec"]["TaskTemplate"]["Resources"] = {"Limits": {"MemoryBytes": megabytes << 20}}
+    return web
+
+
+WEB = limited(16)
+
+
+def at(ago, state, desired="shutdown", of=WEB, phone=1):
+    error = KILLED if state == "failed" else ""
+    made = task(of, phone, state, desired=desired, error=error, ago=ago)
+    return made | {"ID": f"t{ago}", "CreatedAt": time(ago), "Slot": 1}
+
+
+@pytest.fixture
+def ask(monkeypatch):
+    def run(found, answer):
+        phone = Mock(get=Mock(side_effect=[answer]))
+        monkeypatch.setattr(failed_tasks, "engine", lambda _host: nullcontext(phone))
+        hosts = {"phone-1": SimpleNamespace(name="phone-1")}
+        return failed_tasks.with_causes(hosts, found, failed_tasks.newest(found))
+
+    return run
+
+
+@pytest.mark.parametrize("logged", [(), (22, 12, 2)], ids=["once", "in a loop"])
+@pytest.mark.parametrize(
+    ("megabytes", "answer", "error"),
+    [
+        (16, OUT_OF_MEMORY, "out of memory (limit 16M)"),
+        (0, OUT_OF_MEMORY, "out of memory (no limit)"),
+        (16, {"State": {"OOMKilled": False}}, KILLED),
+        (16, PhoneError("off"), KILLED),
+    ],
+)
+def test_memory_is_blamed_only_where_docker_reports_it(ask, megabytes, answer, error, logged):
+    web = limited(megabytes)
+    found = ask(swarm([web], [at(1, "ready", "ready", web), at(2, "failed", of=web)]), answer)
+    failures = [
+        TaskFailure(service_id=web["ID"], phone="phone-1", at=NOW - ago, ago=ago, error=KILLED)
+        for ago in logged
+    ]
+    (problem,) = of_services(found, RecordedState(), failures)
+    assert f"with: {error};" in problem.message
+    records = ps.records(found, RecordedState())
+    assert [it["state"] for it in records[0]["tasks"]] == ["ready"]
+    assert ps.failures_table(records, NOW)[1].endswith(error)
+
+
+@pytest.mark.parametrize(("megabytes", "notes"), [(16, 1), (64, 0)])
+def test_ps_names_a_lack_of_memory_until_the_limit_changes(ask, megabytes, notes):
+    web = limited(megabytes)
+    found = ask(swarm([web], [at(1, "running", "running", web), at(9, "failed")]), OUT_OF_MEMORY)
+    assert len([*ps.memory_notes(found, NOW)]) == notes
+
+
+def test_a_failure_from_which_a_replica_has_recovered_is_not_why_it_starts_now():
+    found = swarm([WEB], [at(1, "starting", "running"), at(900, "failed"), at(5, "shutdown")])
+    assert ps.records(found, RecordedState())[0]["state"] == "starting"
+    (problem,) = of_services(found, RecordedState())
+    assert KILLED not in problem.message
+
+
+def test_a_log_ends_with_the_newest_task_and_skips_old_ones_on_a_phone_that_is_off():
+    tasks = [at(1, "running", "running"), at(5, "failed"), at(9, "failed")]
+    found = swarm([WEB], [*tasks, at(7, "failed", phone=2)], state="down")
+    assert logs._in_order("shop_web", found) == ["old:t9", "old:t5", "t1"]
