@@ -39,6 +39,15 @@ class _SwarmFacts(NamedTuple):
     hosts: Sequence[Host]
 
 
+class _Target(NamedTuple):
+    """A folder whose volume has a phone, and what to do with that volume."""
+
+    folder: DataFolder
+    host: Host
+    facts: VolumeFacts
+    decision: FolderDecision
+
+
 class Importer:
     """Imports and mirrors local folders during one `up`.
 
@@ -116,39 +125,71 @@ class Importer:
     def _bring(
         self, stack: str, facts: Mapping[DataFolder, VolumeFacts], consent: Consent
     ) -> Ruling:
+        """Mirrors, imports, and then records the roles. Mirrors come first, because they may have
+        a question. Roles come last, so that the next `up` repeats a step that has failed."""
         decisions = decide(facts)
-        if refused := [it for it in facts if decisions[it].step is ImportStep.REFUSE]:
-            lines = (one_line(_refusal(it, facts[it])) for it in refused)
-            return Ruling(refusal="\n".join(lines))
-        hosts = {it: host for it in facts if (host := self._host(it))}
-        copied = {it: hosts[it] for it in hosts if decisions[it].step is ImportStep.COPY}
+        refusals: list[str] = []
+        targets: list[_Target] = []
+        for folder in facts:
+            if decisions[folder].step is ImportStep.REFUSE:
+                refusals.append(one_line(_refusal(folder, facts[folder])))
+            elif host := self._host(folder):
+                targets.append(_Target(folder, host, facts[folder], decisions[folder]))
+        if refusals:
+            return Ruling(refusal="\n".join(refusals))
         warnings = _unchecked(facts)
-        mirrored = [it for it in hosts if decisions[it].step in _TRANSFERS]
-        adopted = [it for it in mirrored if decisions[it].step is ImportStep.ADOPT]
+
+        mirrored = [target for target in targets if target.decision.step in _TRANSFERS]
         try:
-            mirrors = {it: Mirror(it, self._receipts, consent) for it in mirrored}
-            due = [it for it in mirrored if it in adopted or mirrors[it].is_due(facts[it])]
-            question = self._mirror(stack, {mirrors[it]: hosts[it] for it in due}, facts, adopted)
+            mirrors, question = self._mirror_due(stack, mirrored, consent)
         except (CloudletError, OSError) as error:
-            return Ruling(refusal=_failure(mirrored, error), warnings=warnings)
+            folders = [target.folder for target in mirrored]
+            return Ruling(refusal=_failure(folders, error), warnings=warnings)
         if question:
             return Ruling(question=question, warnings=warnings)
         warnings += _kept(mirrors.values())
+
+        imported = {
+            target.folder: target.host
+            for target in targets
+            if target.decision.step is ImportStep.COPY
+        }
         try:
-            records = first_copy.copy_all(stack, copied, self._echo, self._show)
+            import_records = first_copy.copy_all(stack, imported, self._echo, self._show)
         except CloudletError as error:
-            return Ruling(refusal=_failure(copied, error))
-        for folder, host in hosts.items():
-            decision = _with_kept(decisions[folder], mirrors.get(folder))
-            decision = replace(decision, record=records.get(folder, decision.record))
+            return Ruling(refusal=_failure(imported, error))
+
+        for folder, host, volume_facts, planned in targets:
+            decision = _with_kept(planned, mirrors.get(folder))
+            if folder in import_records:
+                decision = replace(decision, record=import_records[folder])
             try:
-                self._record(folder, host, facts[folder], decision)
+                self._record(folder, host, volume_facts, decision)
             except (CloudletError, OSError) as error:
                 return Ruling(refusal=_failure([folder], error), warnings=warnings)
             if decision.step in (ImportStep.WARN, ImportStep.CHANGED):
-                warnings.append(one_line(_not_copied(folder, decision.step, facts[folder])))
+                warnings.append(one_line(_not_copied(folder, decision.step, volume_facts)))
         self._note_roles(facts)
         return Ruling(warnings=warnings)
+
+    def _mirror_due(
+        self, stack: str, targets: Sequence[_Target], consent: Consent
+    ) -> tuple[dict[DataFolder, Mirror], str]:
+        """Runs the transfers that may change something. Returns the mirrors of all targets, and
+        the question of :meth:`_mirror`."""
+        mirrors: dict[DataFolder, Mirror] = {}
+        due: dict[Mirror, Host] = {}
+        adopted: list[DataFolder] = []
+        for target in targets:
+            mirror = mirrors[target.folder] = Mirror(target.folder, self._receipts, consent)
+            if target.decision.step is ImportStep.ADOPT:
+                # The volume was an import until now, so no receipt describes its files.
+                adopted.append(target.folder)
+                due[mirror] = target.host
+            elif mirror.is_due(target.facts):
+                due[mirror] = target.host
+        facts = {target.folder: target.facts for target in targets}
+        return mirrors, self._mirror(stack, due, facts, adopted)
 
     def _mirror(
         self,

@@ -9,6 +9,8 @@ import posixpath
 import stat
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
+from enum import Enum, StrEnum, auto
+from functools import cached_property
 
 from components.compose.data_folders import FileContent, MirroredFile
 from components.compose.translation.packing import is_of_database
@@ -18,11 +20,33 @@ from components.transfer.entries import FileEntry, Tree
 
 LIST = ".cloudlet-files"
 _TYPES = {"file": stat.S_IFREG, "folder": stat.S_IFDIR, "link": stat.S_IFLNK}
-_DATABASE = "it is a database, which only the cp command of cloudlet replaces"
 # No file has this checksum. In the list, it makes the next run look at the file again.
 UNFINISHED = "unfinished"
 # The checksums with which cloudlet has written each path: two during a transfer.
 Written = Mapping[str, set[str]]
+
+
+class Obstacle(StrEnum):
+    """Why a path stays as it is in the volume. The values follow "because" in messages."""
+
+    CHANGED = "the service has changed it"
+    HAS_FILES = "it has files"
+    DATABASE = "it is a database, which only the cp command of cloudlet replaces"
+    BESIDE_DATABASE = "the database in this volume may refer to it"
+
+
+class _Action(Enum):
+    """What a transfer does with a path that has no obstacle."""
+
+    NOTHING = auto()
+    SEND = auto()
+    REMOVE = auto()
+    REMOVE_AND_SEND = auto()  # a file becomes a folder, or the reverse
+    SPARE = auto()  # the caller forbids the change
+    WAIT = auto()  # a file that stays is in the place of its folder
+
+
+_Verdict = _Action | Obstacle
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -35,7 +59,7 @@ class MirrorPlan:
     removed: Sequence[str]
     blocking: Sequence[str]
     set_aside: Sequence[str]
-    kept: Mapping[str, str]
+    kept: Mapping[str, Obstacle]
     spared: Collection[str]
     written: Written
 
@@ -59,7 +83,9 @@ class Comparison:
 
     def suspects(self) -> list[str]:
         """Returns the volume's files and links whose content decides whether they change."""
-        due = (path for path, it in self.present.items() if not it.is_folder and self._is_due(path))
+        due = (
+            path for path, it in self.present.items() if not it.is_folder and self.may_differ(path)
+        )
         return sorted({*due, *(self.dropped() if self.is_written else ())})
 
     def plan(
@@ -67,43 +93,10 @@ class Comparison:
     ) -> MirrorPlan:
         """Plans the transfer. ``actual`` has the contents of the :meth:`suspects`. The paths in
         ``spared`` stay as they are, and ``forced`` ones give way even if a service wrote them."""
-        dropped = self.dropped()
-        own = {path for path, it in actual.items() if it.checksum in self.written.get(path, ())}
-        free = {*actual, *dropped} if self.adopts or not self.is_written else {*own, *forced}
-        same = {
-            path
-            for path, it in actual.items()
-            if path in self.wanted and it.checksum == self.wanted[path].checksum
-        }
-        due = [
-            path
-            for path in sorted(self.wanted)
-            if self._is_due(path) and (path not in same or self._has_other_rights(path))
-        ]
-        kept = self._of_databases(due, dropped, actual) if self.is_written else {}
-        at_risk = {*actual, *dropped} - same
-        left = at_risk.intersection(spared) - kept.keys() - ({*dropped} - free)
-        removed = (free.intersection(dropped) - kept.keys()) - left
-        removed |= self._emptied(removed)
-        for path in {*due}.intersection(self.present) - free - same - removed - left:
-            is_folder = self.present[path].is_folder
-            kept.setdefault(path, "it has files" if is_folder else "the service has changed it")
-        staying = {*kept, *left}
-        sent = [path for path in due if staying.isdisjoint((path, *parents(path)))]
-        written = {path: self.written[path] for path in kept if path in self.written}
-        written |= {path: {it.checksum} for path, it in self.wanted.items() if it.kind != "folder"}
-        waiting = left | ({*due}.intersection(written) - {*sent} - actual.keys() - kept.keys())
-        return MirrorPlan(
-            sent=sent,
-            removed=[it for it in databases.outermost(removed) if it not in self.wanted],
-            blocking=sorted(removed.intersection(sent)),
-            set_aside=sorted({*sent, *removed} & (at_risk | same)),
-            kept=dict(sorted(kept.items())),
-            spared=left,
-            written=written | {path: self.written.get(path, {UNFINISHED}) for path in waiting},
-        )
+        return _Planner(self, actual, spared, forced).plan()
 
-    def _is_due(self, path: str) -> bool:
+    def may_differ(self, path: str) -> bool:
+        """Returns whether the volume may need the folder's version, judging without contents."""
         file, old = self.wanted.get(path), self.present.get(path)
         if file is None:
             return False
@@ -115,9 +108,9 @@ class Comparison:
         if self.has_filler and file.content.is_sqlite and not self.is_written:
             return True
         # A service may remove a file of which the folder has no newer version.
-        return self._has_other_rights(path) if old else not self.is_written
+        return self.has_other_rights(path) if old else not self.is_written
 
-    def _has_other_rights(self, path: str) -> bool:
+    def has_other_rights(self, path: str) -> bool:
         file, old = self.wanted[path], self.present[path]
         if file.kind != "file":
             return file.kind == "folder"
@@ -131,30 +124,158 @@ class Comparison:
         takes_all = self.adopts and not self.is_written and not path.startswith(".cloudlet-")
         return takes_all or path in self.written
 
-    def _emptied(self, removed: Collection[str]) -> set[str]:
-        staying = [
-            path for path, it in self.present.items() if not it.is_folder and path not in removed
-        ]
-        needed = {folder for path in staying for folder in parents(path)}
-        needed |= {path for path, it in self.wanted.items() if it.kind == "folder"}
-        idle = {path for path, it in self.present.items() if it.is_folder} - needed
-        # A service may be about to write into an empty folder.
-        return idle & self.wanted.keys() if self.is_written else idle
 
-    def _of_databases(
-        self, due: Collection[str], dropped: Collection[str], actual: Mapping[str, FileContent]
-    ) -> dict[str, str]:
-        tree = {path: replace(entry_of(it), origin=path) for path, it in self.wanted.items()}
-        found = {path for path, it in actual.items() if it.is_sqlite}
-        found |= databases.replaced_paths(tree, self.present, {*due}, lambda it: it.origin in found)
-        found |= {path for path in dropped if is_of_database(posixpath.basename(path))}
-        kept = {path: _DATABASE for path in (*due, *dropped) if path in found}
-        if found or any(
-            it.content.is_sqlite or is_of_database(posixpath.basename(path))
-            for path, it in self.wanted.items()
-        ):
-            return dict.fromkeys(dropped, "the database in this volume may refer to it") | kept
-        return kept
+class _Planner:
+    """Gives each path of a comparison one verdict, and makes the plan from the verdicts."""
+
+    def __init__(
+        self,
+        comparison: Comparison,
+        actual: Mapping[str, FileContent],
+        spared: Collection[str],
+        forced: Collection[str],
+    ) -> None:
+        self._comparison, self._actual = comparison, actual
+        self._wanted, self._present = comparison.wanted, comparison.present
+        self._spared, self._forced = set(spared), set(forced)
+        self._dropped = set(comparison.dropped())
+        self._outdated = {path for path in self._wanted if self._is_outdated(path)}
+
+    def plan(self) -> MirrorPlan:
+        verdicts = {path: self._verdict(path) for path in sorted({*self._wanted, *self._present})}
+
+        def paths_to(*actions: _Action) -> list[str]:
+            return [path for path, verdict in verdicts.items() if verdict in actions]
+
+        changed = paths_to(_Action.SEND, _Action.REMOVE, _Action.REMOVE_AND_SEND)
+        # A folder goes with all its content.
+        outermost = databases.outermost(set(paths_to(_Action.REMOVE, _Action.REMOVE_AND_SEND)))
+        return MirrorPlan(
+            sent=paths_to(_Action.SEND, _Action.REMOVE_AND_SEND),
+            removed=[path for path in outermost if verdicts[path] is _Action.REMOVE],
+            blocking=paths_to(_Action.REMOVE_AND_SEND),
+            # Also a file that only gets other rights: an undo would take it for a new one.
+            set_aside=[path for path in changed if path in self._actual or path in self._dropped],
+            kept={path: why for path, why in verdicts.items() if isinstance(why, Obstacle)},
+            spared=set(paths_to(_Action.SPARE)),
+            written=self._new_list(verdicts),
+        )
+
+    def _verdict(self, path: str) -> _Verdict:
+        if path in self._dropped:
+            return self._verdict_on_dropped(path)
+        if path in self._outdated:
+            return self._verdict_on_outdated(path)
+        # In a writable volume, a service may be about to write into an empty folder.
+        if not self._comparison.is_written and self._is_emptied_folder(path):
+            return _Action.REMOVE
+        return _Action.NOTHING
+
+    def _verdict_on_dropped(self, path: str) -> _Verdict:
+        """Decides about a mirrored file that the user's folder lacks, or has as a subfolder."""
+        becomes_folder = path in self._wanted
+        if path in self._database_paths:
+            return Obstacle.DATABASE
+        if self._has_database:
+            return Obstacle.BESIDE_DATABASE
+        if not self._may_discard(path):
+            return Obstacle.CHANGED if becomes_folder else _Action.NOTHING
+        if path in self._spared:
+            return _Action.SPARE
+        return _Action.REMOVE_AND_SEND if becomes_folder else _Action.REMOVE
+
+    def _verdict_on_outdated(self, path: str) -> _Verdict:
+        """Decides about a path that is new or edited in the user's folder."""
+        if path in self._database_paths:
+            return Obstacle.DATABASE
+        if path not in self._present:
+            return _Action.WAIT if self._is_below_staying_file(path) else _Action.SEND
+        if self._has_same_content(path):
+            # Only its rights change, so nothing can be lost.
+            return _Action.SEND
+        if path in self._spared and path in self._actual:
+            return _Action.SPARE
+        if self._is_emptied_folder(path):
+            return _Action.REMOVE_AND_SEND
+        if self._may_discard(path):
+            return _Action.SEND
+        return Obstacle.HAS_FILES if self._present[path].is_folder else Obstacle.CHANGED
+
+    def _is_outdated(self, path: str) -> bool:
+        if not self._comparison.may_differ(path):
+            return False
+        return not self._has_same_content(path) or self._comparison.has_other_rights(path)
+
+    def _has_same_content(self, path: str) -> bool:
+        return path in self._actual and self._actual[path].checksum == self._wanted[path].checksum
+
+    def _may_discard(self, path: str) -> bool:
+        """Returns whether the volume's file may go. What a service has written may not."""
+        comparison, content = self._comparison, self._actual.get(path)
+        if comparison.adopts or not comparison.is_written:
+            return content is not None or path in self._dropped
+        if path in self._forced:
+            return True
+        return content is not None and content.checksum in comparison.written.get(path, ())
+
+    def _is_below_staying_file(self, path: str) -> bool:
+        folder = posixpath.dirname(path)
+        if not path or folder not in self._outdated:
+            return False
+        return self._verdict(folder) not in (_Action.SEND, _Action.REMOVE_AND_SEND)
+
+    def _is_emptied_folder(self, path: str) -> bool:
+        entry = self._present.get(path)
+        return entry is not None and entry.is_folder and path not in self._needed_folders
+
+    @cached_property
+    def _needed_folders(self) -> set[str]:
+        """The user's folders, and those with a file that stays."""
+        needed = {path for path, file in self._wanted.items() if file.kind == "folder"}
+        for path, entry in self._present.items():
+            is_removed = path in self._dropped and self._verdict_on_dropped(path) is _Action.REMOVE
+            if not entry.is_folder and not is_removed:
+                needed.update(parents(path))
+        return needed
+
+    @cached_property
+    def _database_paths(self) -> set[str]:
+        """The paths whose change would damage a database that a service may be writing."""
+        if not self._comparison.is_written:
+            return set()
+        sqlite = {path for path, content in self._actual.items() if content.is_sqlite}
+        tree = {path: replace(entry_of(file), origin=path) for path, file in self._wanted.items()}
+        replaced = databases.replaced_paths(
+            tree, self._present, self._outdated, lambda entry: entry.origin in sqlite
+        )
+        dropped = [path for path in self._dropped if is_of_database(posixpath.basename(path))]
+        return {*sqlite, *replaced, *dropped}
+
+    @cached_property
+    def _has_database(self) -> bool:
+        """Whether a service writes a database, whose rows may name any file, such as an upload."""
+        if not self._comparison.is_written:
+            return False
+        if self._database_paths:
+            return True
+        return any(
+            file.content.is_sqlite or is_of_database(posixpath.basename(path))
+            for path, file in self._wanted.items()
+        )
+
+    def _new_list(self, verdicts: Mapping[str, _Verdict]) -> Written:
+        old_list, new_list = self._comparison.written, dict[str, set[str]]()
+        for path, verdict in verdicts.items():
+            is_wanted_file = path in self._wanted and self._wanted[path].kind != "folder"
+            if verdict is _Action.SPARE or (verdict is _Action.WAIT and is_wanted_file):
+                # The next transfer must look at it again.
+                new_list[path] = old_list.get(path, {UNFINISHED})
+            elif is_wanted_file:
+                # Also after an obstacle, as in the filler's list: each edit is tried once.
+                new_list[path] = {self._wanted[path].checksum}
+            elif isinstance(verdict, Obstacle) and path in old_list:
+                new_list[path] = old_list[path]
+        return new_list
 
 
 def entry_of(file: MirroredFile, modified: int = 0) -> FileEntry:

@@ -5,7 +5,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
 
-from components.compose.data_folders import DataFolder, FolderRole
+from components.compose.data_folders import DataFolder, FolderRole, Versions
 from components.remote.ssh import Session
 
 from . import kept_files, source
@@ -78,28 +78,61 @@ class Mirror:
 
     def prepare(self, session: Session, facts: VolumeFacts, *, adopts: bool) -> str:
         """Plans the transfer. Returns a question if the user must answer before :meth:`run`."""
-        folder, consent, last = self.folder, self._consent, self._receipt
-        self._transfer = transfer = MirrorTransfer(session, folder, self._files, adopts=adopts)
-        # A rollback brings the removed files back, and stops the filler.
-        had = {**last.removed, **last.had} if facts.is_kept else last.had
-        had = had if last.restore == facts.restore else {}
-        kept = kept_files.of_missing(transfer.comparison, had)
-        kept |= kept_files.of_unedited(self._now, last, facts.restore, is_edited=folder.is_edited)
+        self._transfer = MirrorTransfer(session, self.folder, self._files, adopts=adopts)
+        had = self._had(facts)
+        kept = self._kept_without_consent(facts, had, adopts=adopts)
+
+        # The other reasons get no question, only a warning.
+        asked_reason = KeptBecause.WRITTEN if adopts else KeptBecause.MANY
+        doubtful = {path: why for path, why in kept.items() if why is asked_reason}
+        question = kept_files.question(self.folder, doubtful) if doubtful else ""
+        given_up: Kept = {}
+        if self.folder.volume in self._consent.pruned:
+            given_up = kept
+        elif self._consent.yes or question in self._consent.agreed:
+            given_up = doubtful
+
+        self._plan = self._transfer.plan(
+            spared=[path for path in kept if path not in given_up],
+            forced=[path for path, why in given_up.items() if why is KeptBecause.WRITTEN],
+        )
+        self._record_start(facts, had, kept)
+        return question if self._consent.may_ask and not given_up else ""
+
+    def _had(self, facts: VolumeFacts) -> Versions:
+        """Returns the files that this computer has deployed, and so may remove."""
+        last = self._receipt
+        if last.restore != facts.restore:
+            # A restore has replaced them since.
+            return {}
+        if facts.is_kept:
+            # A rollback brings the removed files back, and stops the filler.
+            return {**last.removed, **last.had}
+        return last.had
+
+    def _kept_without_consent(self, facts: VolumeFacts, had: Versions, *, adopts: bool) -> Kept:
+        """Returns the files that the transfer would remove or replace, but may not unasked. If a
+        file has several reasons, the last one counts."""
+        folder, comparison = self.folder, self._transfer.comparison
+        reasons = kept_files.of_missing(comparison, had)
+        reasons.update(
+            kept_files.of_unedited(
+                self._now, self._receipt, facts.restore, is_edited=folder.is_edited
+            )
+        )
         if adopts and folder.is_written:
-            times = {name: it.modified // 10**9 for name, it in source.survey(folder).files.items()}
-            kept |= kept_files.written_since(transfer.comparison, facts.imported, times)
-        kept = {path: kept[path] for path in transfer.plan(spared=kept).spared}
-        askable = KeptBecause.WRITTEN if adopts else KeptBecause.MANY
-        doubts = {path: why for path, why in kept.items() if why is askable}
-        question = kept_files.question(folder, doubts) if doubts else ""
-        freed = doubts if consent.yes or question in consent.agreed else {}
-        freed = kept if folder.volume in consent.pruned else freed
-        forced = {path for path, why in freed.items() if why is KeptBecause.WRITTEN}
-        self._plan = transfer.plan(spared=kept.keys() - freed, forced=forced)
-        # An interrupted transfer leaves both versions in the volume.
-        both = {path: sorted({*it, *had.get(path, ())}) for path, it in self._now.items()}
-        self._store(Receipt(had={**had, **both}, restore=facts.restore, kept=kept))
-        return question if consent.may_ask and not freed else ""
+            local_files = source.survey(folder).files
+            seconds = {name: file.modified // 10**9 for name, file in local_files.items()}
+            reasons.update(kept_files.written_since(comparison, facts.imported, seconds))
+        would_change = self._transfer.plan(spared=reasons).spared
+        return {path: reasons[path] for path in would_change}
+
+    def _record_start(self, facts: VolumeFacts, had: Versions, kept: Kept) -> None:
+        """Records each file's old and new version, since an interrupted transfer leaves either."""
+        versions = dict(had)
+        for path, checksums in self._now.items():
+            versions[path] = sorted({*checksums, *had.get(path, ())})
+        self._store(Receipt(had=versions, restore=facts.restore, kept=kept))
 
     def run(self, echo: Callable[[str], object], progress: Callable[[int], Counter]) -> MirrorEdit:
         done, last = self._transfer.run(self._plan, echo, progress), self._receipt
