@@ -3,7 +3,8 @@
 import os
 import stat
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
+from enum import Enum, auto
 from pathlib import Path, PurePosixPath
 
 from cloudlet.operations.errors import OperationError
@@ -23,6 +24,14 @@ _INCOMPLETE = ProjectFile(
     content=b"The backup had only a part of this folder, so `up` leaves its volume alone.\n"
     b"Delete this file when the folder is complete again.\n",
 )
+
+
+class _Destination(Enum):
+    """Where a file of the backup is written."""
+
+    NOWHERE = auto()
+    OWN_PLACE = auto()
+    SPARE_FOLDER = auto()
 
 
 def restore_files(
@@ -95,34 +104,53 @@ def _compare(
     backup: Backup, root: Path, *, is_new: bool
 ) -> tuple[dict[str, ProjectFile], dict[str, ProjectFile]]:
     """Returns the files to write to their places, and those whose place is taken or elsewhere."""
-    project = backup.project
-    marks = {
-        f"{it}/{KEEP_FILE}": _INCOMPLETE for it in project.partial if not _at(root, it).exists()
-    }
-    # A page that was deleted after the backup must not go online again. Only git can tell it from
-    # an ignored file that a clone never had.
-    deleted = {
-        os.path.normpath(f"{top}/{name}")
-        for top in project.whole
-        if not is_new and _is_inside(root, top) and (root / top).is_dir()
-        for name, _ in git_files.committed(root / top)
-    }
+    files: dict[str, ProjectFile] = {}
+    for folder in backup.project.partial:
+        if not _at(root, folder).exists():
+            files[f"{folder}/{KEEP_FILE}"] = _INCOMPLETE
+    files.update(backup.project.files)
+    committed = set[str]() if is_new else _ever_committed(backup, root)
+
     missing: dict[str, ProjectFile] = {}
     different: dict[str, ProjectFile] = {}
-    for name, file in {**marks, **project.files}.items():
-        path = _at(root, name)
-        if NEVER_SAVED.intersection(name.lower().split("/")) or _is_same(path, file):
-            continue
-        if not is_new and name != _below(name) and os.path.lexists(path):
-            continue
-        is_deleted = (
-            name in deleted and not os.path.lexists(path) and not git_files.is_ignored(path)
-        )
-        if not (os.path.lexists(path) or is_deleted) and _is_inside(root, name):
+    for name, file in files.items():
+        destination = _destination(root, name, file, committed, is_new=is_new)
+        if destination is _Destination.OWN_PLACE:
             missing[name] = file
-        elif not stat.S_ISDIR(file.mode):
+        elif destination is _Destination.SPARE_FOLDER and not stat.S_ISDIR(file.mode):
             different[name] = file
     return missing, different
+
+
+def _destination(
+    root: Path, name: str, file: ProjectFile, committed: Collection[str], *, is_new: bool
+) -> _Destination:
+    path = _at(root, name)
+    if any(part in NEVER_SAVED for part in name.lower().split("/")):
+        return _Destination.NOWHERE
+    if _is_same(path, file):
+        return _Destination.NOWHERE
+    if os.path.lexists(path):
+        # A lab that is set up here already uses this computer's files outside its folder.
+        is_outside = name != _below(name)
+        return _Destination.NOWHERE if is_outside and not is_new else _Destination.SPARE_FOLDER
+    if not _is_inside(root, name):
+        return _Destination.SPARE_FOLDER
+    # A page that was deleted after the backup must not go online again. Only git can tell it from
+    # an ignored file that a clone never had.
+    if name in committed and not git_files.is_ignored(path):
+        return _Destination.SPARE_FOLDER
+    return _Destination.OWN_PLACE
+
+
+def _ever_committed(backup: Backup, root: Path) -> set[str]:
+    """Returns the files in git's history, within the folders that the backup has completely."""
+    names: set[str] = set()
+    for folder in backup.project.whole:
+        if _is_inside(root, folder) and (root / folder).is_dir():
+            for name, _ in git_files.committed(root / folder):
+                names.add(os.path.normpath(f"{folder}/{name}"))
+    return names
 
 
 def _at(root: Path, name: str) -> Path:

@@ -131,45 +131,69 @@ def restore(
     until = parse_at(at, datetime.now(UTC)) if at else None
     found, names = _find(lab, wanted)
     moves, at_home = volume_restore.plan_moves(lab, names, echo)
-    held = [each for each in found.held if each.volume.name in at_home]
-    held = [each for each in held if maker in ("", each.phone) or not each.volume.everywhere]
-    chosen: dict[PhoneVolume, Snapshot] = {}
-    unsure: set[PhoneVolume] = set()
-    lines = ["This replaces the data in these volumes. Newer data is set aside:"]
-    for each in (*held, *(it for move in moves for it in _on_target(move, names))):
-        listing = _listing(lab, each.phone, _repository_name(each), maker)
-        copy = chosen[each] = listing.last(until)
-        if listing.unread and not (at or maker):
-            unsure.add(each)
-        lines.append(
-            f"- {each.volume.name} on {each.phone}: the backup by {copy.maker}, "
-            f"{age(copy.time, datetime.now(UTC))} old ({format_time(copy.time)}, "
-            f"{format_size(copy.size)})"
-        )
-        older = from_backup.before_update(lab, each.volume.stack, parse_time(copy.time).timestamp())
-        lines += [f"  warning: {line}" for line in (*listing.warnings(), *older)]
-    if not chosen:
+    staying = _staying(found, at_home, maker)
+    moving = [target for move in moves for target in _on_target(move, names)]
+    if not staying and not moving:
         raise OperationError("no phone that answers has such a volume")
-    lines += [line for move in moves for line in volume_restore.lines_for_others(move, names)]
-    lines.append(f"`{hint('restore', volumes=wanted, list=True)}` shows all backups.")
-    confirm("\n".join(lines), yes=yes)
+
+    listings: dict[PhoneVolume, Listing] = {}
+    chosen: dict[PhoneVolume, Snapshot] = {}
+    for target in (*staying, *moving):
+        listings[target] = _listing(lab, target.phone, _repository_name(target), maker)
+        chosen[target] = listings[target].last(until)
+
+    question = ["This replaces the data in these volumes. Newer data is set aside:"]
+    for target, backup in chosen.items():
+        question += _describe(lab, target, backup, listings[target])
     for move in moves:
-        own = {each: chosen[each] for each in _on_target(move, names)}
-        volume_restore.restore_and_move(
-            move, _replacements(lab, own), partial(_stage_lost, lab, own), yes=yes
-        )
-    own = {each: chosen[each] for each in held}
-    in_place.replace_contents(
-        lab, _replacements(lab, own), partial(_stage, lab, own), echo, yes=yes
-    )
-    for each, copy in chosen.items():
-        host, name = lab.hosts[each.phone], each.volume.name
-        # The user has asked for the newest backup, which an unread destination may have.
-        if each in unsure:
-            origins.begin(host, name, copy.as_of)
+        question += volume_restore.lines_for_others(move, names)
+    question.append(f"`{hint('restore', volumes=wanted, list=True)}` shows all backups.")
+    confirm("\n".join(question), yes=yes)
+
+    for move in moves:
+        backups = {target: chosen[target] for target in _on_target(move, names)}
+        stage = partial(_stage_lost, lab, backups)
+        volume_restore.restore_and_move(move, _replacements(lab, backups), stage, yes=yes)
+    backups = {target: chosen[target] for target in staying}
+    stage = partial(_stage, lab, backups)
+    in_place.replace_contents(lab, _replacements(lab, backups), stage, echo, yes=yes)
+
+    wants_newest = not at and not maker
+    for target, backup in chosen.items():
+        host, volume = lab.hosts[target.phone], target.volume.name
+        if wants_newest and listings[target].unread:
+            # An unread destination may have a newer backup, which must still count.
+            origins.begin(host, volume, backup.as_of)
         else:
-            origins.accept(host, name)
-        echo(f"restored {each.volume.name} on {each.phone}")
+            origins.accept(host, volume)
+        echo(f"restored {volume} on {target.phone}")
+
+
+def _staying(found: VolumeInventory, names: Collection[str], maker: str) -> list[PhoneVolume]:
+    """Returns the volumes to restore on the phones that have them now."""
+    staying: list[PhoneVolume] = []
+    for held in found.held:
+        if held.volume.name not in names:
+            continue
+        # If each phone has its own volume of this name, one phone's backups fit only that phone.
+        if held.volume.everywhere and maker and held.phone != maker:
+            continue
+        staying.append(held)
+    return staying
+
+
+def _describe(
+    lab: DeployedLab, target: PhoneVolume, backup: Snapshot, listing: Listing
+) -> list[str]:
+    """Returns the question's lines about one volume: the backup that it gets, and warnings."""
+    made = parse_time(backup.time).timestamp()
+    warnings = [*listing.warnings(), *from_backup.before_update(lab, target.volume.stack, made)]
+    choice = (
+        f"- {target.volume.name} on {target.phone}: the backup by {backup.maker}, "
+        f"{age(backup.time, datetime.now(UTC))} old ({format_time(backup.time)}, "
+        f"{format_size(backup.size)})"
+    )
+    return [choice, *(f"  warning: {warning}" for warning in warnings)]
 
 
 def keep(

@@ -153,44 +153,64 @@ def replace_running(
     """
     names = mounted.select_volumes(wanted, {volume.name: volume.stack for volume in backup.volumes})
     moves, at_home = plan_moves(lab, names, echo)
-    found = mounted.find(lab)
-    places = [
-        (volume, phone)
-        for volume in backup.volumes
-        if volume.name in at_home
-        for phone in at_home[volume.name] or _current_phones(lab, volume, found)
-    ]
-
-    def places_of(move: Move) -> list[_Place]:
-        own = names & move.group.volumes.keys()
-        return [(volume, move.target) for volume in backup.volumes if volume.name in own]
-
-    everything = RestorePlan(places=(*places, *(it for move in moves for it in places_of(move))))
-    skipped = [
-        f"{it.name} is not restored, because {it.phone} does not answer; switch it on"
-        + ("" if it.everywhere else f". If it is permanently lost, remove it from {lab_source()}")
-        for it in backup.volumes
-        if it.name in at_home and it.phone in found.unreachable and it not in dict(places)
-    ]
-    if not everything.places:
+    staying, skipped = _present_places(lab, backup, at_home)
+    moving = [place for move in moves for place in _places_after(move, backup, names)]
+    plan = RestorePlan(places=(*staying, *moving))
+    if not plan.places:
         raise OperationError("\n".join(skipped) or f"{file} has no volume to restore")
-    others = [line for move in moves for line in lines_for_others(move, names)]
+
+    moved_along = [line for move in moves for line in lines_for_others(move, names)]
     confirm(
         f"This replaces the data in these volumes by their data of {backup.day}. Newer data is "
-        "set aside:\n" + "\n".join([*everything.lines(), *others, *skipped, *notes]),
+        "set aside:\n" + "\n".join([*plan.lines(), *moved_along, *skipped, *notes]),
         yes=yes,
     )
+
     for move in moves:
-        hosts, own = move.found.hosts, places_of(move)
-        restore_and_move(
-            move,
-            _replacements(hosts, own),
-            partial(_stage_lost, hosts, file, secret, own, backup.made),
-            yes=yes,
-        )
-    stage = partial(_stage, lab.hosts, file, secret, places)
-    in_place.replace_contents(lab, _replacements(lab.hosts, places), stage, echo, yes=yes)
-    _report(everything.places, echo)
+        hosts, places = move.found.hosts, _places_after(move, backup, names)
+        stage = partial(_stage_lost, hosts, file, secret, places, backup.made)
+        restore_and_move(move, _replacements(hosts, places), stage, yes=yes)
+    stage = partial(_stage, lab.hosts, file, secret, staying)
+    in_place.replace_contents(lab, _replacements(lab.hosts, staying), stage, echo, yes=yes)
+    _report(plan.places, echo)
+
+
+def _present_places(
+    lab: DeployedLab, backup: Backup, at_home: Mapping[str, Sequence[str]]
+) -> tuple[list[_Place], list[str]]:
+    """Returns the places of the volumes that need no move, and a line for each one whose phone
+    does not answer. ``at_home`` comes from :func:`plan_moves`."""
+    found = mounted.find(lab)
+    places: list[_Place] = []
+    skipped: list[str] = []
+    for volume in backup.volumes:
+        if volume.name not in at_home:
+            continue
+        phones = at_home[volume.name]
+        if not phones:
+            # The volume has no primary phone, like that of a global service.
+            phones = _current_phones(lab, volume, found)
+        if phones:
+            places += [(volume, phone) for phone in phones]
+        elif volume.phone in found.unreachable:
+            skipped.append(_why_skipped(volume))
+    return places, skipped
+
+
+def _why_skipped(volume: BackupVolume) -> str:
+    line = f"{volume.name} is not restored, because {volume.phone} does not answer; switch it on"
+    if volume.everywhere:
+        return line
+    return f"{line}. If it is permanently lost, remove it from the lab's file"
+
+
+def _places_after(move: Move, backup: Backup, names: Collection[str]) -> list[_Place]:
+    """Returns the places of those volumes ``names`` that get their phone from this move."""
+    return [
+        (volume, move.target)
+        for volume in backup.volumes
+        if volume.name in names and volume.name in move.group.volumes
+    ]
 
 
 def _current_phones(lab: DeployedLab, volume: BackupVolume, found: VolumeInventory) -> list[str]:
