@@ -1,18 +1,17 @@
 """Builds the Pulumi output ``applications``: each stack's ports and admin login. Does no I/O."""
 
-import re
-from collections.abc import Collection, Mapping
+from collections.abc import Collection
 from typing import Any
 
 from components import config
 from components.compose import Port, Service, StackSpec
 from components.compose.identifiers import PAGE_LABEL
-from components.compose.received import received
 from components.compose.secret_marks import contains
 from components.placement import host_network
 from components.project import localhost
 
-from . import stack_variables
+from . import admin_login, stack_variables
+from .admin_login import AdminLogin
 from .stack_files import LabStacks, layout_of
 
 _NOT_HTTP = (
@@ -27,14 +26,6 @@ _NOT_HTTP = (
 )
 # So many consecutive ports of one service are a pool for data connections, as of passive FTP.
 _MIN_POOL_SIZE = 5
-_PASSWORD = re.compile(r"(.*?)(?:PASSWORD|PASSWD|PASS|PWD?)|(.*ADMIN_)TOKEN")
-# Passwords with which one service logs in to a different one.
-_INTERNAL_PASSWORD = re.compile(
-    r"DB|DATABASE|POSTGRES|(^|_)PG(?!ADMIN)|SQL|MONGO|REDIS|VALKEY|CLICKHOUSE|ELASTIC|SMTP|MAIL|BROKER"
-    r"|QUEUE|RABBIT|MINIO|S3|CRYPT|COOKIE|SECRET",
-    re.IGNORECASE,
-)
-_USERS = ("USERNAME", "USER", "USER_NAME", "LOGIN", "EMAIL", "NAME")
 
 
 def describe(lab: config.LabConfig, stacks: LabStacks) -> dict[str, dict[str, Any]]:
@@ -45,34 +36,58 @@ def describe(lab: config.LabConfig, stacks: LabStacks) -> dict[str, dict[str, An
     have a login; both are empty for an application from cloudlet's catalogue that has no login.
     A stopped stack has only the key ``stopped``, and one of scheduled jobs has no ``ports``.
     """
-    found: dict[str, dict[str, Any]] = {}
-    for name, stack in lab.stacks.items():
-        spec, entry = stacks.specs[name], dict[str, Any]()
-        labels = [label for each in spec.services.values() for label in each.labels]
-        has_page = any(label.startswith(PAGE_LABEL) for label in labels)
-        kept = {it.service for it in stacks.routes if it.keeps_port}
-        keeps_port = any(f"{name}_{key}" in kept for key in spec.services)
-        if stack.stopped:
-            found[name] = {"stopped": True}
-            continue
-        only_jobs = {bool(it.schedule) for it in spec.services.values()} == {True}
-        if not (has_page or only_jobs) and (keeps_port or not stack_variables.hosts(lab, name)):
-            entry["ports"] = [
-                address
-                for key, service in spec.services.items()
-                for address in _addresses(service, f"{name}_{key}", lab)
-            ]
-        if stack.lab_secrets is not None:
-            unknown = {"user": "", "secret": ""} if stack.sandbox else {}
-            entry |= _login(spec, stack_variables.secrets(lab, stack)) or unknown
-            encrypted = (
-                it for key, it in stack.variables.items() if key not in stack.plain_variables
-            )
-            if any(contains(entry.get("user", ""), it) for it in encrypted):
-                entry["user"] = ""
-        if entry:
-            found[name] = entry
-    return found
+    entries = {name: _describe_stack(name, lab, stacks) for name in lab.stacks}
+    return {name: entry for name, entry in entries.items() if entry}
+
+
+def _describe_stack(name: str, lab: config.LabConfig, stacks: LabStacks) -> dict[str, Any]:
+    if lab.stacks[name].stopped:
+        return {"stopped": True}
+    spec = stacks.specs[name]
+    entry: dict[str, Any] = {}
+    if _lists_ports(name, lab, stacks):
+        entry["ports"] = []
+        for key, service in spec.services.items():
+            entry["ports"] += _addresses(service, f"{name}_{key}", lab)
+    if login := _shown_login(name, spec, lab):
+        entry["user"] = login.user
+        entry["secret"] = login.secret
+    return entry
+
+
+def _lists_ports(name: str, lab: config.LabConfig, stacks: LabStacks) -> bool:
+    """Returns whether users need the stack's published ports to find the application."""
+    services = stacks.specs[name].services
+    # The output ``pages`` has such a stack's pages, with their titles.
+    if any(_declares_page(service) for service in services.values()):
+        return False
+    # Nobody visits a stack that has only scheduled jobs.
+    if services and all(service.schedule for service in services.values()):
+        return False
+    if not stack_variables.hosts(lab, name):
+        return True
+    # A hostname takes the place of its service's port, unless it has ``keepPort``.
+    service_names = [f"{name}_{key}" for key in services]
+    return any(route.keeps_port and route.service in service_names for route in stacks.routes)
+
+
+def _declares_page(service: Service) -> bool:
+    return any(label.startswith(PAGE_LABEL) for label in service.labels)
+
+
+def _shown_login(name: str, spec: StackSpec, lab: config.LabConfig) -> AdminLogin | None:
+    stack = lab.stacks[name]
+    # Such a stack gets all of the lab's secrets, so none of them is known to be its own.
+    if stack.lab_secrets is None:
+        return None
+    login = admin_login.guess(spec, stack_variables.secrets(lab, stack))
+    if login is None:
+        return AdminLogin(user="", secret="") if stack.sandbox else None
+    # The output is plain text, so it must not repeat an encrypted variable.
+    for variable, value in stack.variables.items():
+        if variable not in stack.plain_variables and contains(login.user, value):
+            return AdminLogin(user="", secret=login.secret)
+    return login
 
 
 def _addresses(service: Service, name: str, lab: config.LabConfig) -> list[str]:
@@ -110,25 +125,3 @@ def _is_in_pool(port: int, service_ports: Collection[int]) -> bool:
         if all(number in service_ports for number in range(first, first + _MIN_POOL_SIZE)):
             return True
     return False
-
-
-def _login(spec: StackSpec, secrets: Mapping[str, str]) -> dict[str, str]:
-    """Guesses a Docker stack's admin login from the names of its environment variables."""
-    names = {value: name for name, value in secrets.items()}
-    # A secret may reach its service as a file, and then only the secret's name shows its purpose.
-    given = received(spec, names)
-    by_name = {name.rpartition(".")[2]: it for name, it in secrets.items() if it in given}
-    found: list[tuple[str, dict[str, str]]] = []
-    for values in (*(each.environment for each in spec.services.values()), by_name):
-        upper = {key.upper(): value for key, value in values.items()}
-        for key, value in upper.items():
-            password = _PASSWORD.fullmatch(key)
-            if not password or value not in names or _INTERNAL_PASSWORD.search(key):
-                continue
-            if "ADMIN" in key or not _INTERNAL_PASSWORD.search(names[value].rpartition(".")[2]):
-                start = password[1] or password[2] or ""
-                users = [*(start + end for end in _USERS), start.rstrip("_")]
-                user = next(filter(None, map(upper.get, users)), "")
-                is_public = user.isprintable() and not any(each in user for each in names)
-                found.append((key, {"user": user if is_public else "", "secret": names[value]}))
-    return min(found, key=lambda it: "ADMIN" not in it[0])[1] if found else {}
