@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import asdict, replace
+from dataclasses import asdict, dataclass, replace
 from typing import Any, TypedDict
 
 import pulumi
@@ -150,54 +150,116 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
         return pulumi.Output.all(self.homes, self.doubts).apply(without)
 
 
+@dataclass(frozen=True, kw_only=True)
+class _Assignment:
+    """The outputs of :class:`Volumes` with the same names."""
+
+    homes: dict[str, Sequence[str]]
+    generations: dict[str, Generation]
+    doubts: dict[str, str]
+
+
 def _assign_homes(
     props: _Inputs, stored: _Outputs, scan: VolumeScan, hosts: Mapping[str, Host]
 ) -> dict[str, Any]:
-    groups = [VolumeGroup(**each) for each in props["groups"]]
+    """Chooses the phones of each volume, prepares them, and returns the resource's outputs."""
+    groups = [VolumeGroup(**fields) for fields in props["groups"]]
     standby.check_kernels(groups, scan, hosts)
     awaited.renew(scan, hosts)
+
     volumes = inventory.volumes_of(groups)
+    has_backups = props["copies"]
     # The phones keep their backup repositories until the end of the `up` that disables backups.
-    away = props["away"] if props["copies"] else stored.get("away", False)
-    scan = inventory.complete(scan, hosts, volumes, copies=props["copies"], away=away)
+    away = props["away"] if has_backups else stored.get("away", False)
+    scan = inventory.complete(scan, hosts, volumes, copies=has_backups, away=away)
+
     choices = choosing.choose(groups, scan)
-    claimed: dict[str, Generation] = {}
-    for stack in sorted({group.stack for group in groups}):
-        own = [choice for choice in choices if choice.group.stack == stack]
-        verdicts = [verdict for choice in own for verdict in choice.verdicts.values()]
-        claimed |= stores.outrank_outdated(scan, hosts, stack, verdicts)
-        _clear_stores(stack, own, scan, hosts)
-    scan = scan.with_generations(claimed)
-    homes, generations = dict(scan.stored.homes), dict(scan.stored.generations)
-    doubts: dict[str, str] = {}
-    for choice in choices:
-        if choice.needs_user:
-            message = "\n".join(choosing.explain(choice.group, scan))
-            doubts |= dict.fromkeys(choice.group.volumes, message)
-            continue
-        for volume in choice.verdicts:
-            if generation := _settle(volume, choice, scan, hosts, has_copies=props["copies"]):
-                homes[volume], generations[volume] = list(choice.home), generation
-        for line in choosing.notes(choice, scan):
-            echo_once(line)
-    if props["copies"]:
-        for it in origins.compare_restored({phone: hosts[phone] for phone in scan.inventories}):
-            if it.phone in homes.get(it.volume, [it.phone]):
-                echo_once(f"warning: {it.message()}")
-    seen = {**scan.stored.seen, **{phone: _names_on(phone, scan) for phone in scan.inventories}}
-    waits_for_a_phone = scan.silent and not all(map(homes.get, volumes))
+    scan = _retire_outdated_stores(groups, choices, scan, hosts)
+    assignment = _apply_choices(choices, scan, hosts, has_copies=has_backups)
+    if has_backups:
+        _warn_of_restored_data(assignment, scan, hosts)
+
     outputs: dict[str, Any] = {
         **props,
-        "homes": homes,
-        "generations": generations,
-        "seen": {phone: seen[phone] for phone in scan.nodes if phone in seen},
+        "homes": assignment.homes,
+        "generations": assignment.generations,
+        "seen": _volumes_seen(scan),
     }
     if stacks := _unprotecting(stored, choices, scan):
         outputs[UNPROTECTING] = stacks
-    if doubts:
-        phones = _with_former_phones(props, stored, scan, hosts)
-        return {**outputs, "phones": phones, "doubts": doubts, UNSETTLED: True}
-    return {**outputs, UNSETTLED: True} if waits_for_a_phone else outputs
+    # UNSETTLED makes the next `up` scan again, even if no input has changed.
+    if assignment.doubts:
+        # A removed phone may have the newest data, so it stays on record until the user decides.
+        outputs["phones"] = _with_former_phones(props, stored, scan, hosts)
+        outputs["doubts"] = assignment.doubts
+        outputs[UNSETTLED] = True
+    # A volume without a phone may be waiting for one that does not answer.
+    if scan.silent and any(not assignment.homes.get(volume) for volume in volumes):
+        outputs[UNSETTLED] = True
+    return outputs
+
+
+def _retire_outdated_stores(
+    groups: Sequence[VolumeGroup],
+    choices: Sequence[Choice],
+    scan: VolumeScan,
+    hosts: Mapping[str, Host],
+) -> VolumeScan:
+    """Keeps each stack's stale btrfs disk images from serving. Returns the scan with the higher
+    version numbers that the current data has got for this purpose."""
+    raised: dict[str, Generation] = {}
+    for stack in sorted({group.stack for group in groups}):
+        stack_choices = [choice for choice in choices if choice.group.stack == stack]
+        verdicts = [verdict for choice in stack_choices for verdict in choice.verdicts.values()]
+        raised.update(stores.outrank_outdated(scan, hosts, stack, verdicts))
+        _clear_stores(stack, stack_choices, scan, hosts)
+    return scan.with_generations(raised)
+
+
+def _apply_choices(
+    choices: Sequence[Choice], scan: VolumeScan, hosts: Mapping[str, Host], *, has_copies: bool
+) -> _Assignment:
+    """Puts each volume on its chosen phones. A volume keeps its stored record if the user must
+    choose its data, if it cannot be assigned now, or if no service uses it any more."""
+    assignment = _Assignment(
+        homes=dict(scan.stored.homes), generations=dict(scan.stored.generations), doubts={}
+    )
+    for choice in choices:
+        if choice.needs_user:
+            message = "\n".join(choosing.explain(choice.group, scan))
+            for volume in choice.group.volumes:
+                assignment.doubts[volume] = message
+            continue
+        for volume in choice.verdicts:
+            if generation := _settle(volume, choice, scan, hosts, has_copies=has_copies):
+                assignment.homes[volume] = list(choice.home)
+                assignment.generations[volume] = generation
+        for line in choosing.notes(choice, scan):
+            echo_once(line)
+    return assignment
+
+
+def _warn_of_restored_data(
+    assignment: _Assignment, scan: VolumeScan, hosts: Mapping[str, Host]
+) -> None:
+    """Prints what the phones find when they compare restored volumes with their backups."""
+    answering_hosts = {phone: hosts[phone] for phone in scan.inventories}
+    for copy in origins.compare_restored(answering_hosts):
+        homes = assignment.homes.get(copy.volume)
+        # No service reads a copy that was left on a different phone.
+        if homes is None or copy.phone in homes:
+            echo_once(f"warning: {copy.message()}")
+
+
+def _volumes_seen(scan: VolumeScan) -> dict[str, Sequence[str]]:
+    """Returns the volumes on each of the lab's phones, as of the last scan that it answered."""
+    seen: dict[str, Sequence[str]] = {}
+    for phone in scan.nodes:
+        if phone in scan.inventories:
+            seen[phone] = _names_on(phone, scan)
+        elif phone in scan.stored.seen:
+            seen[phone] = scan.stored.seen[phone]
+    return seen
 
 
 def _unprotecting(stored: _Outputs, choices: Sequence[Choice], scan: VolumeScan) -> list[str]:
