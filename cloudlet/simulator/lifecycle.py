@@ -47,6 +47,20 @@ _REGISTRY = "cache/registry"
 
 
 @dataclass(frozen=True, kw_only=True)
+class _MissingParts:
+    """What does not run in a lab. Each phone to start is either new or stopped."""
+
+    phones_to_start: list[SimulatedPhone]
+    new_phones: list[SimulatedPhone]
+    stopped_phones: list[SimulatedPhone]
+    is_registry_off: bool
+
+    @property
+    def is_nothing(self) -> bool:
+        return not self.phones_to_start and not self.is_registry_off
+
+
+@dataclass(frozen=True, kw_only=True)
 class Lifecycle:
     """The operations on one simulated lab."""
 
@@ -72,58 +86,75 @@ class Lifecycle:
         """
         kind_of = dict(wanted_kinds or {})
         wanted = self.lab.phones(phones) if isinstance(phones, int) else [*phones]
-        count = len(wanted)
-        if extra := [name for name in kind_of if self.lab.phone_named(name) not in wanted]:
-            raise LabError(f"--kind {extra[0]}: the lab has only {count} phones")
+        self._refuse_kinds_of_other_phones(kind_of, wanted)
         with self.step(*DOCKER_STEP):
             docker = preflight.engine(self.engine)
         if blank:
             self._remove(docker, keep_images=True)
-        if other := self._other_folder(docker):
-            raise LabError(
-                f"lab {self.lab.name} runs already, for the folder {other}: go there and run "
-                "`make down` or `cloudlet down` first"
-            )
-        there = docker.of_lab(self.lab.name)
-        kinds.require_same(
-            kind_of,
-            {each.name: there[each.container].kind for each in wanted if each.container in there},
-        )
-        self._warn_of_older_images(wanted, there)
+        self._refuse_lab_of_other_folder(docker)
+
+        containers = docker.of_lab(self.lab.name)
+        kinds.require_same(kind_of, _present_kinds(wanted, containers))
+        self._warn_of_older_images(wanted, containers)
+        missing = _find_missing(self.lab, wanted, containers)
+
         ssh.ensure_key(self.folder, self.lab.name)
-        off = [each for each in wanted if not _runs(there.get(each.container))]
-        registry_off = not _runs(there.get(self.lab.registry))
-        self._require_ports(docker, off, *([REGISTRY_PUSH_PORT] if registry_off else []))
+        registry_ports = [REGISTRY_PUSH_PORT] if missing.is_registry_off else []
+        self._require_ports(docker, missing.phones_to_start, *registry_ports)
         self._ensure_network(docker)
-        new = [each for each in off if each.container not in there]
-        capabilities = preflight.capabilities(docker) if new else ()
+        capabilities = preflight.capabilities(docker) if missing.new_phones else ()
+
         with self.step("images", "pulling or building", "ready"):
             # A closed lab is a test's, and must not change the storage of a running lab's registry.
-            if not there and not closed:
+            if not containers and not closed:
                 registry.retry_pulls(docker, self.log, images)
-            self._prepare_images(docker, images, with_phone=bool(new))
+            self._prepare_images(docker, images, with_phone=bool(missing.new_phones))
             if closed or self._closed_mark.exists():
-                self._block_egress(docker, there)
-            if self.lab.registry not in there:
+                self._block_egress(docker, containers)
+            if self.lab.registry not in containers:
                 machine_images.ensure_registry(docker, self.log)
-        if registry_off:
-            self._start_registry(docker, there)
-        if off:
-            names = ", ".join(each.name for each in off)
-            with self.step("phones", f"starting {names}", f"started {names}"):
-                self.log(f"starting {names}")
-                if new:
-                    self._create(docker, new, kind_of, capabilities)
-                old = [each.container for each in off if each not in new]
-                _for_each_phone(old, lambda container: docker.run("start", container))
-                _for_each_phone(off, lambda phone: self._wait(docker, phone))
+        if missing.is_registry_off:
+            self._start_registry(docker, containers)
+        if missing.phones_to_start:
+            self._start_phones(docker, missing, kind_of, capabilities)
         with self.step("registry", "storing the images", "ready"):
             registry.fill(docker, self.lab, self.log, images)
             web_port.ensure(docker, self.lab, self.log, images)
-        if off or registry_off:
-            self.log(f"lab {self.lab.name} is up: {count} phones")
-        else:
-            self.log(f"lab {self.lab.name} was up already: {count} phones")
+
+        result = "was up already" if missing.is_nothing else "is up"
+        self.log(f"lab {self.lab.name} {result}: {len(wanted)} phones")
+
+    def _refuse_kinds_of_other_phones(
+        self, kind_of: Mapping[str, PhoneKind], wanted: Sequence[SimulatedPhone]
+    ) -> None:
+        other_phones = [name for name in kind_of if self.lab.phone_named(name) not in wanted]
+        if other_phones:
+            raise LabError(f"--kind {other_phones[0]}: the lab has only {len(wanted)} phones")
+
+    def _refuse_lab_of_other_folder(self, docker: DockerCli) -> None:
+        if folder := self._other_folder(docker):
+            raise LabError(
+                f"lab {self.lab.name} runs already, for the folder {folder}: go there and run "
+                "`make down` or `cloudlet down` first"
+            )
+
+    def _start_phones(
+        self,
+        docker: DockerCli,
+        missing: _MissingParts,
+        kind_of: Mapping[str, PhoneKind],
+        capabilities: Sequence[str],
+    ) -> None:
+        """Creates the new phones, switches the stopped ones on, and waits until all answer."""
+        names = ", ".join(phone.name for phone in missing.phones_to_start)
+        with self.step("phones", f"starting {names}", f"started {names}"):
+            self.log(f"starting {names}")
+            if missing.new_phones:
+                self._create(docker, missing.new_phones, kind_of, capabilities)
+            _for_each_phone(
+                missing.stopped_phones, lambda phone: docker.run("start", phone.container)
+            )
+            _for_each_phone(missing.phones_to_start, lambda phone: self._wait(docker, phone))
 
     def _prepare_images(
         self, docker: DockerCli, images: Sequence[Image], *, with_phone: bool
@@ -397,6 +428,26 @@ class Lifecycle:
             for tag in (machine_images.phone_tag(), machine_images.registry_tag()):
                 machine_images.save(docker, self.log, tag)
             registry.remove_images(docker, self.log)
+
+
+def _find_missing(
+    lab: SimulatedLab, wanted: Sequence[SimulatedPhone], containers: Mapping[str, Container]
+) -> _MissingParts:
+    to_start = [phone for phone in wanted if not _runs(containers.get(phone.container))]
+    return _MissingParts(
+        phones_to_start=to_start,
+        new_phones=[phone for phone in to_start if phone.container not in containers],
+        stopped_phones=[phone for phone in to_start if phone.container in containers],
+        is_registry_off=not _runs(containers.get(lab.registry)),
+    )
+
+
+def _present_kinds(
+    phones: Sequence[SimulatedPhone], containers: Mapping[str, Container]
+) -> dict[str, PhoneKind]:
+    """Returns the kinds of those phones that exist, by the phone's name."""
+    existing = [phone for phone in phones if phone.container in containers]
+    return {phone.name: containers[phone.container].kind for phone in existing}
 
 
 def _succeeds(docker: DockerCli, phone: SimulatedPhone, command: str) -> bool:
