@@ -256,21 +256,39 @@ class Board:
         return DisplayLine(part=row.part, name=row.name, state=state, text=text, seconds=seconds)
 
     def _describe(self, row: _Row) -> tuple[RowState, str]:
-        if row.failed and self.is_reading:
-            is_fault = self.ending is Ending.FAILED
-            return RowState.FAILED if is_fault else RowState.NOTICE, "could not be read"
-        if row.failed and self.ending is not Ending.INTERRUPTED:
-            return RowState.FAILED, f"failed: {_describe_steps(row, row.failed) or 'see below'}"
-        if row.copying and self.ending is None:
+        """Returns a progress row's state and text."""
+        if row.failed:
+            return self._describe_failed(row)
+        is_running = self.ending is None
+        if is_running and row.copying:
             return RowState.WORKING, row.copying
-        if row.active and self.ending is None:
-            general = "removing" if self.command == "destroy" else "working"
-            return RowState.WORKING, _describe_steps(row, [*row.active.values()]) or general
-        if not (row.active or row.failed) and (result := self._result(row)):
-            return (
-                RowState.NOTICE if row.is_unreachable or result == _DIFFERS else RowState.DONE,
-                result,
-            )
+        if is_running and row.active:
+            return RowState.WORKING, self._describe_work(row)
+        if row.active:
+            return self._describe_unfinished(row)
+        result = self._result(row)
+        if not result:
+            return self._describe_unfinished(row)
+        if row.is_unreachable or result == _DIFFERS:
+            return RowState.NOTICE, result
+        return RowState.DONE, result
+
+    def _describe_failed(self, row: _Row) -> tuple[RowState, str]:
+        if self.is_reading:
+            # An `up` may follow, and repair what could not be read.
+            state = RowState.FAILED if self.ending is Ending.FAILED else RowState.NOTICE
+            return state, "could not be read"
+        if self.ending is Ending.INTERRUPTED:
+            # Pulumi reports a cancelled step as failed.
+            return self._describe_unfinished(row)
+        return RowState.FAILED, f"failed: {_describe_steps(row, row.failed) or 'see below'}"
+
+    def _describe_work(self, row: _Row) -> str:
+        if steps := _describe_steps(row, [*row.active.values()]):
+            return steps
+        return "removing" if self.command == "destroy" else "working"
+
+    def _describe_unfinished(self, row: _Row) -> tuple[RowState, str]:
         if self.ending is None:
             return RowState.WAITING, f"waiting{_count(row)}"
         if self.ending is Ending.QUESTION:
