@@ -23,7 +23,7 @@ from components.project.hints import DEFAULT_STACK, LAB, hint
 from components.project.saved_state import UnreadableStateError
 
 from . import docker_variables, locks, new_stack, orphans, read_only, recovery
-from .short_commands import WITHOUT_METADATA, PulumiCli
+from .short_commands import PulumiCli
 
 # With these arguments, Pulumi configures providers as the state records them.
 _FROM_STATE: Final = frozenset({"refresh", "destroy", "--refresh", "-r"})
@@ -89,8 +89,9 @@ class Launch:
         if about.stack and state and not names_a_stack(self.arguments):
             self.arguments = [*with_stack(self.arguments, DEFAULT_STACK)]
         if not state and about.words[:2] in (("stack", "ls"), ("stack", "export")):
-            self.cli = self.cli.with_variables(**WITHOUT_METADATA)
-        elif about.stack and names_a_stack(self.arguments):
+            # These only read, so they must not create a stack in a backend that others share.
+            return
+        if about.stack and names_a_stack(self.arguments):
             recovery.repair_file(self.cli)
             if not self.cli.has_stack():
                 self._create_stack()

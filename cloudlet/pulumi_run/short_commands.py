@@ -19,14 +19,6 @@ from components.project.folder import PROJECT_FILE
 
 from . import exports
 
-# Pulumi writes .pulumi/meta.yaml into an empty bucket, except with the legacy layout. A bucket that
-# has this file keeps its own layout:
-# https://github.com/pulumi/pulumi/blob/v3.259.0/pkg/backend/diy/meta.go
-WITHOUT_METADATA = {
-    "PULUMI_DIY_BACKEND_LEGACY_LAYOUT": "true",
-    "PULUMI_DIY_BACKEND_IGNORE_DEPRECATION_ERROR": "true",
-}
-
 
 @dataclass(frozen=True)
 class PulumiCli:
@@ -82,10 +74,10 @@ class PulumiCli:
     def read_state(self) -> saved_state.State | None:
         """Works like :func:`saved_state.read`."""
         words = ("stack", "export", "--non-interactive", "--stack", self.stack)
+        export = partial(self.run, *words)
         if self.state_folder:
             file = self.state_file()
-            return file and saved_state.read(self.stack, file, partial(self.run, *words))
-        export = partial(self.with_variables(**WITHOUT_METADATA).run, *words)
+            return file and saved_state.read(self.stack, file, export)
         read = partial(saved_state.read, self.stack, None, export)
         return exports.once(self.backend, self.stack, read)
 
