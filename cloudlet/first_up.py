@@ -4,7 +4,7 @@ import os
 import shutil
 import signal
 import sys
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from pathlib import Path
 from subprocess import PIPE, STDOUT, Popen
@@ -35,25 +35,42 @@ def install(layout: Layout, simulated: Path | None) -> bool:
     steps = 3 if folder.is_checkout(layout.root) else 2  # bootstrap.sh has the first one
     meanwhile = ", and meanwhile Docker and the simulated phones" if simulated else ""
     print(f"step {steps - 1} of {steps}: Pulumi{meanwhile}", flush=True)
+
+    def start_phones() -> None:
+        if simulated:
+            commands.up(topology.SimulatedLab(name=hints.DEFAULT_STACK), simulated)
+
+    if not install_during(layout, start_phones):
+        return False
+    print(f"step {steps} of {steps}: the swarm and its stacks", flush=True)
+    return True
+
+
+def install_during(layout: Layout, simulator: Callable[[], None]) -> bool:
+    """Installs Pulumi in a child process while `simulator` runs, and returns whether that
+    succeeded. This process draws the progress of both."""
     # The simulator keeps the terminal, because only Ctrl-C can end a command that sudo started.
     command = ["env", f"{build.CALLER_CLEANS}=1", "sh", "-c", _UNTIL_EOF, "sh", *_INSTALL]
     relayed: dict[str, Any] = {}
     if progress.has_bars():
         relayed = {"stdout": PIPE, "stderr": STDOUT, "env": {**os.environ, progress.RELAYED: "1"}}
     with (
-        Popen(command, stdin=PIPE, start_new_session=True, **relayed) as it,
-        _cancel_on_interrupt(it),
-        _relaying(it),
+        Popen(command, stdin=PIPE, start_new_session=True, **relayed) as installer,
+        _cancel_on_interrupt(installer),
+        _relaying(installer),
     ):
-        # When the installation ends, a thread deletes the build's files, so that `up` need not wait
-        # for that. If the installation failed, the thread stops the simulator instead.
-        Thread(target=lambda: system.cancelled.set() if it.wait() else build.clean(layout)).start()
-        if simulated:
-            commands.up(topology.SimulatedLab(name=hints.DEFAULT_STACK), simulated)
-        it.wait()
-    if not it.returncode:
-        print(f"step {steps} of {steps}: the swarm and its stacks", flush=True)
-    return not it.returncode
+        # In a thread, so that `up` need not wait for the deletion.
+        Thread(target=_after_installation, args=(installer, layout)).start()
+        simulator()
+        return installer.wait() == 0
+
+
+def _after_installation(installer: Popen[Any], layout: Layout) -> None:
+    """Deletes the build's files, or stops the simulator if the installation has failed."""
+    if installer.wait() == 0:
+        build.clean(layout)
+    else:
+        system.cancelled.set()
 
 
 @contextmanager

@@ -71,14 +71,9 @@ fast-tests: ready-packages
 
 # Pulumi and the images each wait for downloads, so they are installed side by side.
 smoke-test:
-	@[ -e .cloudlet/toolchain ] || $(SUBMAKE) --jobs=2 ready ready-images
+	@[ -e .cloudlet/toolchain ] || $(PYTHON) -m tests.first_install
 	@$(SUBMAKE) ready
 	@$(PYTEST) -v tests/lab/lifecycle/smoke
-
-TEST_LAB = $(PYTHON) -m cloudlet lab --name "$${CLOUDLET_TEST_LAB:-test}"
-
-ready-images:
-	@$(TEST_LAB) up 1 --blank --closed --images-for lab_template/Pulumi.dev.yaml; status=$$?; $(TEST_LAB) down --keep-images; exit $$status
 
 test-unit: ready-packages #@ the fast unit tests, as plain `pytest`; they need only Python
 	@$(UNIT_TESTS) $(FAST)

@@ -118,7 +118,11 @@ class System:
     def pipe(self, producer: Sequence[str], consumer: Sequence[str]) -> Completed:
         _announce(producer)
         _announce(consumer)
-        with subprocess.Popen(producer, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as first:
+        # apt would read the terminal. sudo then sets it to raw mode, which garbles the progress
+        # rows: https://github.com/sudo-project/sudo/issues/466
+        with subprocess.Popen(
+            producer, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE
+        ) as first:
             second = subprocess.run(consumer, check=False, stdin=first.stdout, capture_output=True)
             assert first.stdout is not None
             assert first.stderr is not None

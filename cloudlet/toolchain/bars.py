@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 import threading
+import time
 from collections.abc import Generator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
     from .progress import ProgressCounter
 
 _BAR_WIDTH: Final = 20
+_FRAME_SECONDS: Final = 1 / 6
 
 
 class Bars:
@@ -29,24 +31,23 @@ class Bars:
     def __init__(self) -> None:
         self._counters: tuple[ProgressCounter, ...] = ()
         self._live: Live | None = None
-        self._mutex = threading.RLock()
 
     @contextmanager
     def showing(self, counter: ProgressCounter) -> Generator[None]:
         try:
-            with self._mutex:
+            with terminal.OUTPUT_LOCK:
                 self._counters += (counter,)
                 self._start()
             yield
         finally:
-            with self._mutex:
+            with terminal.OUTPUT_LOCK:
                 self._counters = tuple(it for it in self._counters if it is not counter)
                 if not self._counters:
                     self._stop()
 
     @contextmanager
     def paused(self) -> Generator[None]:
-        with self._mutex:
+        with terminal.OUTPUT_LOCK:
             self._stop()
             try:
                 yield
@@ -55,7 +56,7 @@ class Bars:
 
     def conclude(self, counter: ProgressCounter, *, has_failed: bool) -> None:
         symbol, letter, style = terminal.FAILED_MARK if has_failed else terminal.DONE_MARK
-        with self._mutex:
+        with terminal.OUTPUT_LOCK:
             console = self._live.console if self._live else terminal.console(sys.stderr)
             mark = Text(letter if console.options.ascii_only else symbol, style)
             console.print(_row(mark, counter, console))
@@ -70,7 +71,7 @@ class Bars:
         self._live = Live(
             console=console,
             get_renderable=lambda: self._rows(spinner, console),
-            refresh_per_second=6,
+            auto_refresh=False,
             transient=True,
             # Output that is redirected to a file must stay unchanged.
             redirect_stdout=sys.stdout.isatty(),
@@ -78,6 +79,7 @@ class Bars:
         self._live.start()
         # Otherwise the shell would have no cursor after Ctrl-Z, or after a kill.
         console.show_cursor(True)
+        threading.Thread(target=_redraw_until_stopped, args=(self._live,), daemon=True).start()
 
     def _stop(self) -> None:
         if live := self._live:
@@ -87,6 +89,15 @@ class Bars:
     def _rows(self, spinner: Spinner, console: Console) -> RenderableType:
         # The cursor rests on an empty line, where the terminal's own ^C cannot cause a wrap.
         return Group(*(_row(spinner, it, console) for it in self._counters), Text())
+
+
+def _redraw_until_stopped(live: Live) -> None:
+    while True:
+        time.sleep(_FRAME_SECONDS)
+        with terminal.OUTPUT_LOCK:
+            if not live.is_started:
+                return
+            live.refresh()
 
 
 def _row(mark: RenderableType, counter: ProgressCounter, console: Console) -> Table:

@@ -90,7 +90,8 @@ waiting() {
 		done
 	) 9>&- &
 	ticker=$!
-	"$@" >"$log" 2>&1 || status=$?
+	# With the terminal as its input, sudo would set it to raw mode.
+	"$@" </dev/null >"$log" 2>&1 || status=$?
 	stop_ticking
 	if [ "$status" -ne 0 ]; then
 		tail -n 15 "$log" >&2

@@ -58,7 +58,9 @@ class ByteCounter(ProgressCounter):
 
 def print_stderr(text: str) -> None:
     """Prints a line for the user on stderr, because a program may parse stdout."""
-    terminal.say(text, sys.stderr)
+    # The first bar replaces sys.stderr, and the last one restores it.
+    with terminal.OUTPUT_LOCK:
+        terminal.say(text, sys.stderr)
 
 
 def has_bars() -> bool:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import re
 import sys
+import threading
 from typing import TYPE_CHECKING, Final, TextIO
 
 if TYPE_CHECKING:
@@ -18,6 +19,9 @@ DONE_MARK: Final = ("✔", "+", "green")
 FAILED_MARK: Final = ("✘", "x", "bold red")
 # The least width of a row's name, so that the simulator's rows line up with Pulumi's.
 NAME_WIDTH: Final = 9
+# Held to print a message or to draw progress bars. Rich counts the rows to erase before it writes,
+# and that count is wrong if a different thread draws in between.
+OUTPUT_LOCK: Final = threading.RLock()
 
 _ESCAPES: Final = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]|\x1b\][^\x07\x1b\n]*(?:\x07|\x1b\\)")
 # Includes Unicode's bidirectional control characters.
@@ -70,14 +74,15 @@ def wrapped(text: str, width: int) -> str:
 
 def say(message: object, file: TextIO | None = None) -> None:
     """Prints a message for people, wrapped if it goes to a terminal. Use ``print`` for data."""
-    stream, text = file or sys.stdout, str(message)
-    try:
-        columns = os.get_terminal_size(stream.fileno()).columns
-    except (OSError, ValueError):
-        columns = 0
-    # One write, because other threads print, too.
-    stream.write(f"{wrapped(text, columns) if columns else text}\n")
-    stream.flush()
+    with OUTPUT_LOCK:
+        stream, text = file or sys.stdout, str(message)
+        try:
+            columns = os.get_terminal_size(stream.fileno()).columns
+        except (OSError, ValueError):
+            columns = 0
+        # One write, because other threads may use `print`.
+        stream.write(f"{wrapped(text, columns) if columns else text}\n")
+        stream.flush()
 
 
 def row_width(columns: int) -> int:
