@@ -11,7 +11,7 @@ from subprocess import PIPE, STDOUT, Popen
 from threading import Thread
 from typing import Any
 
-from cloudlet.simulator import engine, errors, system, topology
+from cloudlet.simulator import engine, preflight, system, topology
 from cloudlet.toolchain import build, download, progress
 from cloudlet.toolchain.layout import Layout
 from components.project import folder, hints
@@ -29,6 +29,8 @@ def install(layout: Layout, simulated: Path | None) -> bool:
     """
     from cloudlet.simulator import commands  # noqa: PLC0415  would delay each later `up`
 
+    if simulated:
+        preflight.check_without_installing(engine.LocalDaemon(log=print))
     may_sudo = simulated and os.geteuid() and shutil.which("sudo")
     if may_sudo and _needs_root(layout):
         system.ask_for_password("the simulator")
@@ -117,8 +119,4 @@ def _relaying(installer: Popen[Any]) -> Generator[None]:
 
 def _needs_root(layout: Layout) -> bool:
     """Returns whether the simulator needs root: to start Docker, or to build an image offline."""
-    try:
-        return not (engine.LocalDaemon(log=print).find() and download.reachable(layout))
-    except errors.LabError:
-        # sudo has refused already. The simulator reports that, with the next steps.
-        return False
+    return not (engine.LocalDaemon(log=print).find() and download.reachable(layout))

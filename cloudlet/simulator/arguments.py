@@ -65,6 +65,13 @@ def probe(image: str, capabilities: Sequence[str]) -> list[str]:
     return ["run", "--rm", "--network=none", *capabilities, *_MACHINE, image, "true"]
 
 
+def port_probe(image: str, address: str, port: int) -> list[str]:
+    """Returns docker arguments that succeed only if the engine can publish this port. The `image`
+    may be empty, because Docker mounts its own init program."""
+    publish = f"--publish={address}:{port}:{port}"
+    return ["run", "--rm", "--init", publish, image, "/sbin/docker-init", "--version"]
+
+
 def phone(
     lab: SimulatedLab,
     phone: SimulatedPhone,

@@ -23,6 +23,14 @@ _FOLDER = (STATE / "engine").resolve()
 # Not `docker info`: with a format, that of Docker 28.2 does not report a denied permission.
 _VERSION = ("docker", "version", "--format={{.Server.Version}}")
 _SYSTEMS_PID_FILE = "/var/run/docker.pid"
+# The bits of CAP_NET_ADMIN and CAP_SYS_ADMIN, which dockerd needs.
+_NEEDED_CAPABILITIES = (1 << 12) | (1 << 21)
+_START_FAILURE = "failed to start daemon"
+# bootstrap.sh has the same check and words, for a clone that has no Python yet.
+_NO_PRIVILEGES = (
+    "simulated phones need Docker, which cannot start in a container without privileges: start "
+    "the container with --privileged, or use a virtual machine"
+)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -58,10 +66,31 @@ class LocalDaemon:
 
     def ensure(self) -> DockerCli:
         """Finds, starts or installs a Docker engine. Raises LabError if that is impossible."""
-        asked = self._ask()
-        found = self._engine_of(asked)
+        found = self.find_or_refuse()
         if found is not None:
             return found
+        if self.system.which("dockerd") is None:
+            self._install()
+            # The package may have started the engine.
+            found = self.find()
+            if found is not None:
+                self._record_start("service")
+                return found
+        self._start(self._as_root() or [])
+        return self._wait()
+
+    def find_or_refuse(self) -> DockerCli | None:
+        """Returns the running engine, or None if `ensure` may start one. Otherwise raises LabError.
+        Changes nothing."""
+        asked = self._ask()
+        found = self._engine_of(asked)
+        if found is None:
+            self._refuse_second_engine(asked)
+            self._refuse_impossible_start()
+        return found
+
+    def _refuse_second_engine(self, asked: Completed) -> None:
+        """Raises LabError if the user has an engine that does not answer."""
         host = self.system.environment("DOCKER_HOST")
         if host:
             raise LabError(
@@ -84,23 +113,32 @@ class LocalDaemon:
             raise LabError(
                 f"Docker runs, but does not answer ({asked.last_line}): try again, or restart it"
             )
-        root = self._as_root()
-        installed = self.system.which("dockerd") is not None
-        if root is None:
+
+    def _refuse_impossible_start(self) -> None:
+        if self._lacks_capabilities():
+            raise LabError(_NO_PRIVILEGES)
+        is_installed = self.system.which("dockerd") is not None
+        if self._as_root() is None:
             raise LabError(
                 "Docker does not run here, and "
-                + ("starting it" if installed else "installing one")
+                + ("starting it" if is_installed else "installing one")
                 + " needs root or sudo: start Docker (https://docs.docker.com/engine/install/)"
             )
-        if not installed:
-            self._install()
-            # The package may have started the engine.
-            found = self.find()
-            if found is not None:
-                self._record_start("service")
-                return found
-        self._start(root)
-        return self._wait()
+        if not is_installed and not self._has_debian_packages():
+            raise LabError(
+                "Docker is not installed, and cloudlet can install it on Debian and Ubuntu only: "
+                "see https://docs.docker.com/engine/install/"
+            )
+
+    def _lacks_capabilities(self) -> bool:
+        """Returns whether dockerd would lack capabilities, even if sudo started it."""
+        if self._service("start"):
+            # A service does not inherit this process's limits.
+            return False
+        bounding_set = re.search(r"CapBnd:\s*([0-9a-f]+)", self.system.read("/proc/self/status"))
+        if bounding_set is None:
+            return False
+        return int(bounding_set[1], 16) & _NEEDED_CAPABILITIES != _NEEDED_CAPABILITIES
 
     def is_own(self) -> bool:
         """Returns whether the simulator started the Docker engine that is in use. False if
@@ -144,15 +182,14 @@ class LocalDaemon:
             return []
         return ["sudo"] if self.system.which("sudo") else None
 
-    def _install(self) -> None:
+    def _has_debian_packages(self) -> bool:
         release = self.system.read("/etc/os-release")
         kinds = re.findall(r"^ID(?:_LIKE)?=(.*)$", release, re.MULTILINE)
         words = " ".join(kinds).replace('"', "").split()
-        if not {"debian", "ubuntu"} & set(words) or self.system.which("apt-get") is None:
-            raise LabError(
-                "Docker is not installed, and cloudlet can install it on Debian and Ubuntu only: "
-                "see https://docs.docker.com/engine/install/"
-            )
+        is_debian = "debian" in words or "ubuntu" in words
+        return is_debian and self.system.which("apt-get") is not None
+
+    def _install(self) -> None:
         self.log(
             Notice(
                 "Docker is missing on this computer: installing the package docker.io, which the "
@@ -176,6 +213,9 @@ class LocalDaemon:
         return None
 
     def _start(self, root: list[str]) -> None:
+        # An earlier failure in this log would count for this start.
+        log = self.folder / "dockerd.log"
+        log.unlink(missing_ok=True)
         start = self._service("start")
         if start is not None:
             self.log(f"no Docker engine runs: {' '.join(start)}")
@@ -187,7 +227,6 @@ class LocalDaemon:
                 raise LabError(f"cannot start Docker: {done.last_line}")
             return
         self._record_start("process")
-        log = self.folder / "dockerd.log"
         self.log(f"no Docker engine runs: starting dockerd, its log is {log}")
         self.system.spawn([*root, "dockerd", f"--pidfile={self.folder / 'dockerd.pid'}"], log)
 
@@ -200,10 +239,19 @@ class LocalDaemon:
             found = self.find()
             if found is not None:
                 return found
+            for line in self._log_lines():
+                if line.startswith(_START_FAILURE):
+                    raise LabError(
+                        f"dockerd {line}. Remove that cause, or use a virtual machine; a container "
+                        "needs --privileged"
+                    )
             self.system.sleep(1)
-        lines = self.system.read(str(self.folder / "dockerd.log")).strip().splitlines()
+        lines = self._log_lines()
         why = lines[-1] if lines else "its log is empty"
         raise LabError(f"the Docker engine did not answer within {_START_TIMEOUT_SECONDS} s: {why}")
+
+    def _log_lines(self) -> list[str]:
+        return self.system.read(str(self.folder / "dockerd.log")).strip().splitlines()
 
     def _stop_process(self, root: list[str]) -> None:
         pid = self._dockerd_in(str(self.folder / "dockerd.pid"))

@@ -97,12 +97,12 @@ class Lifecycle:
         kinds.require_same(kind_of, _present_kinds(wanted, containers))
         self._warn_of_older_images(wanted, containers)
         missing = _find_missing(self.lab, wanted, containers)
+        capabilities = preflight.capabilities(docker) if missing.new_phones else ()
 
         ssh.ensure_key(self.folder, self.lab.name)
         registry_ports = [REGISTRY_PUSH_PORT] if missing.is_registry_off else []
         self._require_ports(docker, missing.phones_to_start, *registry_ports)
         self._ensure_network(docker)
-        capabilities = preflight.capabilities(docker) if missing.new_phones else ()
 
         with self.step("images", "pulling or building", "ready"):
             # A closed lab is a test's, and must not change the storage of a running lab's registry.
@@ -116,6 +116,8 @@ class Lifecycle:
         if missing.is_registry_off:
             self._start_registry(docker, containers)
         if missing.phones_to_start:
+            # If Docker's ports are out of reach, this fails much sooner than the wait for a phone.
+            registry.wait_until_ready(self.lab)
             self._start_phones(docker, missing, kind_of, capabilities)
         with self.step("registry", "storing the images", "ready"):
             registry.fill(docker, self.lab, self.log, images)

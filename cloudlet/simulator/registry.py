@@ -16,6 +16,7 @@ from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.images import build
 from cloudlet.simulator.images.building import pullable
 from cloudlet.simulator.images.catalogue import SHOP, Image
+from cloudlet.simulator.preflight import SAME_MACHINE_ADVICE
 from cloudlet.simulator.pulling import pull_all, pulled_tag
 from cloudlet.simulator.system import STATE, Log
 from cloudlet.simulator.topology import REGISTRY_PUSH_PORT, SimulatedLab
@@ -167,7 +168,8 @@ def wait_until_ready(lab: SimulatedLab) -> None:
         lambda: _head(lab, "/v2/") == http.client.OK, _RESPONSE_TIMEOUT_SECONDS, every=0.1
     ):
         raise LabError(
-            f"the registry at {lab.push_host} does not answer; see docker logs {lab.registry}"
+            f"the registry at {lab.push_host} does not answer; see docker logs {lab.registry}. "
+            f"If it runs, Docker is on a different network: {SAME_MACHINE_ADVICE}"
         )
 
 

@@ -215,6 +215,38 @@ make_venv() {
 	waiting "$INSTALLING" pip_install "$cache"/pins.[0-2] || :
 }
 
+# As _lacks_capabilities in cloudlet/simulator/engine.py: CAP_NET_ADMIN and CAP_SYS_ADMIN.
+lacks_capabilities() {
+	local needed=$(((1 << 12) | (1 << 21)))
+	local bounding_set
+	if [ -e /run/systemd/system ] || [ -e /run/openrc/softlevel ]; then
+		return 1
+	fi
+	bounding_set=$(sed -n 's/^CapBnd:[[:space:]]*//p' /proc/self/status 2>/dev/null)
+	[ -n "$bounding_set" ] && [ $((0x$bounding_set & needed)) -ne "$needed" ]
+}
+
+# The simulator says what is wrong with an engine that the user has.
+may_have_engine() {
+	command -v docker >/dev/null || return 1
+	[ -n "${DOCKER_HOST-}" ] || [ -S /var/run/docker.sock ] || docker version >/dev/null 2>&1
+}
+
+# Only simulated phones use the simulator's SSH key.
+uses_simulated_phones() {
+	[ "${STACK:-dev}" = dev ] && grep -qs '\.cloudlet/labs/dev/' "${PULUMI_OPTION_CONFIG_FILE:-Pulumi.dev.yaml}"
+}
+
+# The simulator could say this only after the installation of Python and its packages.
+if [ "${1-}" = up ] && [ ! -e .venv ] && uses_simulated_phones && lacks_capabilities && ! may_have_engine; then
+	cat >&2 <<-'END'
+		lab: simulated phones need Docker, which cannot start in a container without
+		privileges: start the container with --privileged, or use a virtual machine
+		lab: `make preview` and labs of real phones need no Docker
+	END
+	exit 1
+fi
+
 # Two at once would write the same files.
 if command -v flock >/dev/null; then
 	exec 9>.cloudlet/bootstrap.lock

@@ -19,7 +19,7 @@ import os, sys
 from concurrent.futures import ThreadPoolExecutor
 from cloudlet import cli, first_up, lifecycle
 from cloudlet.cli import prepare
-from cloudlet.simulator import commands, errors, system
+from cloudlet.simulator import commands, engine, errors, system
 
 def command(script):
     if not system.System().run(["sh", "-c", script]).ok:
@@ -34,6 +34,9 @@ def phones(*_):
 first_up._INSTALL = ("sh", "-c", os.environ["PULUMI"])
 commands.up = phones
 commands.check = lambda _: print("Docker checked", flush=True)
+if "DOCKER_HOST" not in os.environ:
+    # The real answer depends on this computer's privileges and its dockerd.
+    engine.LocalDaemon.find_or_refuse = lambda _: None
 os.geteuid = lambda: 1000
 prepare.pulumi = lambda: None
 prepare.authority = lambda _: print("file checked", flush=True)
@@ -60,14 +63,14 @@ def up(tmp_path):
         (tmp_path / name).write_text(f"#!/bin/sh\n{text}\n")
         (tmp_path / name).chmod(0o755)
 
-    def start(lab="dev", *, pulumi=INSTALLS, phones="true"):
+    def start(lab="dev", *, pulumi=INSTALLS, phones="true", **variables):
         if not (file := tmp_path / f"Pulumi.{lab}.yaml").exists():
             file.write_text("config:\n  cloudlet:phones: {}\n")
         path = {"PATH": f"{tmp_path}:/usr/bin:/bin", "PYTHONPATH": str(ROOT)}
         return subprocess.Popen(
             [sys.executable, "-c", CLOUDLET, "up", "--stack", lab],
             cwd=tmp_path,
-            env={**path, "PULUMI": pulumi, "PHONES": phones},
+            env={**path, "PULUMI": pulumi, "PHONES": phones, **variables},
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
@@ -105,6 +108,15 @@ def test_the_sources_of_pulumi_are_deleted_only_after_a_whole_build(up, tmp_path
     assert sources.exists()
     printed(up())
     assert not sources.exists()
+
+
+def test_a_computer_without_a_usable_docker_is_refused_before_the_installation(up, tmp_path):
+    process = up(DOCKER_HOST=f"unix://{tmp_path}/missing.sock")
+    cause, alternative = printed(process)
+    assert "no Docker engine answers" in cause
+    assert "preview" in alternative
+    assert process.returncode == 1
+    assert not (tmp_path / ".cloudlet/toolchain").exists()
 
 
 def test_a_real_lab_needs_neither_docker_nor_sudo(up, tmp_path) -> None:

@@ -70,16 +70,14 @@ def linux(monkeypatch):
     monkeypatch.setattr(commands, "down", lambda *_, **__: print("removed"))
 
 
-@pytest.mark.parametrize(("ci", "status"), [("", 0), ("true", 1)])
-def test_a_skipped_lab_is_the_last_line_and_fails_only_in_ci(
-    linux, monkeypatch, capsys, ci, status
-):
+@pytest.mark.parametrize("ci", ["", "true"])
+def test_a_skipped_lab_is_the_last_line_and_no_failure(linux, monkeypatch, capsys, ci):
     def refuse(_lab):
         raise UnsupportedError("no Docker")
 
     monkeypatch.setattr(commands, "check", refuse)
     monkeypatch.setenv("CI", ci)
-    assert with_phones.main(["never-started"]) == status
+    assert with_phones.main(["never-started"]) == 0
     last = capsys.readouterr().out.splitlines()[-1].lower()
     assert last.endswith("skipped the test on simulated phones: no docker")
 

@@ -335,3 +335,38 @@ def test_an_engine_that_does_not_answer_is_neither_doubled_nor_taken_over(tmp_pa
         engine(machine, tmp_path).ensure()
     assert {command[0] for command in machine.commands} == {"docker"}
     assert not engine(machine, tmp_path).is_own()
+
+
+PLAIN_CONTAINER = {"/proc/self/status": "CapEff:\t00000000a80425fb\nCapBnd:\t00000000a80425fb\n"}
+ORDINARY_USER = {"/proc/self/status": "CapEff:\t0000000000000000\nCapBnd:\t000001ffffffffff\n"}
+
+
+@pytest.mark.parametrize("root", [True, False])
+@pytest.mark.parametrize("programs", [{"apt-get", "sudo"}, {"docker", "dockerd"}])
+def test_a_container_without_privileges_installs_and_starts_nothing(tmp_path, programs, root):
+    machine = Machine(
+        programs=programs, answer=answers_after("never"), root=root, files=DEBIAN | PLAIN_CONTAINER
+    )
+    with pytest.raises(LabError, match=r"container without privileges.*--privileged"):
+        engine(machine, tmp_path).ensure()
+    assert all("version" in command for command in machine.commands)
+
+
+def test_a_user_without_capabilities_starts_docker_with_sudo(tmp_path):
+    machine = Machine(
+        programs={"docker", "dockerd", "sudo"},
+        answer=answers_after("dockerd"),
+        root=False,
+        files=ORDINARY_USER,
+    )
+    engine(machine, tmp_path).ensure()
+    assert machine.ran("sudo", "dockerd")
+
+
+def test_a_dockerd_that_has_given_up_is_quoted_without_a_wait(tmp_path):
+    machine = Machine(programs={"docker", "dockerd"}, answer=answers_after("never"))
+    log = "starting\nfailed to start daemon: iptables: Permission denied\n (exit status 4)\n"
+    machine.files[str(tmp_path / "engine" / "dockerd.log")] = log
+    with pytest.raises(LabError, match="iptables: Permission denied"):
+        engine(machine, tmp_path).ensure()
+    assert not machine.ran("sleep")

@@ -37,6 +37,7 @@ class Host(Machine):
         self.containers = containers
         self.networks = networks
         self.refused = ""
+        self.shares_loopback = True
         self.boots = 1
         self.engine_runs = True
         # As the label holds it, by container.
@@ -73,7 +74,12 @@ class Host(Machine):
             return Completed(code=0, error="init: no space left")
         if words[0] == "rm":
             del self.containers[words[-1]]
-        if words[0] == "run" and self.refused and self.refused in words:
+        return self._run_container(words) if words[0] == "run" else None
+
+    def _run_container(self, words: Sequence[str]) -> Completed | None:
+        if "/sbin/docker-init" in words and self.shares_loopback:
+            return Completed(code=125, error="bind: address already in use")
+        if self.refused and self.refused in words:
             return Completed(code=125, error="docker: Error response from daemon: invalid CapDrop")
         return None
 
@@ -113,6 +119,7 @@ def nothing_but_docker(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setattr(registry, "prepare", nothing)
     monkeypatch.setattr(registry, "retry_pulls", nothing)
     monkeypatch.setattr(registry, "fill", nothing)
+    monkeypatch.setattr(registry, "wait_until_ready", nothing)
     monkeypatch.setattr(machine_images, "save", nothing)
     monkeypatch.setattr(machine_images, "ensure_phone", lambda *_: machine_images.phone_tag())
     monkeypatch.setattr(machine_images, "ensure_registry", lambda *_: machine_images.registry_tag())
@@ -122,6 +129,10 @@ def lab(host: Host, tmp_path: Path, said: list[str] | None = None) -> Lifecycle:
     log = (said if said is not None else []).append
     engine = LocalDaemon(log=log, system=host, folder=tmp_path / "engine")
     return Lifecycle(lab=LAB, engine=engine, log=log)
+
+
+def is_probe(command: Sequence[str]) -> bool:
+    return any(word.startswith("cloudlet-lab/probe:") for word in command)
 
 
 def running(count: int, image: str | None = None) -> dict[str, tuple[bool, str]]:
@@ -300,7 +311,7 @@ def test_a_network_in_the_way_is_named_and_nothing_is_made(tmp_path: Path) -> No
     host = Host({}, {"bridge": "172.17.0.0/16", "other": "10.213.0.0/16"})
     with pytest.raises(LabError, match="the Docker network other uses the lab's addresses"):
         lab(host, tmp_path).up(1)
-    assert host.changes == []
+    assert all(map(is_probe, host.changes))
 
 
 def test_down_leaves_the_images_while_another_lab_uses_them(tmp_path: Path) -> None:
@@ -411,7 +422,7 @@ def firewall_commands(host: Host) -> list[list[str]]:
 def test_a_closed_lab_has_its_rules_before_its_first_machine_starts(tmp_path: Path) -> None:
     host = Host({}, {})
     lab(host, tmp_path).up(1, closed=True)
-    rules, *_ = (it for it in host.changes if it[0] == "run" and "--network=none" not in it)
+    rules, *_ = (it for it in host.changes if it[0] == "run" and not is_probe(it))
     assert rules[-2:] == ["nft", "--file=-"]
     (phone,) = (each for each in host.changes if "--hostname=phone-1" in each)
     assert f"--dns={LAB.name_server_address}" in phone
@@ -449,3 +460,39 @@ def test_root_keeps_only_the_capability_that_ssh_needs_at_the_usb_ports(tmp_path
     monkeypatch.setattr(usb.Hub, "_start", lambda *_: "4242")
     hub = usb.Hub(lifecycle=lab(Host(running(1), {}), tmp_path))
     assert "--bounding-set=-all,+setgid" in hub.entry()
+
+
+@pytest.fixture
+def remote_host(monkeypatch):
+    monkeypatch.setattr("platform.system", lambda: "Linux")
+    host = Host({}, {"bridge": "172.17.0.0/16"})
+    host.shares_loopback = False
+    return host
+
+
+def test_a_docker_on_a_different_network_is_refused_and_keeps_nothing(remote_host, tmp_path):
+    with pytest.raises(LabError, match=r"(?s)different network.*machine that runs.*`make preview`"):
+        lab(remote_host, tmp_path).up(1)
+    assert [command[0] for command in remote_host.changes] == ["import", "run", "rmi"]
+    assert not lab(remote_host, tmp_path).folder.exists()
+
+
+@pytest.mark.parametrize(
+    "facts",
+    [{"shares_loopback": True}, {"networks": {}}, {"variables": {"WSL_DISTRO_NAME": "Ubuntu"}}],
+)
+def test_a_docker_whose_ports_may_be_in_reach_is_used(remote_host, tmp_path, facts):
+    vars(remote_host).update(facts)
+    lab(remote_host, tmp_path).up(1)
+    assert remote_host.ran("run", "--hostname=phone-1")
+
+
+def test_no_phone_starts_if_the_registry_is_out_of_reach(tmp_path, monkeypatch):
+    def time_out(_lab):
+        raise LabError("the registry does not answer")
+
+    monkeypatch.setattr(registry, "wait_until_ready", time_out)
+    host = Host({}, {})
+    with pytest.raises(LabError, match="does not answer"):
+        lab(host, tmp_path).up(1)
+    assert not host.ran("run", "--hostname=phone-1")

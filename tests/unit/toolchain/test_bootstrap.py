@@ -177,3 +177,30 @@ def test_a_python_that_is_newer_than_the_locks_is_the_last_choice(
     printed = without_apt(tmp_path, "Linux", {"python3": "3.15", **others}, **variables)
     assert f"Making .venv with Python {chosen}" in printed
     assert ("may need a compiler" in printed) == (chosen == "3.15")
+
+
+@pytest.mark.parametrize(
+    ("goal", "lab", "capabilities", "is_refused"),
+    [
+        ("up", "dev", "00000000a80425fb", True),
+        ("up", "dev", "000001ffffffffff", False),
+        ("up", "school", "00000000a80425fb", False),
+        ("preview", "dev", "00000000a80425fb", False),
+    ],
+)
+def test_a_container_without_privileges_installs_nothing_for_simulated_phones(
+    bootstrap, tmp_path, goal, lab, capabilities, is_refused
+):
+    script = tmp_path / "cloudlet/toolchain/bootstrap.sh"
+    # The script reads the system's files from the test's folder.
+    script.write_text(re.sub(r" /(proc/self|run|var/run)/", " ./", script.read_text()))
+    (tmp_path / "status").write_text(f"CapBnd:\t{capabilities}\n")
+    (tmp_path / "docker").write_text("#!/bin/sh\nexit 1\n")
+    (tmp_path / "docker").chmod(0o755)
+    shutil.copy(ROOT / "lab_template/Pulumi.dev.yaml", tmp_path)
+    environment = {"PATH": f"{tmp_path}:/usr/bin:/bin", "STACK": lab}
+    done = subprocess.run(
+        ["sh", script, goal], env=environment, capture_output=True, text=True, check=False
+    )
+    assert (done.returncode, "--privileged" in done.stderr) == (int(is_refused), is_refused)
+    assert (tmp_path / ".venv").exists() != is_refused

@@ -76,7 +76,7 @@ def test_the_catalogue_comes_from_github_after_a_broken_download(computer, first
 
 
 def test_make_test_passes_with_its_lab(computer, first_up):
-    computer.type("CI=true make test").ok()
+    assert "SKIPPED the test on" not in computer.type("CI=true make test").ok().output
 
 
 @pytest.mark.promise("first-run")
