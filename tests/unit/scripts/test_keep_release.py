@@ -48,6 +48,11 @@ def test_an_unused_version_leaves_only_the_files_that_differ(fill):
     assert found == {f"{NEW}/same": b"1", f"old/{OLD}/a b/gone": b"2"}
 
 
+def test_an_overwritten_file_is_kept_when_its_version_goes(fill):
+    fill(OLD, {"key": b"1"})
+    assert fill(NEW, {"key": b"2"}, polls=61) == {f"{NEW}/key": b"2", f"old/{OLD}/key": b"1"}
+
+
 def test_a_restarted_filler_removes_nothing_before_the_others_can_start(fill):
     fill(OLD, {"a": b"1"})
     for _ in range(2):

@@ -98,3 +98,20 @@ def test_the_next_up_starts_what_a_killed_renewal_has_stopped(lab, monkeypatch, 
     check = DowngradeCheck({}, lambda: nullcontext(manager), ["app_web"], {})
     check.prepare_start(lab.stacks["app"], planned)
     assert service["Spec"] == spec
+
+
+def test_no_volume_is_emptied_while_a_task_still_runs(lab, monkeypatch, clock):
+    spec = spec_of(lab)
+    service = {"ID": "a", "Version": {"Index": 1}, "Spec": deepcopy(spec)}
+    answers = {
+        "/services": [service],
+        "/services/app_web": service,
+        "/nodes": [{"ID": "n", "Spec": {"Labels": {}}, "Status": {"State": "ready"}}],
+        "/tasks": [{"NodeID": "n", "DesiredState": "running", "Status": {"State": "running"}}],
+    }
+    monkeypatch.setenv(RENEW, "app")
+    monkeypatch.setattr(renewal.host_cache, "all_hosts", lambda _: {"phone-1": Mock()})
+    monkeypatch.setattr(renewal, "replacing", Mock())
+    with pytest.raises(PhoneError, match="a task did not stop"):
+        renewal.renew(Mock(get=lambda path, **_: answers.get(path, [])), spec)
+    renewal.replacing.replace.assert_not_called()

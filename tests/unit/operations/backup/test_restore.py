@@ -15,6 +15,8 @@ from cloudlet.operations.backup import inspection, lost_lab, restore
 from cloudlet.operations.backup.archive import Backup
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
+from components.moving_in.kept_files import Receipt
+from components.moving_in.receipts import Receipts
 from components.remote.ssh import Host, OtherLabError, PhoneError, UnreachableError
 from tests.unit.operations_samples import a_backup, host_key, lab
 
@@ -114,6 +116,16 @@ def test_file_state_and_swarm_come_back_where_all_is_lost(
 def test_phones_that_are_the_same_are_looked_at_anew_by_up_too(world: World) -> None:
     world.restore()
     assert not [name for name in names(world.state) if "phone-" in name]
+
+
+def test_no_receipt_from_before_a_restore_allows_a_deletion(world, monkeypatch, tmp_path):
+    monkeypatch.setattr(lost_lab, "ROOT", tmp_path)
+    restored, other = Receipts(tmp_path, world.lab.stack.name), Receipts(tmp_path, "other")
+    for receipts in (restored, other):
+        receipts.write(Mock(volume="site", place="site"), Receipt(had={"key": ["1"]}))
+    world.restore()
+    assert restored.of_own("site").had == {}
+    assert other.of_own("site").had == {"key": ["1"]}
 
 
 def test_a_manager_that_is_off_is_known_as_what_the_swarm_made_of_it(world: World) -> None:
