@@ -5,6 +5,7 @@ import shutil
 import subprocess
 import tempfile
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 
 from components.project.processes import capture
@@ -122,14 +123,14 @@ def _incompatibility(program: Path) -> str:
 def _use_installed(layout: Layout, program: Path) -> Path:
     for name in ("pulumi", *BUNDLED):
         (layout.bin / name).unlink(missing_ok=True)
+    _remove_versioned_names(layout.bin)
     return program
 
 
 def _use_bundled(layout: Layout, given: Mapping[str, str]) -> Path:
     program = layout.bin / "pulumi"
     lacks_clouds = layout.without_clouds.exists() and without_clouds.needed(layout, given)
-    wanted = versions.parse(versions.WANTED)
-    is_usable = program.is_file() and not lacks_clouds and version_of(program) == wanted
+    is_usable = program.is_file() and not lacks_clouds and _has_wanted_version(program)
     # A Pulumi that was built from source lacks the official language host.
     if is_usable and plugins.has_language_host(layout, given):
         return program
@@ -138,6 +139,30 @@ def _use_bundled(layout: Layout, given: Mapping[str, str]) -> Path:
         return program
     layout.without_clouds.unlink(missing_ok=True)
     return program if is_downloaded else build(layout)
+
+
+def _has_wanted_version(program: Path) -> bool:
+    """Returns whether cloudlet's own `pulumi` has the version that this release installs.
+
+    `pulumi version` takes 0.3 s. So after it has answered, the file gets a second name with that
+    version. An installation replaces the file, which ends the hard link between the two names.
+    """
+    versioned = program.with_name(f"pulumi-v{versions.WANTED}")
+    # A power cut may leave a new file empty.
+    if versioned.exists() and versioned.samefile(program) and program.stat().st_size > 0:
+        return True
+    _remove_versioned_names(program.parent)
+    if version_of(program) != versions.parse(versions.WANTED):
+        return False
+    # On a file system without hard links, each command asks again.
+    with suppress(OSError):
+        versioned.hardlink_to(program)
+    return True
+
+
+def _remove_versioned_names(folder: Path) -> None:
+    for name in folder.glob("pulumi-v[0-9]*"):
+        name.unlink()
 
 
 def _download(layout: Layout) -> bool:

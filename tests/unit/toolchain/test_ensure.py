@@ -333,9 +333,38 @@ def test_our_pulumi_is_replaced_if_it_has_a_different_version(machine: Machine) 
     program.write_text("#!/bin/sh\necho v3.259.0\n")
     machine.ensure()
     assert machine.built == 1
-    program.write_text("#!/bin/sh\necho v3.200.0\n")
+    # As a different release of cloudlet installs its version.
+    machine.program(machine.home, "pulumi", "v3.200.0").replace(program)
     machine.ensure()
     assert machine.built == 2
+
+
+@pytest.mark.integration
+def test_an_older_releases_pulumi_is_kept_and_asked_for_its_version_once(machine, tmp_path):
+    program = machine.program(machine.layout.bin, "pulumi")
+    program.write_text(f"#!/bin/sh\necho $1 >>'{tmp_path}/asked'\necho v3.259.0\n")
+    machine.ensure()
+    machine.ensure()
+    assert (machine.built, (tmp_path / "asked").read_text()) == (0, "version\n")
+
+
+@pytest.mark.integration
+def test_a_release_that_wants_a_newer_pulumi_replaces_the_known_one(machine, monkeypatch):
+    machine.program(machine.layout.bin, "pulumi", "v3.259.0")
+    machine.ensure()
+    monkeypatch.setattr(ensure.versions, "WANTED", "3.260.0")
+    machine.ensure()
+    assert machine.built == 1
+    assert not list(machine.layout.bin.glob("*3.259*"))
+
+
+@pytest.mark.integration
+def test_a_pulumi_that_a_power_cut_left_empty_is_installed_again(machine):
+    program = machine.program(machine.layout.bin, "pulumi", "v3.259.0")
+    machine.ensure()
+    program.write_text("")
+    machine.ensure()
+    assert machine.built == 1
 
 
 def test_a_launcher_starts_its_module_with_our_python_and_source(tmp_path: Path) -> None:
