@@ -5,18 +5,17 @@ import platform
 import shutil
 import tarfile
 import time
-import urllib.error
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from http.client import HTTPException
 from pathlib import Path, PurePosixPath
 from typing import Final
-from urllib.parse import urlsplit
 
 from components.project import atomic_file, offline
 from components.project.polling import Deadline
+from components.remote.reasons import download_reason
 
-from . import web
+from . import install_log, web
 from .errors import ToolchainError
 from .layout import Layout
 from .progress import ProgressCounter, print_stderr, reporting
@@ -67,7 +66,7 @@ def reachable(layout: Layout, sources: Iterable[str] = SOURCES) -> bool:
 
     try:
         with reporting(ProgressCounter(what="asking for Pulumi's download server")):
-            _try_sources([*sources] * 2, ask, deadline)
+            _try_sources(layout, [*sources] * 2, ask, deadline)
     except ToolchainError as error:
         postpone(layout, f"Pulumi's download servers cannot be used ({error})")
         return False
@@ -78,10 +77,11 @@ def reachable(layout: Layout, sources: Iterable[str] = SOURCES) -> bool:
 def postpone(layout: Layout, reason: str) -> None:
     """Prints why Pulumi's download failed, and skips further download attempts for an hour."""
     layout.cache.mkdir(parents=True, exist_ok=True)
+    install_log.write(layout, reason)
     layout.no_internet.write_text(f"{reason}\n", encoding="utf-8")
     print_stderr(
-        f"{reason}. cloudlet asks again in an hour, or sooner if you remove "
-        f"{layout.no_internet.relative_to(layout.root)}."
+        f"{reason}. {install_log.PATH} has the details. cloudlet asks again in an hour, or sooner "
+        f"if you remove {layout.no_internet.relative_to(layout.root)}."
     )
 
 
@@ -100,7 +100,7 @@ def download(layout: Layout, sources: Iterable[str] = SOURCES) -> None:
         _verify(archive, f"{source}/{_CHECKSUMS}")
 
     try:
-        _try_sources([*sources] * 2, fetch)
+        _try_sources(layout, [*sources] * 2, fetch)
         unpack(archive, layout.bin)
     except (ToolchainError, OSError, tarfile.TarError) as error:
         raise ToolchainError(f"Cannot download Pulumi: {error}") from None
@@ -124,9 +124,12 @@ def unpack(archive: Path, directory: Path) -> None:
 
 
 def _try_sources(
-    sources: Iterable[str], act: Callable[[str], None], deadline: Deadline | None = None
+    layout: Layout,
+    sources: Iterable[str],
+    act: Callable[[str], None],
+    deadline: Deadline | None = None,
 ) -> None:
-    """Calls `act` with each download URL until one call succeeds; else raises with all errors.
+    """Calls `act` with each download URL until one call succeeds; else raises with the reasons.
 
     No new attempt starts after the deadline has expired.
     """
@@ -137,9 +140,9 @@ def _try_sources(
         try:
             return act(source)
         except (OSError, HTTPException) as error:
-            named = error.reason if type(error) is urllib.error.URLError else error
-            reasons[urlsplit(source).hostname or source] = str(named) or type(named).__name__
-    raise ToolchainError("; ".join(f"{host}: {reason}" for host, reason in reasons.items()))
+            install_log.write(layout, f"{source}: {type(error).__name__}: {error}")
+            reasons[source] = download_reason(error)
+    raise ToolchainError("; ".join(dict.fromkeys(reasons.values())))
 
 
 def _fetch(address: str, path: Path, progress: ProgressCounter) -> None:

@@ -9,7 +9,7 @@ from typing import Final
 from components.project.processes import capture
 from components.project.retries import attempts
 
-from . import launchers
+from . import install_log, launchers
 from .environment import pulumi_environment, pulumi_home, user_path
 from .layout import Layout
 from .progress import ProgressCounter, print_stderr, reporting
@@ -163,7 +163,8 @@ def _install(layout: Layout, program: Path, plugin: Plugin, given: Mapping[str, 
             done = capture(command, env=pulumi_environment(layout, given))
         if done.returncode == 0:
             return True
-        print_stderr(f"The download failed: {' '.join(done.stderr.split())}")
+        install_log.write(layout, f"{plugin.file}: {done.stderr.strip()}")
+    print_stderr(f"The download failed; {install_log.PATH} has the details.")
     return False
 
 

@@ -19,7 +19,7 @@ from components.project import offline
 from components.project.errors import CloudletError
 from components.project.program_terms import setting_name
 from components.project.retries import while_busy
-from components.remote.reasons import reason
+from components.remote.reasons import logged_download_reason
 
 from .media_types import ACCEPT
 
@@ -130,7 +130,8 @@ class Upstream:
             kinds = {401: DeniedError, 403: DeniedError, 404: NotFoundError}
             raise kinds.get(error.code, RefusedError)(self._describe_error(error)) from None
         except (OSError, HTTPException, ValueError) as error:
-            raise NoResponseError(f"does not answer ({reason(error)})") from None
+            reason = logged_download_reason(self._base, error)
+            raise NoResponseError(f"does not answer ({reason})") from None
 
     def _open(
         self, url: str, authorization: str, read: Callable[[Any], T], method: str = "GET"

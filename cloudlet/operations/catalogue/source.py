@@ -20,7 +20,7 @@ from cloudlet.toolchain import web
 from cloudlet.toolchain.layout import Layout
 from components.config.fields import from_root
 from components.project import atomic_file
-from components.remote.reasons import reason
+from components.remote.reasons import logged_download_reason
 
 COMMIT = "285e667c68668c7774cb0dc9d11216563210f254"
 DEFAULT = f"https://github.com/Dokploy/templates/archive/{COMMIT}.tar.gz"
@@ -98,8 +98,9 @@ def _read(place: str, root: Path) -> Catalogue:
     try:
         templates = _templates(dict(_files(place, root)))
     except (OSError, EOFError, ValueError, HTTPException, tarfile.TarError, zlib.error) as error:
+        reason = logged_download_reason("catalogue", error)
         raise OperationError(
-            f"cannot read the catalogue {place}: {reason(error)}. In the lab's file, "
+            f"cannot read the catalogue {place}: {reason}. In the lab's file, "
             "cloudlet:catalogue can name a folder with templates, or the path or address of their "
             ".tar.gz file"
         ) from None

@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import io
 import os
+import socket
 import tarfile
 import threading
 import time
@@ -201,3 +202,18 @@ def test_only_a_short_rate_limit_is_waited_for(sources, layout, busy, other_is_a
     sources[0].busy = list(busy)
     download.download(layout, addresses(sources))
     assert bool(sources[1].agents) == other_is_asked
+
+
+def test_offline_the_screen_gets_one_cause_and_the_log_each_raw_error(
+    sources, layout, monkeypatch, capsys
+):
+    def fail(*_):
+        raise socket.gaierror(socket.EAI_AGAIN, "Temporary failure in name resolution")
+
+    monkeypatch.setattr(socket, "getaddrinfo", fail)
+    assert not download.reachable(layout, addresses(sources))
+    said = capsys.readouterr().err
+    assert said.count("that this computer is online") == 1
+    assert "Errno" not in said
+    assert ".cloudlet/install.log" in said
+    assert "Temporary failure" in (layout.root / ".cloudlet/install.log").read_text()

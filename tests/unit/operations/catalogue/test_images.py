@@ -1,6 +1,8 @@
 """`add` asks a registry whether a template's images exist, and offers newer versions."""
 
+import errno
 import socket
+import ssl
 import sys
 
 import fake_registry
@@ -10,6 +12,7 @@ from catalogue_samples import FileLab, everything_in, write_template
 from cloudlet.operations.configuration import image_tags
 from cloudlet.operations.errors import OperationError
 from components.images.image_lock import Locked
+from components.project import run_log
 
 COMPOSE = """services:
   web: {image: "docker.io/library/notes:1.2.3"}
@@ -131,3 +134,24 @@ def test_without_dns_the_warning_says_what_to_check(lab, monkeypatch):
     told = lab.add("notes")
     assert "that this computer is online" in told
     assert "Errno" not in told
+
+
+@pytest.mark.parametrize(
+    ("error", "words"),
+    [
+        (OSError(errno.ENETUNREACH, "Network is unreachable"), "that this computer is online"),
+        (OSError(errno.ECONNRESET, "Connection reset by peer"), "the connection broke"),
+        (TimeoutError("_ssl.c:989: The handshake operation timed out"), "no answer in time"),
+        (ssl.SSLError(1, "[SSL: WRONG_VERSION_NUMBER] (_ssl.c:1006)"), "no HTTPS connection"),
+    ],
+)
+def test_a_raw_socket_error_is_only_in_the_log(lab, monkeypatch, error, words):
+    def fail(*_):
+        raise error
+
+    monkeypatch.setattr(socket, "create_connection", fail)
+    run_log.start(log := run_log.Log(lab.name, dict, lab.file))
+    told = lab.add("notes")
+    assert words in told
+    assert str(error) not in told
+    assert str(error) in log.errors.read_text()

@@ -111,7 +111,7 @@ def test_a_server_that_is_off_gives_the_plain_cause(tmp_path, monkeypatch):
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
         lab = FileLab.at(tmp_path, catalogue=f"http://127.0.0.1:{closed.getsockname()[1]}/a.tgz")
-        with pytest.raises(OperationError, match=r"a\.tgz: \[Errno \d+\] Connection refused\. "):
+        with pytest.raises(OperationError, match=r"a\.tgz: the connection was refused\. "):
             source.read(lab, tmp_path)
 
 
