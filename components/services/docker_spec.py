@@ -11,7 +11,7 @@ from typing import Any, TypeVar, cast
 from components.compose import Attachment, FileReference, Mount, Port, Service, UpdatePolicy
 from components.compose.identifiers import PERIODIC_LABEL
 from components.compose.model import Healthcheck, RestartPolicy
-from components.compose.storage import home_constraint
+from components.compose.storage import home_constraint, is_remote
 from components.compose.units import SECOND
 from components.remote.swarm_objects import (
     AttachmentSpec,
@@ -98,6 +98,14 @@ def scheduler_platforms(platforms: Iterable[str]) -> list[PlatformSpec]:
         _omit_empty(PlatformSpec(OS=system, Architecture=kind if kind != "arm" else ""))
         for system, kind, *_ in parts
     ]
+
+
+def is_remote_mount(mount: MountSpec) -> bool:
+    """Returns whether a service's mount is a network volume, such as NFS."""
+    options = mount.get("VolumeOptions") or {}
+    driver = options.get("DriverConfig") or {}
+    settings: dict[str, str] = driver.get("Options") or {}
+    return is_remote(driver.get("Name"), settings)
 
 
 def constraints_of(spec: ServiceSpec) -> list[str]:

@@ -11,6 +11,7 @@ from components.compose.system_paths import is_system
 from components.remote.engine_api import Engine
 from components.remote.swarm_objects import MountSpec, ServiceObject, ServiceSpec
 from components.services.disk_marks import is_mark
+from components.services.docker_spec import is_remote_mount
 from components.volumes import inventory
 from components.volumes.locating import Copy
 
@@ -49,7 +50,7 @@ def describe(
         mount.get("Source")
         for service in services
         for mount in _mounts(service["Spec"])
-        if mounted.is_remote_mount(mount)
+        if is_remote_mount(mount)
     }
     for copy in copies:
         if copy.is_empty or copy.volume in (_REGISTRY, *remote):
@@ -79,7 +80,7 @@ def _outside_of_volumes(spec: ServiceSpec) -> Iterator[str]:
         source = mount.get("Source", "")
         if mount["Type"] == "bind" and not is_system(source) and not is_mark(mount):
             yield f"the phone's own path {source}, which {spec['Name']} mounts"
-        elif mounted.is_remote_mount(mount):
+        elif is_remote_mount(mount):
             yield f"the volume {source}, whose files are on a server"
 
 

@@ -12,7 +12,6 @@ from contextlib import suppress
 from functools import partial
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import RecordedLab, open_without_secrets
 from cloudlet.operations.monitoring import service_problems, task_reports
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.recorded import RecordedState
@@ -24,7 +23,8 @@ from components.remote import logins
 from components.remote.parallel import query_all
 from components.remote.ssh import Host, HostKeyError
 
-from . import last_screen, stand_ins, summary
+from . import checked_lab, last_screen, stand_ins, summary
+from .checked_lab import CheckedLab
 from .summary import Row
 
 TIMEOUT_SECONDS = 5.0
@@ -35,7 +35,7 @@ _LOGIN_TIMEOUT_SECONDS = 3.0
 def show(stack: PulumiStack, state: RecordedState) -> None:
     """Prints the lab's URLs and phones. Warnings come last, so that they stay on the screen."""
     try:
-        lab = open_without_secrets(stack, state)
+        lab = checked_lab.read(stack, state)
     except OperationError as error:
         check = partial(_unchecked, error)
     else:
@@ -69,7 +69,7 @@ def _remember(stack: PulumiStack, swarm: str, facts: Sequence[Row]) -> list[Row]
     return known
 
 
-def refuse_replaced_phones(lab: RecordedLab) -> None:
+def refuse_replaced_phones(lab: CheckedLab) -> None:
     """Raises OperationError if a phone has a different host key, as after it was flashed again.
 
     Pulumi contacts only phones that need a change. Unlike a phone that is off, a blank one never
@@ -86,7 +86,7 @@ def _log_in(host: Host) -> None:
         pass
 
 
-def warnings(lab: RecordedLab) -> list[str]:
+def warnings(lab: CheckedLab) -> list[str]:
     """Returns warnings about services that do not run. A failed query is only a warning, too."""
     if not lab.recorded.stacks:
         return []

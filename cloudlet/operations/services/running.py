@@ -6,7 +6,6 @@ from datetime import datetime
 
 from cloudlet.operations import nodes
 from cloudlet.operations.nodes import LIST_TIMEOUT_SECONDS, SwarmNode, first_answer
-from cloudlet.operations.volumes.mounted import is_remote_mount
 from components.compose.identifiers import (
     GUARD_PORTS,
     NAMESPACE_LABEL,
@@ -25,7 +24,7 @@ from components.remote.swarm_objects import (
 )
 from components.services import out_of_memory, unnamed_data
 from components.services.convergence import assess
-from components.services.docker_spec import constraints_of
+from components.services.docker_spec import constraints_of, is_remote_mount
 from components.services.jobs import JobState, state_of
 from components.services.task_records import (
     COMPLETED,

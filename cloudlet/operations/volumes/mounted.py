@@ -11,12 +11,12 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import first_answer
 from components.compose.data_folders import is_release
 from components.compose.identifiers import BACKUP_LABEL, NAMESPACE_LABEL
-from components.compose.storage import home_constraint, is_remote
+from components.compose.storage import home_constraint
 from components.remote.engine_api import engine
 from components.remote.parallel import query_all
 from components.remote.ssh import Host, PhoneError
-from components.remote.swarm_objects import MountSpec, ServiceObject
-from components.services.docker_spec import constraints_of
+from components.remote.swarm_objects import ServiceObject
+from components.services.docker_spec import constraints_of, is_remote_mount
 from components.volumes import in_swarm
 
 NONE = "none"
@@ -140,14 +140,6 @@ def _merge(users: Sequence[MountedVolume]) -> MountedVolume:
     command_first = sorted(users, key=lambda it: not it.command)
     services = tuple(name for it in command_first for name in it.services)
     return replace(users[0], services=services, command=command_first[0].command)
-
-
-def is_remote_mount(mount: MountSpec) -> bool:
-    """Returns whether a service's mount is a network volume, such as NFS."""
-    options = mount.get("VolumeOptions") or {}
-    driver = options.get("DriverConfig") or {}
-    settings: dict[str, str] = driver.get("Options") or {}
-    return is_remote(driver.get("Name"), settings)
 
 
 def volumes_on(host: Host, used: Mapping[str, MountedVolume]) -> list[PhoneVolume]:

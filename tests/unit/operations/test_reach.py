@@ -126,6 +126,7 @@ def test_up_starts_pulumi_before_it_loads_ssh_or_the_simulator():
             "lifecycle.after_up",
             {"pulumi", "jsonschema", "jinja2"},
         ),
+        ("lifecycle.after_up", {"pydantic"}),
         ("monitoring.health_report", {"pulumi", "jsonschema", "jinja2"}),
     ],
 )

@@ -22,7 +22,7 @@ def test_up_fails_for_a_replaced_phone_but_not_for_one_that_is_off(tmp_path, mon
 
     made = lab(tmp_path, {"phone-1": "manager", "phone-2": "worker"})
     recorded = RecordedLab(**vars(made), recorded=RecordedState())
-    monkeypatch.setattr(after_up, "open_without_secrets", lambda *_: recorded)
+    monkeypatch.setattr(after_up.checked_lab, "read", lambda *_: recorded)
     monkeypatch.setattr(logins, "connect", connect)
     with pytest.raises(OperationError, match=r"^phone-2 shows a different host key$"):
         after_up.show(made.stack, recorded.recorded)

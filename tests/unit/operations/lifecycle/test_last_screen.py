@@ -28,7 +28,7 @@ def up(tmp_path, monkeypatch, capsys):
             "applications": {it: {"user": "admin", "secret": f"{it}.PASSWORD"} for it in apps},
             "phones": {f"phone-{number + 1}": phone for number in range(phones)},
         }
-        monkeypatch.setattr(after_up, "open_without_secrets", lambda *_: Mock(hosts={}))
+        monkeypatch.setattr(after_up.checked_lab, "read", lambda *_: Mock(hosts={}))
         monkeypatch.setattr(after_up.stand_ins, "summary", lambda *_: stand_ins)
         monkeypatch.setattr(after_up, "warnings", lambda _: warnings)
         monkeypatch.setattr(terminal, "is_live", lambda _: live)
