@@ -26,11 +26,14 @@ SPARE_MB=100
 # choose skips the places that match this pattern.
 skipped='^$'
 
+# Prints VOLUME NAME for each volume that the lab declares, then for each that is in use. A volume may be both.
+lab_volumes() { cat "$PLACE/declared" "$PLACE/in_use" 2>/dev/null; }
+
 # each_origin COMMAND: calls COMMAND NAME FOLDER ORIGIN for each of the lab's volumes that has an origin here
 each_origin() {
 	local volumes volume name own
 	volumes=$(docker_root '')/volumes
-	cat "$PLACE/declared" "$PLACE/in_use" 2>/dev/null | sort -u | while read -r volume name; do
+	lab_volumes | sort -u | while read -r volume name; do
 		own=$(origin_of "$volumes/$volume/_data")
 		if [ -n "$own" ]; then
 			"$1" "$name" "$volumes/$volume/_data" "$own"
@@ -83,7 +86,7 @@ report() {
 		fi
 	done
 	each_origin print_comparison
-	cat "$PLACE/declared" "$PLACE/in_use" 2>/dev/null | awk 'NF { print "needed\t" $2 }'
+	lab_volumes | awk 'NF { print "needed\t" $2 }'
 	for folder in "$KEPT"/*/snapshots; do
 		newest=$(find "$folder" -type f -exec stat -c %Y {} + 2>/dev/null | unwrap_times | sort -n | tail -n 1)
 		if [ -n "$newest" ]; then
