@@ -80,6 +80,13 @@ def services_of(manager: Engine, volumes: Collection[str]) -> dict[str, ServiceS
     }
 
 
+def services_to_await(manager: Engine, volumes: Collection[str]) -> list[str]:
+    """Returns the services that must run once the volumes have moved. That excludes global
+    services, whose tasks may fail on the phones that lack the data."""
+    specs = services_of(manager, volumes)
+    return [name for name, spec in specs.items() if "Replicated" in spec["Mode"]]
+
+
 def stopped(manager: Engine, volumes: Collection[str], hold: Hold = Hold.MOVE) -> list[str]:
     """Returns the services that cloudlet has stopped to work on the data in ``volumes``."""
     found = services_of(manager, volumes)

@@ -265,8 +265,6 @@ def _await(lab: DeployedLab, protected: Protected, target: str, echo: Print) -> 
     with any_manager(_managers(lab), lab.swarm_id) as manager:
         standby.wait(lab.hosts, protected.stack, lambda now: now.serves(manager))
         echo(f"{target} has {', '.join(protected.volumes)}")
-        users = in_swarm.services_of(manager, protected.volumes)
-        # A global service cannot start on the phones where the volume is sealed.
-        for service in (it for it in users if "Replicated" in users[it]["Mode"]):
+        for service in in_swarm.services_to_await(manager, protected.volumes):
             wait_converged(manager, service, ignores_earlier_update=True)
             echo(f"{service} runs on {target}")

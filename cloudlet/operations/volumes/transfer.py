@@ -222,9 +222,8 @@ class _Handover(Move):
         with self.found.manager() as manager:
             in_swarm.label(manager, {volume: [self.target] for volume in self.group.volumes})
             started = in_swarm.resume(manager, self.group.volumes, pins=True)
-            specs = in_swarm.services_of(manager, self.group.volumes)
-        # A global service's tasks on other phones must not fail the move.
-        return [it for it in started if "Replicated" in specs[it]["Mode"]]
+            awaited = in_swarm.services_to_await(manager, self.group.volumes)
+        return [service for service in started if service in awaited]
 
     def _retire(self, sources: Mapping[str, str]) -> None:
         scan = self.found.scan
