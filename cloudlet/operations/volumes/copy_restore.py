@@ -55,15 +55,18 @@ class Listing:
     def last(self, until: datetime | None) -> Snapshot:
         """Returns the newest backup made up to ``until``, or else the newest that is not behind.
         Raises OperationError without one."""
-        # After a wrong clock, the backups are not in the order of their dates.
-        by_date = sorted(self.copies, key=lambda one: parse_time(one.time), reverse=True)
-        for one in by_date if until else self.copies:
-            if parse_time(one.time) <= until if until else not one.is_behind:
-                return one
+        if until:
+            suitable = [backup for backup in self.copies if parse_time(backup.time) <= until]
+            # After a wrong clock, the backups are not in the order of their dates.
+            suitable.sort(key=lambda backup: parse_time(backup.time), reverse=True)
+        else:
+            suitable = [backup for backup in self.copies if not backup.is_behind]
+        if suitable:
+            return suitable[0]
         lines = self.lines(datetime.now(UTC))
-        raise OperationError(
-            "\n".join(["AT: no backup is that old; write a later time"] * bool(self.copies) + lines)
-        )
+        if self.copies:
+            lines = ["AT: no backup is that old; write a later time", *lines]
+        raise OperationError("\n".join(lines))
 
 
 def parse(volume: str, text: str) -> Listing:
