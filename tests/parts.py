@@ -31,6 +31,7 @@ SOAK = (
     "shop",
     "simulation",
     "slow_phones",
+    "slow_starts",
     "standby_drops",
     "standby_kills",
 )

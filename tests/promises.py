@@ -50,6 +50,7 @@ PROMISES = {
     # Stacks and images
     "stack-deploy": "A stack file and each edit of it give the result of `docker stack deploy`",
     "rollout": "`up` waits for the services; a failed update shows its log and is rolled back",
+    "server-start": "A server that dies before it listens is rolled back, and `up` says why",
     "compose": "A compose folder behaves as with `docker compose`, or the plan says how it differs",
     "depends-on": "Services start in the order of `depends_on`",
     "image-platforms": "Images are checked against the phones' processors",

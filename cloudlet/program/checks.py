@@ -43,6 +43,7 @@ def roll_call(lab: inputs.LabArgs) -> RollCall:
 
 def _read() -> tuple[inputs.LabArgs, stack_order.StackOrder]:
     waiting.rollout_timeout()
+    waiting.listen_timeout()
     project = pulumi.get_project()
     values = {**given.get_config_env(), **given.CONFIG.get()}
     namespace = config.namespace(values, project)

@@ -281,6 +281,10 @@ class Service:
     depends_on_outside: tuple[str, ...] = ()
     host_ports: tuple[Port, ...] | None = None
     """The ``ports`` of a service in the host network, which only the phones' firewalls use."""
+    proxied_ports: tuple[int, ...] = field(default=(), compare=False)
+    """The container's ports to which hostnames lead; excluded from the fingerprint."""
+    written_start_period: int | None = field(default=None, compare=False)
+    """The health check's ``start_period`` before cloudlet extended it; likewise excluded."""
     ulimits: tuple[Ulimit, ...] = ()
     tty: bool = False
     stdin_open: bool = False

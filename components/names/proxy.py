@@ -335,6 +335,7 @@ def _without_ports(service: Service, named: Sequence[Route]) -> Service:
         service,
         ports=tuple(port for port in service.ports if port not in closed),
         host_ports=host_ports if named[0].on_host else None,
+        proxied_ports=tuple(route.port for route in named),
         labels={key: value for key, value in service.labels.items() if key not in pages},
     )
 

@@ -92,6 +92,7 @@ class Engine:
     """A client for one Docker engine. Paths are as in the API reference, without the version."""
 
     def __init__(self, session: Session, seconds: float = REQUEST_TIMEOUT_SECONDS) -> None:
+        self.host = session.host
         self.phone = session.host.name
         self._session = session
         self._http = _HttpOverSsh(session, seconds)
@@ -145,23 +146,6 @@ class Engine:
         headers = {"Content-Type": "application/x-tar", "Content-Length": str(size)}
         target = self._target("/images/load")
         return failure_in(self._send("POST", target, archive, headers)[1])
-
-    @contextmanager
-    def stream(self, path: str, **query: Any) -> Generator[http.client.HTTPResponse]:
-        """Yields an endless response on a connection of its own. The block's end makes a waiting
-        ``read`` fail. Raises PhoneError if Docker does not send it."""
-        connection = _HttpOverSsh(self._session, REQUEST_TIMEOUT_SECONDS)
-        connection.connect()
-        with connection.sock as channel:
-            try:
-                connection.request("GET", f"{self._target(path)}?{urlencode(query)}")
-                response = connection.getresponse()
-                if response.status >= 400:
-                    raise self._refusal(response.status, response.read())
-            except (OSError, http.client.HTTPException) as error:
-                raise self._no_answer(error) from None
-            channel.settimeout(None)
-            yield response
 
     def _target(self, path: str) -> str:
         self._version = self._version or self._negotiate()

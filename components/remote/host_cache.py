@@ -4,12 +4,13 @@ The ``Membership`` resources fill the cache, and Pulumi processes them before an
 """
 
 from collections.abc import Mapping
+from contextlib import AbstractContextManager, nullcontext
 from typing import Any
 
 from pulumi.output import Unknown
 
-from components.remote.engine_api import Engine
-from components.remote.ssh import Host
+from components.remote.engine_api import Engine, engine
+from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id
 from components.run import shared
 
@@ -48,3 +49,25 @@ def host_of_node(manager: Engine, node_id: str) -> Host | None:
     or if the node is no longer in the swarm."""
     node = nodes_by_id(manager).get(node_id)
     return host_of(name_of(node)) if node else None
+
+
+def required_host(manager: Engine, node_id: str) -> Host:
+    """Works like :func:`host_of_node`, but raises PhoneError if the settings are unknown."""
+    if host := host_of_node(manager, node_id):
+        return host
+    # With `--target`, Pulumi skips the resources that fill the cache.
+    if _is_own_node(manager, node_id):
+        return manager.host
+    raise PhoneError("its phone is not part of this run")
+
+
+def engine_of_node(manager: Engine, node_id: str) -> AbstractContextManager[Engine]:
+    """Opens a client for the Docker of a Swarm node. Raises PhoneError."""
+    if _is_own_node(manager, node_id):
+        return nullcontext(manager)
+    return engine(required_host(manager, node_id))
+
+
+def _is_own_node(manager: Engine, node_id: str) -> bool:
+    node = nodes_by_id(manager).get(node_id)
+    return node is not None and name_of(node) == manager.phone

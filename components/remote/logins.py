@@ -14,7 +14,7 @@ from .ssh import Host, Session
 
 IDLE_TIMEOUT_SECONDS = 20.0
 PING_TIMEOUT_SECONDS = 3.0
-# sshd allows ten sessions for each login (MaxSessions). A user that follows a log needs two.
+# sshd allows ten sessions for each login (MaxSessions). A user may need two at a time.
 MAX_USERS = 5
 
 

@@ -264,6 +264,7 @@ class ServiceObject(TypedDict):
 
 class ContainerStatus(TypedDict, total=False):
     ContainerID: str
+    PID: int
     ExitCode: int
 
 

@@ -11,9 +11,11 @@ from components.run import shared
 
 @dataclass(eq=False, kw_only=True)
 class Work:
-    """A running rollout or image transfer. ``stuck`` marks a rollout whose tasks keep failing."""
+    """A running rollout or image transfer. ``stuck`` marks a rollout whose tasks keep failing.
+    ``may_serve`` marks the rollout of a service that others may connect to, as to a database."""
 
     stuck: bool = False
+    may_serve: bool = False
 
 
 class _Activity:
@@ -22,6 +24,7 @@ class _Activity:
     def __init__(self) -> None:
         self.work: set[Work] = set()
         self.work_ended = float("-inf")
+        self.server_started = float("-inf")
 
 
 @contextmanager
@@ -35,6 +38,8 @@ def busy() -> Generator[Work]:
         activity.work.discard(own)
         if not own.stuck:
             activity.work_ended = clock.now()
+            if own.may_serve:
+                activity.server_started = clock.now()
 
 
 def idle_seconds(own: Work) -> float:
@@ -43,3 +48,8 @@ def idle_seconds(own: Work) -> float:
     if any(other is not own and not other.stuck for other in list(activity.work)):
         return 0.0
     return clock.now() - activity.work_ended
+
+
+def seconds_since_server_started() -> float:
+    """Returns the seconds since a rollout with ``may_serve`` ended; infinite if none has."""
+    return clock.now() - shared(_Activity).server_started

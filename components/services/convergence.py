@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from components.compose.model import ENDLESS
 from components.compose.units import SECOND
 from components.project.hints import hint
-from components.remote.swarm_objects import ServiceObject, ServiceSpec, TaskObject, TaskSpec
+from components.remote.swarm_objects import ServiceObject, ServiceSpec, TaskObject
 
 from .jobs import schedule_of
 from .periodic import is_periodic
@@ -20,6 +20,7 @@ from .task_records import (
     is_wanted,
     iteration,
     last_of_each,
+    last_of_replicas,
     same_spec,
     starts_again,
 )
@@ -61,9 +62,9 @@ class Progress:
     - ``phones`` is the number of phones that a global service should run on. Swarm does not count a
       phone where its task has failed permanently.
     - ``placed`` has the id and node of the newest task of each replica with the current spec.
-    - ``outdated`` has the ids of the tasks that a running or paused update replaces.
-    - ``failed`` maps the ids of failed tasks to their errors. ``given_up``: the service's restart
-      policy does not restart one of them.
+    - ``tasks`` has all listed tasks by id, including the ended ones in Swarm's history.
+    - ``failed`` maps the ids of failed tasks to their errors, oldest first. The service may have
+      recovered since. ``given_up``: its restart policy does not restart one of them.
     - ``waiting`` is the scheduler's reason if a task cannot be scheduled.
     - ``stop_message`` is set if Swarm has paused the update, or rolls it back.
     - ``watched_seconds`` is the extra time for which cloudlet watches the tasks: the update's
@@ -81,9 +82,11 @@ class Progress:
     phones: int | None = None
     preparing: int = 0
     starting_tasks: frozenset[str] = frozenset()
-    listed: frozenset[str] = frozenset()
+    running_tasks: frozenset[str] = field(default=frozenset(), compare=False)
+    tasks: Mapping[str, TaskObject] = field(
+        default_factory=dict[str, TaskObject], compare=False, repr=False
+    )
     placed: frozenset[tuple[str, str]] = field(default=frozenset(), compare=False)
-    outdated: frozenset[str] = field(default=frozenset(), compare=False)
     watched_seconds: float = 0.0
     failed: Mapping[str, str] = field(default_factory=dict[str, str])
     given_up: bool = False
@@ -141,7 +144,7 @@ def assess(
     spec = service["Spec"]
 
     current = _current_tasks(spec, tasks)
-    newest = _with_current_spec(spec, last_of_each(tasks))
+    newest = _with_current_spec(spec, last_of_replicas(spec, tasks))
     completed = sum(is_completed(task, job=_is_job(spec)) for task in newest)
     desired = _count_desired(service, tasks, completed)
     ended = min(completed, desired)
@@ -164,9 +167,9 @@ def assess(
         phones=_count_phones(service, tasks, desired),
         preparing=len(_ids_in_state(current, "preparing")),
         starting_tasks=_ids_in_state(current, "starting"),
-        listed=frozenset(task["ID"] for task in tasks),
+        running_tasks=_ids_in_state(current, "running"),
+        tasks={task["ID"]: task for task in tasks},
         placed=frozenset((task["ID"], node) for task in newest if (node := task.get("NodeID"))),
-        outdated=_outdated(spec, tasks) if state in IN_PROGRESS else frozenset(),
         updating=state in ("updating", "rollback_started") and not is_blocked,
         watched_seconds=_watched_seconds(spec) if is_blocked else 0.0,
         failed=_errors(spec, tasks, rolled_back=state in _ROLLED_BACK),
@@ -205,11 +208,6 @@ def _current_tasks(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> list[TaskO
     desired_state = COMPLETED if _is_job(spec) else "running"
     wanted = [task for task in tasks if task["DesiredState"] == desired_state]
     return _with_current_spec(spec, wanted)
-
-
-def _outdated(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> frozenset[str]:
-    template = spec["TaskTemplate"]
-    return frozenset(task["ID"] for task in tasks if not same_spec(task["Spec"], template))
 
 
 def _ids_in_state(tasks: Sequence[TaskObject], state: str) -> frozenset[str]:
@@ -273,9 +271,9 @@ def has_started(service: ServiceObject, tasks: Sequence[TaskObject]) -> bool:
     is_idle = all(task["Status"]["State"] != "running" for task in tasks)
     return any(
         task["Status"]["State"] in ("running", "failed", COMPLETED)
-        # Swarm deletes a task that has ended, and the next one waits for the restart's delay.
+        # The task before it has ended, and this one waits for the restart's delay.
         or (is_idle and task["DesiredState"] == "ready")
-        for task in tasks
+        for task in last_of_replicas(service["Spec"], tasks)
         if same_spec(task["Spec"], service["Spec"]["TaskTemplate"])
     )
 
@@ -313,10 +311,16 @@ def _waits_only_for(down: Collection[str], tasks: Sequence[TaskObject]) -> bool:
         task.get("NodeID")
         for task in tasks
         if task["Status"]["State"] in (*_UNASSIGNED, *ALIVE)
+        and (task.get("NodeID") in down or not _is_abandoned(task))
         # Until the old task stops, its desired state is "shutdown" and its successor's "ready".
         and (task.get("NodeID") in down or task["DesiredState"] != "running")
     ]
     return bool(nodes) and all(node in down for node in nodes)
+
+
+def _is_abandoned(task: TaskObject) -> bool:
+    """Returns whether Swarm shut the task down before it reached a phone. Its state then stays."""
+    return task["Status"]["State"] in _UNASSIGNED and task["DesiredState"] == "shutdown"
 
 
 def start_seconds(service: ServiceObject) -> float:
@@ -349,7 +353,7 @@ def _count_phones(service: ServiceObject, tasks: Sequence[TaskObject], desired: 
     template = service["Spec"]["TaskTemplate"]
     nodes = {
         task.get("NodeID")
-        for task in tasks
+        for task in last_of_each(tasks)
         if is_wanted(task)
         or (task["Status"]["State"] in FAILED and same_spec(task["Spec"], template))
     }
@@ -363,33 +367,25 @@ def _version(state: str) -> str:
 
 
 def _errors(spec: ServiceSpec, tasks: Sequence[TaskObject], *, rolled_back: bool) -> dict[str, str]:
-    errors = _failures(tasks, spec["TaskTemplate"], rolled_back=rolled_back)
-    if not _is_job(spec) and not is_periodic(spec):
-        errors.update(_unexpected_exits(tasks, spec["TaskTemplate"]))
-    return errors
-
-
-def _failures(
-    tasks: Sequence[TaskObject], template: TaskSpec, *, rolled_back: bool
-) -> dict[str, str]:
-    failed = [task for task in tasks if task["Status"]["State"] in FAILED]
+    failed = [task for task in sorted(tasks, key=created_at) if _has_failed(spec, task)]
+    template = spec["TaskTemplate"]
     others = [task for task in failed if not same_spec(task["Spec"], template)]
     if rolled_back and others:
         # A rollback discards the failed spec, but the newest task with another spec has it.
-        template = max(others, key=created_at)["Spec"]
-    return {
-        task["ID"]: task["Status"].get("Err") or task["Status"].get("Message", "")
-        for task in failed
-        if same_spec(task["Spec"], template)
-    }
+        template = others[-1]["Spec"]
+    return {task["ID"]: _error_of(task) for task in failed if same_spec(task["Spec"], template)}
 
 
-def _unexpected_exits(tasks: Sequence[TaskObject], template: TaskSpec) -> dict[str, str]:
-    return {
-        task["ID"]: ENDS
-        for task in tasks
-        if starts_again(task) and same_spec(task["Spec"], template)
-    }
+def _has_failed(spec: ServiceSpec, task: TaskObject) -> bool:
+    if task["Status"]["State"] in FAILED:
+        return True
+    return starts_again(task) and not _is_job(spec) and not is_periodic(spec)
+
+
+def _error_of(task: TaskObject) -> str:
+    if starts_again(task):
+        return ENDS
+    return task["Status"].get("Err") or task["Status"].get("Message", "")
 
 
 def _stop_message(state: str, service: ServiceObject) -> str:

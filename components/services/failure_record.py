@@ -1,140 +1,151 @@
-"""Collects why a service's tasks fail, before Swarm deletes them."""
+"""Collects the failures of a service's tasks during a rollout, and explains the last one."""
 
-from collections import deque
-from contextlib import ExitStack, suppress
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
-from components.project.polling import clock, wait_until
+from components.project.polling import clock
 from components.remote.engine_api import Engine
+from components.remote.host_cache import engine_of_node
 from components.remote.ssh import PhoneError
+from components.remote.swarm_objects import TaskObject
 
+from . import out_of_memory
 from .convergence import Progress
 from .explanation import explain
-from .health_checks import (
-    UNHEALTHY,
-    FailedCheck,
-    Prober,
-    last_failed_check,
-)
+from .health_checks import UNHEALTHY, FailedCheck, Prober, last_failed_check
 from .log_excerpt import SEARCHED_LINES, excerpt
-from .log_stream import follow_log, read_log
-from .verdict import (
-    ENDED_EARLY,
-    Failures,
-    never_ran,
-)
+from .log_stream import read_log
+from .task_records import container_id, created_at
+from .verdict import Failures
 
-# When Swarm removes a task, the output of its health check is lost, so it is read this often.
 HEALTH_POLL_SECONDS = 3.0
 _HEALTH_ADVICE = (
     "if the service needs more time, write a longer healthcheck.start_period; if the check is "
     "wrong, correct it, or write healthcheck: {disable: true}"
 )
-# Swarm deletes a failed task and its log after a quarter of a second, often before the log is read.
-# The next task fails within seconds, so the explanation waits this long for a log.
-LOG_TIMEOUT_SECONDS = 15.0
-# A stack trace arrives line by line, and may end with the error.
-_REST_OF_LOG_SECONDS = 1.0
+_MISSING_PROGRAM_ADVICE = (
+    "the image lacks the health check's program; write a healthcheck.test that the image can run. "
+    "If the service installs the program when it starts, write a longer healthcheck.start_period"
+)
 _LOG_LINES = 8
 
 
 @dataclass(kw_only=True)
 class FailureRecord:
-    """Collects a service's task failures. Swarm soon deletes failed tasks with their logs and
-    health check output, so these are read as soon as a task fails.
+    """Collects the task failures since the first poll. Swarm also lists older ones, which may be
+    from last month, or from an earlier attempt at the same update.
 
-    ``errors`` are by task id. ``unhealthy`` counts failed health checks since the first poll.
-    Once a task has ended, the log is followed until ``streams`` closes. It omits the tasks that an
-    update replaces, because their lines would pass for those of the failed task.
+    ``errors`` are by task id, oldest first. ``unhealthy`` counts those of a health check.
     """
 
     manager: Engine
     name: str
-    streams: ExitStack
     errors: dict[str, str] = field(default_factory=dict[str, str])
     unhealthy: int = 0
-    _log: list[str] = field(default_factory=list[str])
-    _followed: deque[str] | None = None
-    _check: FailedCheck | None = None
-    _has_polled: bool = False
+    _earlier: frozenset[str] | None = None
+    _last_failed: TaskObject | None = None
     _is_failing: bool = False
+    _check: FailedCheck | None = None
     _check_read_at: float = float("-inf")
-    _starting: frozenset[str] = frozenset()
-    _placed: frozenset[tuple[str, str]] = frozenset()
-    _outdated: frozenset[str] = frozenset()
     _prober: Prober = field(default_factory=Prober)
 
     def probe(self, progress: Progress) -> Progress:
         """Runs a health check that Swarm ignores. The result counts failing tasks as starting."""
         tasks = self._prober.not_healthy(self.manager, self.name)
+        # The output costs a second run of the check, so it is read only while it can end the wait.
+        needs_output = self._check is None or self._check.lacks_its_program
+        if not tasks:
+            self._check = None
+        elif needs_output and self._is_check_due():
+            self._set_check(self._prober.failure(self.manager))
         return replace(progress, running=progress.running - len(tasks), starting_tasks=tasks)
 
     def add(self, progress: Progress) -> None:
-        now = clock.now()
-        self._outdated |= progress.outdated
-        # Swarm lists a failed task only briefly.
-        vanished = dict.fromkeys(self._starting - progress.listed, ENDED_EARLY)
-        failed = {**vanished, **progress.failed}
-        new = [error for task, error in failed.items() if task not in self.errors]
-        if new:
-            self._read_log()
-        unhealthy = [error for error in new if UNHEALTHY in error or error == ENDED_EARLY]
-        if unhealthy or (progress.starting and now - self._check_read_at >= HEALTH_POLL_SECONDS):
-            self._check_read_at = now
-            self._check = last_failed_check(self.manager, self.name) or self._check
-        if self._check and self._has_polled:
-            self.unhealthy += len(unhealthy)
-        if self._followed is None and (new or self._placed - progress.placed):
-            self._follow_log()
-        self._has_polled = True
-        self._placed = progress.placed
+        new = self._new_failures(progress)
+        for task in new:
+            self._add_failure(task, progress.failed[task["ID"]])
+        if progress.starting and self._is_check_due():
+            starting = [progress.tasks[key] for key in progress.starting_tasks]
+            self._set_check(last_failed_check(self.manager, starting))
         self._is_failing = bool(new) or not (progress.starting or progress.running)
-        self._starting = progress.starting_tasks
-        self.errors = {**vanished, **self.errors, **progress.failed}
+
+    def _new_failures(self, progress: Progress) -> list[TaskObject]:
+        if self._earlier is None:
+            self._earlier = frozenset(progress.failed)
+        failed = [progress.tasks[key] for key in progress.failed if key not in self.errors]
+        if not self.errors and (progress.stop_message or progress.given_up):
+            # The failure that has stopped Swarm may precede the first poll.
+            return failed[-1:]
+        return [task for task in failed if task["ID"] not in self._earlier]
+
+    def _add_failure(self, task: TaskObject, error: str) -> None:
+        self.errors[task["ID"]] = error
+        self._last_failed = task
+        if UNHEALTHY in error:
+            self.unhealthy += 1
+            self._set_check(last_failed_check(self.manager, [task]))
+        else:
+            # The task ended by itself, so its health check is not to blame.
+            self._check = None
+
+    def _is_check_due(self) -> bool:
+        return clock.now() - self._check_read_at >= HEALTH_POLL_SECONDS
+
+    def _set_check(self, check: FailedCheck | None) -> None:
+        self._check_read_at = clock.now()
+        self._check = check
 
     def summary(self) -> Failures:
         return Failures(
             errors=tuple(self.errors.values()),
             unhealthy=self.unhealthy,
-            check_failed=self._check is not None,
             check_lacks_program=self._check is not None and self._check.lacks_its_program,
             is_failing=self._is_failing,
         )
 
     def explain(self, progress: Progress) -> str:
-        # Swarm stops an update at its first failure, and may have deleted that task between two
-        # polls. In all other cases, several logs have been read already.
-        ran = not self.errors or not all(map(never_ran, self.errors.values()))
-        timeout = LOG_TIMEOUT_SECONDS if progress.stop_message and ran else 0
-        had_lines = bool(self._followed)
-        wait_until(self._read_log, timeout, every=0.1)
-        if self._followed and not had_lines:
-            clock.sleep(_REST_OF_LOG_SECONDS)
-        check = self._check
-        if progress.starting:
-            found = self._prober.failure(self.manager) or last_failed_check(self.manager, self.name)
-            check = found or check
-        with_errors = replace(progress, failed=self.errors)
+        """Returns why the service does not run, with the log of the task that failed last."""
+        check = self._check_to_blame(progress)
+        shown = replace(progress, failed=self._last_error())
         if (self.errors or progress.stop_message) and not check:
             # A task without a health check is "starting" for a moment, too.
-            with_errors = replace(with_errors, starting_tasks=frozenset())
-        followed = excerpt(list(self._followed or ()), _LOG_LINES)
-        log = (check and check.log) or followed or self._log
-        text = explain(self.name, with_errors, log, check.lines() if check else ())
-        return f"{text}\n{_HEALTH_ADVICE}" if check else text
+            shown = replace(shown, starting_tasks=frozenset())
+        if check is None:
+            return explain(self.name, shown, self._read_log(progress))
+        text = explain(self.name, shown, check.log or self._read_log(progress), check.lines())
+        return f"{text}\n{_MISSING_PROGRAM_ADVICE if check.lacks_its_program else _HEALTH_ADVICE}"
 
-    def _follow_log(self) -> None:
-        self._followed = deque()
-        with suppress(PhoneError):
-            log = follow_log(self.manager, f"/services/{self.name}", SEARCHED_LINES, self._outdated)
-            self._followed = self.streams.enter_context(log)
+    def _check_to_blame(self, progress: Progress) -> FailedCheck | None:
+        if progress.starting and (check := self._prober.failure(self.manager) or self._check):
+            return check
+        if self._last_failed and UNHEALTHY in self.errors[self._last_failed["ID"]]:
+            return last_failed_check(self.manager, [self._last_failed])
+        return None
 
-    def _read_log(self) -> bool:
-        """Polls the log unless its stream has lines. The stream stays empty if the service has
-        a terminal, or sshd refuses a session."""
-        if self._followed:
-            return True
+    def _last_error(self) -> dict[str, str]:
+        task = self._last_failed
+        if task is None:
+            return {}
+        error = self.errors[task["ID"]]
+        if self._ran_out_of_memory(task):
+            limit = out_of_memory.limit_of(task)
+            error = f"{out_of_memory.describe(limit)}; {out_of_memory.advice(limit)}"
+        return {task["ID"]: error}
+
+    def _ran_out_of_memory(self, task: TaskObject) -> bool:
+        if task["Status"]["State"] != "failed" or not container_id(task):
+            return False
+        with suppress(PhoneError), engine_of_node(self.manager, task.get("NodeID", "")) as phone:
+            return out_of_memory.was_killed(phone, container_id(task))
+        return False
+
+    def _read_log(self, progress: Progress) -> list[str]:
+        """Returns the log of the last failed task or, if none has failed, of the newest one."""
+        placed = [progress.tasks[key] for key, _node in progress.placed]
+        task = self._last_failed or max(filter(container_id, placed), key=created_at, default=None)
+        if task is None:
+            return []
         with suppress(PhoneError):
-            lines = read_log(self.manager, f"/services/{self.name}", SEARCHED_LINES, self._outdated)
-            self._log = excerpt(lines, _LOG_LINES) or self._log
-        return bool(self._log)
+            lines = read_log(self.manager, f"/tasks/{task['ID']}", SEARCHED_LINES)
+            return excerpt(lines, _LOG_LINES)
+        return []

@@ -14,9 +14,8 @@ from components.compose.units import SECOND
 from components.project.polling import clock, wait_until
 from components.remote.engine_api import Engine, engine
 from components.remote.exec_output import start_attached
-from components.remote.host_cache import host_of, host_of_node
+from components.remote.host_cache import engine_of_node, host_of_node
 from components.remote.ssh import PhoneError
-from components.remote.swarm_api import name_of, nodes_by_id
 from components.remote.swarm_objects import (
     ContainerSpec,
     HealthSpec,
@@ -36,10 +35,14 @@ _LOGIN_TIMEOUT_SECONDS = 10.0
 _MAX_TASKS = 3
 _MAX_LINES = 5
 _MAX_LINE_LENGTH = 300
-_COMMAND_NOT_FOUND = re.compile(
-    r"executable file not found|no such file or directory|permission denied|exec format error"
-    r"|sh: (?:line )?(?:\d+: )?\S+: (?:command )?not found"
+# The container runtime's errors. A program that has started may print their last words, too.
+_CANNOT_EXECUTE = re.compile(
+    r"\bexec:? \S+: (?:stat \S+: )?"
+    r"(?:executable file not found|no such file or directory|permission denied|exec format error)"
 )
+_NOT_FOUND_BY_SHELL = re.compile(r"sh: (?:line )?(?:\d+: )?\S+: (?:command )?not found")
+# As in `curl URL || wget URL`. The usual `|| exit 1` tries nothing else.
+_FALLBACK = re.compile(r"\|\|(?!\s*(?:exit|false)\b)")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -49,60 +52,50 @@ class FailedCheck:
 
     status: int
     output: str
+    test: Sequence[str] = ()
     log: Sequence[str] = ()
 
     @property
     def lacks_its_program(self) -> bool:
         """Whether the check's command is missing in the image, so that waiting cannot help."""
-        return self.status in (126, 127) or _COMMAND_NOT_FOUND.search(self.output) is not None
+        if self.status in (126, 127) or _CANNOT_EXECUTE.search(self.output):
+            return True
+        if _FALLBACK.search(" ".join(self.test)):
+            return False
+        # Any other line shows that a script went on without the program.
+        lines = self.lines()
+        return bool(lines) and all(_NOT_FOUND_BY_SHELL.search(line) for line in lines)
 
     def lines(self) -> list[str]:
         found = [line.rstrip() for line in self.output.splitlines() if line.strip()]
         return [line[:_MAX_LINE_LENGTH] for line in found[-_MAX_LINES:]]
 
 
-def last_failed_check(manager: Engine, service: str) -> FailedCheck | None:
-    """Returns the failed check of the service's newest unhealthy task, if a phone has one."""
-    try:
-        tasks: list[TaskObject] = manager.get("/tasks", filters={"service": [service]})
-        names = {key: name_of(node) for key, node in nodes_by_id(manager).items()}
-    except PhoneError:
-        # The caller already reports an error, which is more important.
-        return None
-    checked = [task for task in tasks if container_id(task) and task.get("NodeID")]
-    for task in sorted(checked, key=created_at, reverse=True)[:_MAX_TASKS]:
-        try:
-            found = _read_on_phone(
-                manager, names.get(task.get("NodeID", ""), ""), container_id(task)
-            )
-        except PhoneError:
-            # The phone is off, or has deleted the container.
-            continue
-        if found is not None:
-            return found
+def last_failed_check(manager: Engine, tasks: Sequence[TaskObject]) -> FailedCheck | None:
+    """Returns the failed check of the newest unhealthy one of ``tasks``, if its phone has it."""
+    for task in sorted(filter(container_id, tasks), key=created_at, reverse=True)[:_MAX_TASKS]:
+        # The phone may be off, or have deleted the container.
+        with suppress(PhoneError), engine_of_node(manager, task.get("NodeID", "")) as phone:
+            if check := _read(phone, container_id(task)):
+                return check
     return None
 
 
-def _read_on_phone(manager: Engine, phone: str, container: str) -> FailedCheck | None:
-    if phone == manager.phone:
-        return _read(manager, container)
-    host = host_of(phone)
-    if host is None:
-        return None
-    with engine(host) as client:
-        return _read(client, container)
-
-
 def _read(client: Engine, container: str) -> FailedCheck | None:
-    state: Mapping[str, Any] = client.get(f"/containers/{container}/json")["State"]
-    health: Mapping[str, Any] = state.get("Health") or {}
+    details = client.get(f"/containers/{container}/json")
+    health: Mapping[str, Any] = details["State"].get("Health") or {}
     runs: Sequence[Mapping[str, Any]] = health.get("Log") or []
     if not runs or runs[-1]["ExitCode"] == 0:
         return None
     log: list[str] = []
     with suppress(PhoneError):
         log = excerpt(read_log(client, f"/containers/{container}", SEARCHED_LINES), _MAX_LINES)
-    return FailedCheck(status=runs[-1]["ExitCode"], output=runs[-1].get("Output") or "", log=log)
+    return FailedCheck(
+        status=runs[-1]["ExitCode"],
+        output=runs[-1].get("Output") or "",
+        test=_test(details.get("Config")),
+        log=log,
+    )
 
 
 def has_health_check(manager: Engine, service: ServiceObject) -> bool:
@@ -115,6 +108,12 @@ def has_health_check(manager: Engine, service: ServiceObject) -> bool:
     except PhoneError:
         return False
     return test[:1] not in ([], ["NONE"]) or bool(hidden_test(service["Spec"]["TaskTemplate"]))
+
+
+def declares_health_check(template: TaskSpec) -> bool:
+    """Returns whether a task template has a health check of its own, whatever its image has."""
+    test = _test(template.get("ContainerSpec"))
+    return test[:1] not in ([], ["NONE"]) or bool(hidden_test(template))
 
 
 def _test(settings: Mapping[str, Any] | None) -> list[str]:
@@ -188,4 +187,6 @@ def _probe(manager: Engine, task: TaskObject, *, with_output: bool) -> FailedChe
         return FailedCheck(status=-1, output=str(error))
     if status is None:
         return FailedCheck(status=-1, output=f"it exceeded its timeout of {seconds:g} s")
-    return FailedCheck(status=status, output="\n".join(log_lines(stream))) if status else None
+    if status == 0:
+        return None
+    return FailedCheck(status=status, output="\n".join(log_lines(stream)), test=words)

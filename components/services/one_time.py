@@ -9,15 +9,15 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import update_spec
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 
-from .task_records import is_completed, is_given_up, last_of_each
+from .task_records import is_completed, is_given_up, last_of_replicas
 
 # Marks a service that :func:`keep_ended` scaled to 0. The next deployed spec removes it.
 _ENDED_LABEL = "cloudlet.ended"
 
 
 def has_ended_well(manager: Engine, task: str, node: str) -> bool:
-    """Returns whether the task exited with 0 without being killed. Swarm deletes such a task within
-    a quarter of a second, so this reads the Docker events of the task's phone."""
+    """Returns whether the task exited with 0 without being killed. Only the Docker events of its
+    phone tell this from a server that exits with 0 when it is stopped."""
     filters = {"event": ["die", "kill"], "label": [f"com.docker.swarm.task.id={task}"]}
     host = host_of_node(manager, node)
     if host is None:
@@ -57,5 +57,7 @@ def is_one_time(manager: Engine, service: ServiceObject) -> bool:
     policy = service["Spec"]["TaskTemplate"].get("RestartPolicy") or {}
     if policy.get("Condition", "any") == "any":
         return is_kept_ended(service)
-    tasks = last_of_each(manager.get("/tasks", filters={"service": [service["Spec"]["Name"]]}))
+    tasks = last_of_replicas(
+        service["Spec"], manager.get("/tasks", filters={"service": [service["Spec"]["Name"]]})
+    )
     return any(is_completed(task, job=False) or is_given_up(task) for task in tasks)

@@ -1,10 +1,11 @@
 """Shows the user what a rollout is waiting for."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 
 from components.project import run_options
 
 from .convergence import Progress
+from .listening import describe_ports
 
 LOG_INTERVAL_SECONDS = 30.0
 
@@ -17,9 +18,10 @@ class StatusLine:
         self._status = ""
         self._shown_at = 0.0
 
-    def update(self, progress: Progress, seconds: float) -> None:
-        """Shows the rollout's status. ``seconds`` is the time since the wait began."""
-        status = awaited(progress)
+    def update(self, progress: Progress, seconds: float, ports: Collection[int] = ()) -> None:
+        """Shows the rollout's status. ``seconds`` is the time since the wait began. ``ports``
+        are given while the rollout waits for a task to listen on one of them."""
+        status = f"not listening on {describe_ports(ports)} yet" if ports else awaited(progress)
         if run_options.current().is_live:
             if status != self._status:
                 self._show(f"{self._service}: {status}")

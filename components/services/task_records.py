@@ -4,7 +4,13 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
 from components.compose.units import SECOND
-from components.remote.swarm_objects import JobStatus, RestartSpec, TaskObject, TaskSpec
+from components.remote.swarm_objects import (
+    JobStatus,
+    RestartSpec,
+    ServiceSpec,
+    TaskObject,
+    TaskSpec,
+)
 
 # Swarm's states for a failed task, and for one that exited with 0.
 FAILED = ("failed", "rejected")
@@ -41,6 +47,18 @@ def last_of_each(tasks: Sequence[TaskObject]) -> list[TaskObject]:
     for task in sorted(tasks, key=created_at):
         last[task.get("Slot") or task.get("NodeID") or task["ID"]] = task
     return list(last.values())
+
+
+def last_of_replicas(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> list[TaskObject]:
+    """Works like :func:`last_of_each`, but omits replicas that the service no longer has. When it
+    scales down, Swarm removes only their running tasks, and keeps their history."""
+    last = last_of_each(tasks)
+    if "Replicated" not in spec["Mode"]:
+        return last
+    wanted = [task for task in last if is_wanted(task)]
+    ended = sorted((task for task in last if not is_wanted(task)), key=created_at, reverse=True)
+    missing = max(0, spec["Mode"]["Replicated"].get("Replicas", 1) - len(wanted))
+    return wanted + ended[:missing]
 
 
 def container_id(task: TaskObject) -> str:

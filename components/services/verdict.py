@@ -23,9 +23,6 @@ PULL_TIMEOUT_SECONDS = 1800.0
 JOB_TIMEOUT_SECONDS = 3600.0
 # A task that cannot be scheduled now seldom can be later.
 SCHEDULING_TIMEOUT_SECONDS = 45.0
-# When Swarm stops an update, the failed task may not be in its list yet, or not any more. The next
-# task fails within this time.
-REASON_TIMEOUT_SECONDS = 10.0
 
 # This many failures while nothing else starts mean that the service will not recover. A database
 # needs about a minute on a phone to create its files.
@@ -39,8 +36,6 @@ _START_ERROR = re.compile(
     r"non-zero exit \((126|127)\)|executable file not found|no such file or directory"
     r"|permission denied|exec format error"
 )
-# The error for a starting task that Swarm deleted before its real error was read.
-ENDED_EARLY = "it ended before it was ready"
 
 # A process that crashes on startup usually does so within this time.
 STEADY_SECONDS = 1.0
@@ -48,6 +43,9 @@ STEADY_SECONDS = 1.0
 STEADY_AFTER_FAILURE_SECONDS = 10.0
 # A short one-time task has ended after this time, even on a busy phone.
 END_SECONDS = 5.0
+# A server such as gunicorn opens its port before it loads the application. So a server is watched
+# for as long as it needed to listen, which reflects its phone's speed, but at most for this long.
+MAX_STEADY_AFTER_LOADING_SECONDS = 15.0
 
 
 class RolloutState(Enum):
@@ -61,6 +59,8 @@ class RolloutState(Enum):
     """Tasks fail while this run still starts something else, which they may need."""
     WORKING = auto()
     """The tasks of a job or one-time service are running."""
+    LOADING = auto()
+    """All tasks of a server run, but not all of them listen yet."""
     WATCHING = auto()
     """All tasks run, but not for long enough."""
 
@@ -73,6 +73,8 @@ class RolloutState(Enum):
     """A task has failed, and its restart policy does not restart it."""
     CANNOT_START = auto()
     """The image cannot run the service's command, or that of its health check."""
+    CRASHED = auto()
+    """A new task of an updated server has died during its start."""
     KEEPS_FAILING = auto()
     """Task after task fails, and nothing else has started for a while."""
     NO_PHONE = auto()
@@ -85,13 +87,20 @@ FAILED = frozenset(
         RolloutState.STOPPED_BY_SWARM,
         RolloutState.GIVEN_UP,
         RolloutState.CANNOT_START,
+        RolloutState.CRASHED,
         RolloutState.KEEPS_FAILING,
         RolloutState.NO_PHONE,
         RolloutState.TIMED_OUT,
     }
 )
-# Time in these states is not the service's fault, so they restart its timeout.
-_EXCUSED = (RolloutState.PULLING, RolloutState.WAITING_FOR_OTHERS, RolloutState.WORKING)
+# Time in these states is not the service's fault, or has its own limit, so they restart its
+# timeout.
+_EXCUSED = (
+    RolloutState.PULLING,
+    RolloutState.WAITING_FOR_OTHERS,
+    RolloutState.WORKING,
+    RolloutState.LOADING,
+)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -108,6 +117,10 @@ class Goal:
     """The tasks must exit with 0, even if the service is not a job."""
     may_end: bool = False
     """The service may turn out to be a one-time task."""
+    fails_at_first_crash: bool = False
+    """The service is a server without a health check, and an old version can take over."""
+    check_start_period: float = float("inf")
+    """How long the health check's program may be missing, because the task may install it."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -118,12 +131,22 @@ class Failures:
     """One error for each failed task."""
     unhealthy: int = 0
     """How many of these tasks failed their health check."""
-    check_failed: bool = False
-    """A phone has reported a failed run of the health check."""
     check_lacks_program: bool = False
     """The command of the last failed health check is missing in the image."""
     is_failing: bool = False
     """A task has failed since the last poll, or no task is starting or running."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Listeners:
+    """Whether the running tasks of a server without a health check listen (``listening.py``)."""
+
+    awaited: int = 0
+    """How many tasks do not listen yet, and still have time to."""
+    loading_seconds: float = 0.0
+    """The longest time that a task needed to listen."""
+    warnings: Sequence[str] = ()
+    """One line for each task that is no longer awaited, although it may not listen."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -134,8 +157,11 @@ class RolloutSample:
     """Seconds since the rollout began, like all times in this module."""
     progress: Progress
     failures: Failures = field(default_factory=Failures)
+    listeners: Listeners = field(default_factory=Listeners)
     idle_seconds: float = float("inf")
     """The time since the run's other work ended (``activity.py``)."""
+    seconds_since_other_server: float = float("inf")
+    """The time since the run last started a service that this one may need."""
     has_health_check: bool = False
     """Whether the service or its image has one. Used only if :func:`is_clean_start`."""
 
@@ -151,19 +177,20 @@ class Verdict:
     excused_until: float = 0.0
     ready_since: float | None = None
     no_phone_since: float | None = None
-    stopped_since: float | None = None
+    no_check_program_since: float | None = None
 
 
 def judge(goal: Goal, before: Verdict, seen: RolloutSample) -> Verdict:
     """Returns the verdict after one more poll. A rollout begins with ``Verdict()``, and ends when
     the verdict's state is ``SUCCEEDED`` or a failure."""
     state = _interim_state(goal, seen)
+    lacks_program = bool(seen.progress.starting) and seen.failures.check_lacks_program
     verdict = Verdict(
         state=state,
         excused_until=seen.at if state in _EXCUSED else before.excused_until,
         ready_since=_since(before.ready_since, seen.at, holds=_tasks_are_ready(goal, seen)),
         no_phone_since=_since(before.no_phone_since, seen.at, holds=bool(seen.progress.waiting)),
-        stopped_since=_since(before.stopped_since, seen.at, holds=bool(seen.progress.stop_message)),
+        no_check_program_since=_since(before.no_check_program_since, seen.at, holds=lacks_program),
     )
     return replace(verdict, state=_final_state(goal, verdict, seen) or state)
 
@@ -174,14 +201,16 @@ def _final_state(goal: Goal, verdict: Verdict, seen: RolloutSample) -> RolloutSt
 
     if _is_reached(goal, seen) and lasted(verdict.ready_since) >= _seconds_to_watch(goal, seen):
         return RolloutState.SUCCEEDED
-    if seen.progress.stop_message and has_reason(seen.failures):
-        return RolloutState.STOPPED_BY_SWARM
-    if lasted(verdict.stopped_since) > REASON_TIMEOUT_SECONDS:
+    if seen.progress.stop_message:
         return RolloutState.STOPPED_BY_SWARM
     if seen.progress.given_up:
         return RolloutState.GIVEN_UP
     if _cannot_start(seen.failures):
         return RolloutState.CANNOT_START
+    if lasted(verdict.no_check_program_since) >= goal.check_start_period:
+        return RolloutState.CANNOT_START
+    if _has_crashed(goal, seen):
+        return RolloutState.CRASHED
     if _keeps_failing(seen):
         return RolloutState.KEEPS_FAILING
     if lasted(verdict.no_phone_since) > SCHEDULING_TIMEOUT_SECONDS:
@@ -199,6 +228,8 @@ def _interim_state(goal: Goal, seen: RolloutSample) -> RolloutState:
         return RolloutState.WAITING_FOR_OTHERS
     if _must_end(goal, seen) and progress.running + progress.starting > progress.ended:
         return RolloutState.WORKING
+    if progress.converged and seen.listeners.awaited:
+        return RolloutState.LOADING
     return RolloutState.WATCHING if _is_reached(goal, seen) else RolloutState.STARTING
 
 
@@ -209,7 +240,9 @@ def _since(before: float | None, now: float, *, holds: bool) -> float | None:
 
 
 def _is_reached(goal: Goal, seen: RolloutSample) -> bool:
-    return seen.progress.done if goal.until_done else seen.progress.converged
+    if goal.until_done:
+        return seen.progress.done
+    return seen.progress.converged and not seen.listeners.awaited
 
 
 def _tasks_are_ready(goal: Goal, seen: RolloutSample) -> bool:
@@ -227,6 +260,7 @@ def _seconds_to_watch(goal: Goal, seen: RolloutSample) -> float:
         # A task that has just passed its health check did not crash on startup.
         return seen.progress.watched_seconds
     seconds = STEADY_AFTER_FAILURE_SECONDS if seen.failures.errors else STEADY_SECONDS
+    seconds = max(seconds, min(seen.listeners.loading_seconds, MAX_STEADY_AFTER_LOADING_SECONDS))
     if goal.may_end:
         seconds = max(seconds, END_SECONDS)
     if not seen.progress.ended:
@@ -234,15 +268,20 @@ def _seconds_to_watch(goal: Goal, seen: RolloutSample) -> float:
     return seconds + seen.progress.watched_seconds
 
 
-def has_reason(failures: Failures) -> bool:
-    """Returns whether the cause of a task's failure is known."""
-    return failures.check_failed or any(error != ENDED_EARLY for error in failures.errors)
-
-
 def _cannot_start(failures: Failures) -> bool:
     if failures.unhealthy and failures.check_lacks_program:
         return True
     return sum(map(never_ran, failures.errors)) >= MAX_START_FAILURES
+
+
+def _has_crashed(goal: Goal, seen: RolloutSample) -> bool:
+    """Returns whether an updated server has died, and no starting service can be the reason."""
+    if not goal.fails_at_first_crash or not seen.failures.errors:
+        return False
+    if seen.idle_seconds == 0 or seen.seconds_since_other_server < QUIET_SECONDS:
+        return False
+    # After a tolerated failure, the current task may be the one that succeeds.
+    return seen.failures.is_failing
 
 
 def _keeps_failing(seen: RolloutSample) -> bool:

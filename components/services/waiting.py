@@ -6,17 +6,19 @@ This module polls Docker. ``verdict.py`` decides when a rollout has succeeded or
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
-from contextlib import ExitStack, suppress
-from dataclasses import replace
+from collections.abc import Callable, Collection
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import cached_property
 
 from components.project.errors import CloudletError
 from components.project.polling import Deadline, clock, wait_until
-from components.remote.engine_api import Engine
+from components.project.retries import attempts
+from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import (
+    CONFLICT_PAUSES,
     force_update,
     has_joined,
     inspect_service,
@@ -26,7 +28,7 @@ from components.remote.swarm_api import (
 )
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 
-from .activity import Work, busy, idle_seconds
+from .activity import Work, busy, idle_seconds, seconds_since_server_started
 from .convergence import (
     IN_PROGRESS,
     Progress,
@@ -39,12 +41,15 @@ from .convergence import start_seconds as healthy_after
 from .explanation import explain
 from .failure_record import FailureRecord
 from .health_checks import (
+    declares_health_check,
     has_health_check,
     hidden_test,
 )
+from .listening import LISTEN_TIMEOUT_SECONDS
 from .one_time import has_ended_well, keep_ended
+from .port_probe import PROBE_POLL_SECONDS, PortProbe
 from .status_line import StatusLine
-from .task_records import is_given_up, last_of_each
+from .task_records import is_given_up, last_of_replicas
 from .verdict import (
     CONVERGE_TIMEOUT_SECONDS,
     FAILED,
@@ -54,7 +59,6 @@ from .verdict import (
     RolloutSample,
     RolloutState,
     Verdict,
-    has_reason,
     is_clean_start,
     is_overdue,
     is_stuck,
@@ -69,6 +73,9 @@ FRESH_SECONDS = 20.0
 ROLLBACK_TIMEOUT_SECONDS = 120.0
 # Tests shorten the timeout of a rollout with this.
 _TIMEOUT_VARIABLE = "CLOUDLET_ROLLOUT_TIMEOUT"
+_LISTEN_VARIABLE = "CLOUDLET_LISTEN_TIMEOUT"
+# A server that still loads after this time is polled less often: it may share the manager's phone.
+_SLOW_START_SECONDS = 10.0
 _ROLLED_BACK = ("rollback_completed", "rollback_paused")
 # Part of the scheduler's error for a node that is not ready.
 _UNAVAILABLE = "not available"
@@ -76,6 +83,26 @@ _UNAVAILABLE = "not available"
 
 class ServiceFailedError(PhoneError):
     """The service itself has failed, unlike other PhoneErrors, which are connection problems."""
+
+
+class ServerCrashedError(ServiceFailedError):
+    """A server without a health check has died during its start, which Swarm may not notice."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Startup:
+    """What a deployment knows about a service's start, and Swarm's spec does not tell."""
+
+    ports: Collection[int] = ()
+    """Without a health check, a task has started when it listens on one of these."""
+    rolls_back: bool = False
+    """Whether the caller rolls back to an old version if this one fails."""
+    may_end: bool = False
+    """Whether to keep Swarm from restarting a task that exits with 0."""
+    may_serve: bool = False
+    """Whether other services may connect to this one, and fail until it is ready."""
+    check_start_period: float = float("inf")
+    """The ``start_period`` of the compose file's own health check, in seconds."""
 
 
 def progress_of(manager: Engine, name: str, *, ignores_update: bool = False) -> Progress:
@@ -101,12 +128,21 @@ def _with_task_counts(manager: Engine, name: str) -> ServiceObject:
 
 
 def rollout_timeout() -> float:
-    """Returns a rollout's timeout in seconds. Raises PhoneError if its variable is invalid."""
-    text = os.environ.get(_TIMEOUT_VARIABLE)
+    """Returns a rollout's timeout in seconds. Raises CloudletError if its variable is invalid."""
+    return _seconds_in(_TIMEOUT_VARIABLE, CONVERGE_TIMEOUT_SECONDS)
+
+
+def listen_timeout() -> float:
+    """Returns a server's time to listen. Raises CloudletError if its variable is invalid."""
+    return _seconds_in(_LISTEN_VARIABLE, LISTEN_TIMEOUT_SECONDS)
+
+
+def _seconds_in(variable: str, default: float) -> float:
+    text = os.environ.get(variable)
     with suppress(ValueError):
-        if (seconds := float(text or CONVERGE_TIMEOUT_SECONDS)) >= 0:
+        if (seconds := float(text or default)) >= 0:
             return seconds
-    raise CloudletError(f"{_TIMEOUT_VARIABLE} is {text!r}; write a number of seconds, or unset it")
+    raise CloudletError(f"{variable} is {text!r}; write a number of seconds, or unset it")
 
 
 def wait_converged(
@@ -115,35 +151,44 @@ def wait_converged(
     start_seconds: float = 0.0,
     *,
     until_done: bool = False,
-    may_end: bool = False,
     ignores_earlier_update: bool = False,
+    startup: Startup | None = None,
     echo: Callable[[str], None] = lambda _: None,
     show: Callable[[str], None] = lambda _: None,
 ) -> None:
     """Waits until all of a service's tasks are healthy or, as for a job, have exited with 0.
 
     ``start_seconds`` can extend the time that the health check gives a task. ``until_done`` waits
-    for the tasks to exit, as for a job. ``may_end`` keeps Swarm from restarting a task that exits
-    with 0. ``ignores_earlier_update`` disregards a pause or rollback, which Swarm reports until the
-    next update. ``show`` receives status lines.
+    for the tasks to exit, as for a job. ``ignores_earlier_update`` disregards a pause or rollback,
+    which Swarm reports until the next update. ``show`` receives status lines.
 
     Raises:
         ServiceFailedError: the service fails; with Swarm's reason, the last task's error and the
             last lines of the log.
         PhoneError: the manager is unreachable.
     """
-    with busy() as work, ExitStack() as logs:
+    startup = startup or Startup()
+    with busy() as work:
         observer = _Observer(
-            manager, name, work, logs, ignores_earlier_update=ignores_earlier_update
+            manager, name, work, startup, ignores_earlier_update=ignores_earlier_update
         )
         goal = Goal(
             timeout_seconds=rollout_timeout(),
             health_seconds=max(start_seconds, healthy_after(observer.service)),
             monitor_seconds=first_start_seconds(observer.service),
             until_done=until_done,
-            may_end=may_end,
+            may_end=startup.may_end,
+            fails_at_first_crash=bool(observer.ports)
+            and startup.rolls_back
+            and not _tolerates_failures(observer.service),
+            check_start_period=startup.check_start_period,
         )
         _wait(observer, goal, echo, StatusLine(name, show))
+
+
+def _tolerates_failures(service: ServiceObject) -> bool:
+    config = service["Spec"].get("UpdateConfig") or {}
+    return bool(config.get("MaxFailureRatio"))
 
 
 def _wait(observer: _Observer, goal: Goal, echo: Callable[[str], None], status: StatusLine) -> None:
@@ -159,17 +204,35 @@ def _wait(observer: _Observer, goal: Goal, echo: Callable[[str], None], status: 
             keep_ended(observer.manager, name)
             echo(f"{name}: has completed, and does not run again until you change it")
             return
-        if succeeded and seen.progress.resting and observer.saw_failed_run(seen):
+        if succeeded and seen.progress.resting and seen.failures.errors:
             failed = replace(seen.progress, running=0)
             raise ServiceFailedError(f"{observer.failures.explain(failed)}\n{_FAILED_RUN}")
         if succeeded:
+            for warning in dict.fromkeys(seen.listeners.warnings):
+                echo(f"warning: {name} {warning}")
             return
         if verdict.state in FAILED:
-            reason = observer.failures.explain(seen.progress)
-            reason += _describe_down_phones(observer.manager, seen.progress)
-            raise ServiceFailedError(reason)
-        status.update(seen.progress, seen.at)
-        clock.sleep(0.1 if seen.at < 1 else ROLLOUT_POLL_SECONDS)
+            raise _failure(observer, seen)
+        ports = observer.ports if verdict.state is RolloutState.LOADING else ()
+        status.update(replace(seen.progress, failed=observer.failures.errors), seen.at, ports)
+        clock.sleep(_poll_seconds(verdict, seen))
+
+
+def _poll_seconds(verdict: Verdict, seen: RolloutSample) -> float:
+    if seen.at < 1:
+        return 0.1
+    if verdict.state is RolloutState.LOADING and seen.at > _SLOW_START_SECONDS:
+        return PROBE_POLL_SECONDS
+    return ROLLOUT_POLL_SECONDS
+
+
+def _failure(observer: _Observer, seen: RolloutSample) -> ServiceFailedError:
+    started = replace(seen.progress, running=seen.progress.running - seen.listeners.awaited)
+    reason = observer.failures.explain(seen.progress if seen.progress.stop_message else started)
+    reason += _describe_down_phones(observer.manager, seen.progress)
+    if observer.ports and seen.failures.errors:
+        return ServerCrashedError(reason)
+    return ServiceFailedError(reason)
 
 
 def _describe_down_phones(manager: Engine, progress: Progress) -> str:
@@ -189,7 +252,7 @@ class _Observer:
         manager: Engine,
         name: str,
         work: Work,
-        logs: ExitStack,
+        startup: Startup,
         *,
         ignores_earlier_update: bool,
     ) -> None:
@@ -197,25 +260,30 @@ class _Observer:
         self.manager = manager
         self.name = name
         self.service = inspect_service(manager, name)
-        self.failures = FailureRecord(manager=manager, name=name, streams=logs)
+        self.failures = FailureRecord(manager=manager, name=name)
+        has_check = declares_health_check(self.service["Spec"]["TaskTemplate"])
+        self.ports = () if has_check else startup.ports
+        self._port_probe = PortProbe(manager, self.ports, listen_timeout())
         self._work = work
+        work.may_serve = startup.may_serve
         has_stopped = update_state(self.service) in ("paused", *_ROLLED_BACK)
         self._ignores_update = ignores_earlier_update and has_stopped
         self._placed: frozenset[tuple[str, str]] = frozenset()
-        self._ever_placed: set[tuple[str, str]] = set()
 
     def observe(self, goal: Goal) -> RolloutSample:
         """Polls the service once, and tells the run's other rollouts whether it keeps failing."""
         progress = progress_of(self.manager, self.name, ignores_update=self._ignores_update)
         self.failures.add(progress)
-        self._ever_placed |= progress.placed
         if progress.converged and hidden_test(self.service["Spec"]["TaskTemplate"]):
             progress = self.failures.probe(progress)
+        listeners = self._port_probe.observe(progress)
         seen = RolloutSample(
             at=clock.now() - self._started,
             progress=progress,
             failures=self.failures.summary(),
+            listeners=listeners,
             idle_seconds=idle_seconds(self._work),
+            seconds_since_other_server=seconds_since_server_started(),
         )
         self._work.stuck = is_stuck(goal, seen)
         if is_clean_start(goal, seen):
@@ -227,13 +295,8 @@ class _Observer:
     def _has_health_check(self) -> bool:
         return has_health_check(self.manager, self.service)
 
-    def saw_failed_run(self, seen: RolloutSample) -> bool:
-        """Checks whether a task that has ended since the first poll did not exit with 0."""
-        ended = self._ever_placed - seen.progress.placed
-        return not all(has_ended_well(self.manager, *task) for task in ended)
-
     def finds_task_that_ended_well(self, seen: RolloutSample, *, is_last_poll: bool) -> bool:
-        """Checks whether a task that disappeared since the last poll exited with 0. The last poll
+        """Checks whether a task that was replaced since the last poll exited with 0. The last poll
         also checks running tasks, because a busy phone reports an exit seconds late."""
         suspects = self._placed if is_last_poll else self._placed - seen.progress.placed
         self._placed = seen.progress.placed
@@ -257,7 +320,7 @@ def resume(manager: Engine, name: str, *, as_seen: bool, rolls_back: bool) -> No
         return
     if state == "paused" or (as_seen and state in _ROLLED_BACK):
         # Resending the same spec does not restart a task that its restart policy has given up.
-        last = last_of_each(manager.get("/tasks", filters={"service": [name]}))
+        last = last_of_replicas(service["Spec"], manager.get("/tasks", filters={"service": [name]}))
         change = force_update if any(map(is_given_up, last)) else _no_change
         update_spec(manager, f"/services/{name}", change, even_unchanged=True)
     elif state in _ROLLED_BACK:
@@ -279,22 +342,13 @@ def _parse_time(text: str) -> datetime:
     return datetime.fromisoformat(text[: len("2026-11-30T09:00:00")])
 
 
-def roll_back(manager: Engine, name: str) -> str:
-    """Rolls back a running or paused update. Returns a message; empty if nothing was rolled back.
+def roll_back(manager: Engine, name: str, *, has_crashed: bool = False) -> str:
+    """Rolls back a failed update. Returns a message; empty if nothing was rolled back.
 
     If Swarm has already started a rollback (``failure_action``), this only waits for it.
+    ``has_crashed`` says that the failure was a :class:`ServerCrashedError`.
     """
-    service = inspect_service(manager, name)
-    # Swarm completes an update regardless of a health check that is hidden from it.
-    is_unchecked = update_state(service) == "completed" and _can_roll_back(service)
-    is_unchecked = is_unchecked and bool(hidden_test(service["Spec"]["TaskTemplate"]))
-    if (is_unchecked or update_state(service) in IN_PROGRESS) and service.get("PreviousSpec"):
-        manager.post(
-            f"/services/{name}/update",
-            service["Spec"],
-            version=service["Version"]["Index"],
-            rollback="previous",
-        )
+    _start_rollback(manager, name, has_crashed=has_crashed)
 
     def has_settled() -> bool:
         return update_state(inspect_service(manager, name)) != "rollback_started"
@@ -304,33 +358,62 @@ def roll_back(manager: Engine, name: str) -> str:
     state = update_state(service)
     if state not in (*_ROLLED_BACK, "rollback_started"):
         return ""
-    if state != "rollback_completed":
-        with ExitStack() as logs:
-            if reason := _explain_old_version(manager, name, state, logs):
-                return f"{reason}\n{restore_advice(service['Spec'])}"
+    if state != "rollback_completed" and (reason := _explain_old_version(manager, name, state)):
+        return f"{reason}\n{restore_advice(service['Spec'])}"
     return f"the old version runs again; {retry_hint()}"
 
 
-def _explain_old_version(manager: Engine, name: str, state: str, logs: ExitStack) -> str:
+def _start_rollback(manager: Engine, name: str, *, has_crashed: bool) -> None:
+    """Retries after a conflict, because Swarm may pause or complete the update at this moment."""
+    for is_last in attempts(CONFLICT_PAUSES):
+        service = inspect_service(manager, name)
+        if not _needs_rollback(service, has_crashed=has_crashed):
+            return
+        version = service["Version"]["Index"]
+        try:
+            manager.post(
+                f"/services/{name}/update", service["Spec"], version=version, rollback="previous"
+            )
+            return
+        except EngineError as error:
+            if "out of sequence" not in error.reason or is_last:
+                raise
+
+
+def _needs_rollback(service: ServiceObject, *, has_crashed: bool) -> bool:
+    state = update_state(service)
+    if state in IN_PROGRESS:
+        return bool(service.get("PreviousSpec"))
+    if state != "completed" or not _can_roll_back(service):
+        return False
+    # Swarm completes an update regardless of a late crash, or a health check hidden from it.
+    return has_crashed or bool(hidden_test(service["Spec"]["TaskTemplate"]))
+
+
+def _explain_old_version(manager: Engine, name: str, state: str) -> str:
     """Returns why a service's old version fails after a rollback that Swarm has not completed.
 
     The result is empty if that version runs on a retry: Swarm restarts tasks in a paused rollback.
     """
-    failures = FailureRecord(manager=manager, name=name, streams=logs)
     progress = progress_of(manager, name, ignores_update=True)
-    failures.add(progress)
     deadline = Deadline(STEADY_AFTER_FAILURE_SECONDS)
-    while not deadline.expired and (progress.converged or not has_reason(failures.summary())):
+    while not deadline.expired:
         clock.sleep(ROLLOUT_POLL_SECONDS)
-        progress = progress_of(manager, name, ignores_update=True)
-        failures.add(progress)
+        before, progress = progress, progress_of(manager, name, ignores_update=True)
+        if any(task not in before.failed for task in progress.failed):
+            break
     if progress.converged:
         return ""
     if state == "rollback_started":
         message = "Swarm is still rolling back to the old version"
+        # A failure would have paused the rollback, so the listed ones are older.
+        progress = replace(progress, failed={})
     else:
         message = "the old version does not start either"
-    return failures.explain(replace(progress, stop_message=message))
+    progress = replace(progress, stop_message=message)
+    failures = FailureRecord(manager=manager, name=name)
+    failures.add(progress)
+    return failures.explain(progress)
 
 
 def _can_roll_back(service: ServiceObject) -> bool:

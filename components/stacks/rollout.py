@@ -6,7 +6,7 @@ deletes a service to change other fields, and restarts all tasks to scale a serv
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -40,6 +40,7 @@ from components.services.drift import (
 from components.services.early_start import EARLY_LABEL
 from components.services.explanation import explain
 from components.services.fingerprints import digest_at, is_digest
+from components.services.listening import server_ports
 from components.services.sending import create_service, replicas_of, update_service
 from components.services.spec_changes import (
     KNOWN_SECRETS,
@@ -66,8 +67,13 @@ from .rollout_props import (
     with_stand_ins,
 )
 
-# By compose key, the input that reveals its numbers.
-_DERIVED_INPUTS = {"stop_grace_period": "grace_seconds", "healthcheck": "start_seconds"}
+# The inputs that reveal the numbers of a compose key, which may come from a secret.
+_DERIVED_INPUTS = {
+    "grace_seconds": "stop_grace_period",
+    "start_seconds": "healthcheck",
+    "check_start_period": "healthcheck",
+    "ports": "ports",
+}
 
 
 class RolloutProvider(Provider):
@@ -313,6 +319,10 @@ class RolloutArgs:
     updating: str = ""
     storage: pulumi.Input[dict[str, Any]] | None = None
     """For the next plan; see ``moving_in/last_deployment.py``."""
+    ports: Sequence[int] = ()
+    """The container's TCP ports that are published, or have a hostname."""
+    check_start_period: float | None = None
+    """The health check's ``start_period`` as written; ``None`` if the file has no ``test``."""
     is_built: bool = False
     is_in_code: bool = False
     fill: Callable[[Any], Any] = lambda value: value
@@ -336,6 +346,8 @@ class RolloutArgs:
             # A different failure_action in the compose file is the user's choice.
             rolls_back=service.update.failure_action in (None, "rollback"),
             may_end=service.may_end,
+            ports=server_ports(service),
+            check_start_period=_written_start_period(service),
             is_built=service.build is not None,
             job=service.mode if service.mode.endswith("job") else "",
             **known,
@@ -377,7 +389,6 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
         )
         secret_paths = args.legend["secret_paths"] if args.legend else ()
         secret_keys = args.legend.get("secret_keys", ()) if args.legend else ()
-        secret_inputs = [name for key, name in _DERIVED_INPUTS.items() if key in secret_keys]
         inputs: dict[str, Any] = {
             "service": args.service,
             "service_id": args.service_id,
@@ -404,6 +415,13 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
             **({"in_code": True} if args.is_in_code else {}),
             **args.access.to_inputs(),
         }
+        if args.ports:
+            inputs["ports"] = list(args.ports)
+        if args.check_start_period is not None:
+            inputs["check_start_period"] = args.check_start_period
+        secret_inputs = [
+            name for name, key in _DERIVED_INPUTS.items() if key in secret_keys and name in inputs
+        ]
         inputs |= {name: pulumi.Output.secret(inputs[name]) for name in secret_inputs}
         own = pulumi.ResourceOptions(
             depends_on=[self.drain],
@@ -416,6 +434,14 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
         opts = pulumi.ResourceOptions.merge(opts, own)
         super().__init__(RolloutProvider(), name, inputs, opts)
         self.running_id = self.docker_id if args.job else self.service_id
+
+
+def _written_start_period(service: Service) -> float | None:
+    if service.healthcheck is None or not service.healthcheck.test:
+        return None
+    if service.written_start_period is not None:
+        return service.written_start_period / SECOND
+    return (service.healthcheck.start_period or 0) / SECOND
 
 
 def _is_new_attempt(olds: RolloutOutputs, news: RolloutInputs) -> bool:

@@ -39,6 +39,8 @@ class RolloutInputs(_CommonProps):
     first_digest: str
     parts: dict[str, str]
     takes_back: bool
+    ports: NotRequired[list[float]]
+    check_start_period: NotRequired[float]
     updating: NotRequired[str]
     storage: NotRequired[dict[str, Any]]
     built: NotRequired[bool]

@@ -14,13 +14,15 @@ from components.services.sending import replicas_of, wants_tasks
 from components.services.updating import HELD, TRYING
 from components.services.verdict import JOB_TIMEOUT_SECONDS
 from components.services.waiting import (
+    ServerCrashedError,
     ServiceFailedError,
+    Startup,
     progress_of,
     resume,
     roll_back,
     wait_converged,
 )
-from components.volumes import renewal
+from components.volumes import renewal, writers
 
 from .rollout_props import RolloutInputs
 
@@ -50,7 +52,7 @@ def wait_or_roll_back(
             name,
             max(props["start_seconds"], JOB_TIMEOUT_SECONDS if stage == TRYING else 0),
             until_done=until_done,
-            may_end=bool(props.get("may_end")) and not was_running,
+            startup=_startup(props, rolls_back=rolls_back, was_running=was_running),
             echo=echo_once,
             show=show,
         )
@@ -61,7 +63,8 @@ def wait_or_roll_back(
         if props["takes_back"] and not stage and "storage" in props:
             lines += mirror_undo.undo(props["storage"], host_cache.all_hosts(manager))
         if rolls_back:
-            lines.append(roll_back(manager, name))
+            has_crashed = isinstance(error, ServerCrashedError)
+            lines.append(roll_back(manager, name, has_crashed=has_crashed))
         if "built" in props and not renewal.wanted(props["spec"]):
             lines.append(renewal.advice(props["spec"]))
         if any(lines[1:]):
@@ -72,6 +75,20 @@ def wait_or_roll_back(
     declared = image_volumes.declared_by(manager, name)
     if line := image_volumes.warning(props["spec"], declared, as_compose="storage" in props):
         echo_once(line)
+
+
+def _startup(props: RolloutInputs, *, rolls_back: bool, was_running: bool) -> Startup:
+    if props.get("job") or props.get("until_done") or writers.is_filler(props["spec"]):
+        return Startup()
+    # `cloudlet update` watches the new version's URLs itself, and allows for a long migration.
+    ports = [] if props.get("updating") == TRYING else props.get("ports", [])
+    return Startup(
+        ports=[int(port) for port in ports],
+        rolls_back=rolls_back,
+        may_end=bool(props.get("may_end")) and not was_running,
+        may_serve=True,
+        check_start_period=props.get("check_start_period", float("inf")),
+    )
 
 
 def should_roll_back(manager: Engine, props: RolloutInputs, running: ServiceObject) -> bool:

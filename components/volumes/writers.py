@@ -93,6 +93,12 @@ def written_volumes(container: ContainerSpec) -> dict[str, str]:
     }
 
 
+def is_filler(spec: ServiceSpec) -> bool:
+    """Returns whether a service with this spec only unpacks the user's files into a volume."""
+    container = spec["TaskTemplate"].get("ContainerSpec") or {}
+    return _is_filler(spec["Name"], written_volumes(container))
+
+
 def _is_filler(service: str, mounts: Mapping[str, str]) -> bool:
     """Whether the service is the helper that only unpacks the user's files into a volume."""
     return mounts == {service: "/volume"} or (

@@ -111,3 +111,11 @@ def empty(tmp_path_factory: pytest.TempPathFactory) -> Lab:
         phone["ssh"] = {"host": "127.0.0.9", "port": 2201 + number}
     made.configure(phones=nowhere, ssh={"user": "cloudlet", "privateKeyFile": "no/such/key"})
     return made
+
+
+@pytest.fixture(scope="module")
+def unused_ports() -> Iterator[None]:
+    """For services that publish ports without listening, for which `up` would wait two minutes."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("CLOUDLET_LISTEN_TIMEOUT", "0")
+        yield

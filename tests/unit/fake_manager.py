@@ -33,9 +33,6 @@ class Manager:
             raise EngineError(self.phone, 404, f"no such thing: {path}")
         return answer(self) if callable(answer) else answer
 
-    def stream(self, _path: str, **_query: Any) -> Any:
-        raise EngineError(self.phone, 501, "this manager has no endless responses")
-
     def post(self, path: str, body: Any = None, **query: Any) -> None:
         self.sent.append((path, body, query))
 

@@ -1,7 +1,6 @@
 """Polls a stack's Swarm tasks and web UIs, until ``trial.py`` finds it healthy or failed."""
 
 from collections.abc import Callable, Collection
-from contextlib import ExitStack
 from dataclasses import replace
 
 from cloudlet.operations.labs import DeployedLab
@@ -62,11 +61,8 @@ def watch(
     trial, probed, faults = Trial(), float("-inf"), dict[str, str]()
     while True:
         try:
-            with any_manager(lab.managers, lab.swarm_id) as manager, ExitStack() as logs:
-                failures = {
-                    name: FailureRecord(manager=manager, name=name, streams=logs)
-                    for name in services
-                }
+            with any_manager(lab.managers, lab.swarm_id) as manager:
+                failures = {name: FailureRecord(manager=manager, name=name) for name in services}
                 while not trial.has_passed:
                     if clock.now() - probed > PAGE_POLL_SECONDS:
                         faults, probed = _probe(lab, pages), clock.now()

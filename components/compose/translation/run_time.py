@@ -49,6 +49,8 @@ def as_at_run_time(spec: StackSpec, draft: Draft) -> StackSpec:
             checked = replace(service, healthcheck=replace(check, test=("NONE", *check.test)))
         else:
             checked = replace(service, healthcheck=check)
+        if service.healthcheck:
+            checked = replace(checked, written_start_period=service.healthcheck.start_period or 0)
         is_server = bool(service.ports or service.healthcheck) or _has_several(service)
         may_end = key in draft.without_restart - awaited and not is_server
         changed[key] = replace(checked, as_compose=True, may_end=may_end)

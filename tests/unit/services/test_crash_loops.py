@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from contextlib import nullcontext
-from io import BytesIO
 from typing import Any
 
 import pulumi
@@ -15,10 +13,9 @@ from cloudlet.program import checks
 from components.compose.model import ENDLESS
 from components.project.errors import CloudletError
 from components.remote.ssh import PhoneError
-from components.services import failure_record, log_stream
 from components.services import waiting as converging
 from components.services.activity import busy, idle_seconds
-from components.services.verdict import REASON_TIMEOUT_SECONDS, STEADY_SECONDS
+from components.services.verdict import STEADY_SECONDS
 from tests.unit.fake_clock import FakeClock
 
 TEMPLATE: dict[str, Any] = {"ContainerSpec": {"Image": "app"}}
@@ -73,7 +70,7 @@ def test_a_service_that_fails_alone_is_given_half_a_minute(clock: FakeClock) -> 
 def test_a_command_that_is_not_there_is_reported_after_a_few_seconds(clock: FakeClock) -> None:
     with busy():
         for error in ("task: non-zero exit (127)", 'exec: "srv": executable file not found'):
-            assert seconds_until_it_fails(clock, app(clock, error=error)) < 15
+            assert seconds_until_it_fails(clock, app(clock, error=error)) < 3 * DELAY + 1
 
 
 @pytest.mark.integration
@@ -135,7 +132,7 @@ def test_a_health_check_without_times_has_dockers(clock: FakeClock) -> None:
     assert 480 <= clock.now - begun < 481
 
 
-def unhealthy(clock: FakeClock, *, output: str, every: int = 95, listed: int = 5) -> Any:
+def unhealthy(clock: FakeClock, *, output: str, every: int = 95) -> Any:
     """A service whose health check fails, so that Swarm ends its task and starts another."""
     begun = clock.now
     container = {"ContainerStatus": {"ContainerID": "c"}}
@@ -148,7 +145,7 @@ def unhealthy(clock: FakeClock, *, output: str, every: int = 95, listed: int = 5
         return [
             *(
                 {**common, "ID": f"t{each}", "DesiredState": "shutdown", "Status": failed}
-                for each in range(max(0, ended - listed), ended)
+                for each in range(max(0, ended - 3), ended)
             ),
             {
                 **common,
@@ -174,13 +171,6 @@ def test_a_health_check_that_fails_is_reported_with_what_it_printed(clock: FakeC
     with pytest.raises(PhoneError, match=r"its health check printed:\n  no database at db:5432"):
         converging.wait_converged(unhealthy(clock, output="\nno database at db:5432\n"), "app")
     assert 190 <= clock.now - begun < 195, "as soon as it has failed twice"
-
-
-def test_a_failed_task_that_swarm_has_pruned_counts_too(clock: FakeClock) -> None:
-    begun = clock.now
-    with pytest.raises(PhoneError, match="its health check printed:\n  no database"):
-        converging.wait_converged(unhealthy(clock, output="no database", listed=0), "app")
-    assert 190 <= clock.now - begun < 195
 
 
 def test_a_health_check_whose_program_the_image_lacks_is_tried_once(clock: FakeClock) -> None:
@@ -347,65 +337,6 @@ def test_a_server_that_swarm_never_kills_fails_after_its_time_and_five_minutes(
     with pytest.raises(PhoneError, match="the health check has not passed"):
         converging.wait_converged(slow_server(clock, crashes_for=0, healthy_after=9999), "app")
     assert clock.now - begun == pytest.approx(325, abs=1)
-
-
-def test_a_paused_update_shows_the_log_even_if_swarm_never_listed_the_failed_task(clock):
-    manager = app(clock, error="")
-    manager.answers["/services/app"]["UpdateStatus"] = {"State": "paused", "Message": "t0 failed"}
-    task = {"ID": "t1", "DesiredState": "running", "Spec": TEMPLATE}
-    manager.answers["/tasks"] = [{**task, "Status": {"State": "starting"}}]
-    ends = clock.now + REASON_TIMEOUT_SECONDS + 3
-    frame = b"\2\0\0\0\0\0\0\11wrong key"
-    manager.request = lambda *_: frame if clock.now > ends else b""
-    with pytest.raises(PhoneError, match="the last lines of the log:\n  wrong key") as raised:
-        converging.wait_converged(manager, "app")
-    assert "health check" not in str(raised.value)
-
-
-@pytest.mark.parametrize("kind", ["polled", "followed", "terminal"])
-def test_the_old_versions_log_does_not_hide_why_the_new_one_fails(clock, monkeypatch, kind):
-    manager = after_update("paused", app(clock, error="exit (1)"))
-    old = {"ID": "old", "Slot": 2, "DesiredState": "running", "Status": {"State": "running"}}
-    old["Spec"] = {"ContainerSpec": {"Image": "app:old"}}
-    manager.answers["/tasks"] = [*manager.get("/tasks"), old]
-    fails_again = clock.now + (0 if kind == "followed" else DELAY)
-
-    def log(query):
-        lines = [("t1", "wrong key")] * (clock.now >= fails_again) + [("old", "GET /")] * 200
-        for task, line in lines:
-            details = f"com.docker.swarm.node.id=n,com.docker.swarm.task.id={task},tag=a+b "
-            text = f"{details if query.get('details') else ''}{line}\n".encode()
-            header = b"\1\0\0\0" + len(text).to_bytes(4, "big")
-            yield text if kind == "terminal" else header + text
-
-    if kind == "followed":
-        monkeypatch.setattr(log_stream, "in_background", lambda read: read())
-        manager.stream = lambda _path, **query: BytesIO(b"".join(log(query)))
-    else:
-        manager.request = lambda _method, _path, query: b"".join(log(query))
-    with pytest.raises(PhoneError, match=r"the last lines of the log:\n  wrong key$"):
-        converging.wait_converged(manager, "app")
-
-
-def test_a_stack_trace_that_is_just_arriving_is_shown_to_its_end(clock, monkeypatch):
-    arrivals = {"Traceback": clock.now + 12, "KeyError": clock.now + 12.5}
-
-    class Arriving:
-        def __iter__(self):
-            return (line for line, at in arrivals.items() if at <= clock.now)
-
-        def __bool__(self):
-            return any(self)
-
-    monkeypatch.setattr(failure_record, "follow_log", lambda *_: nullcontext(Arriving()))
-    with pytest.raises(PhoneError, match="log:\n  Traceback\n  KeyError"):
-        converging.wait_converged(after_update("paused", app(clock, error="exit (1)")), "app")
-
-
-def test_the_error_has_the_log_of_tasks_that_swarm_deletes_before_each_poll(clock, monkeypatch):
-    monkeypatch.setattr(failure_record, "follow_log", lambda *_: nullcontext(["wrong key"]))
-    with pytest.raises(PhoneError, match="the last lines of the log:\n  wrong key"):
-        converging.wait_converged(app(clock, error="exit (1)"), "app")
 
 
 def test_the_log_of_an_unhealthy_task_has_the_line_with_the_error(clock):

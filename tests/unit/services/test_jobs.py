@@ -6,7 +6,6 @@ from unittest.mock import Mock
 
 import pulumi
 import pytest
-from fake_manager import Manager
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.monitoring import job_problems, service_problems, task_reports
@@ -57,7 +56,7 @@ def manager_with(job, *tasks, nodes=()):
         "/tasks": tasks,
         "/nodes": nodes,
     }
-    return Mock(get=lambda path, **_: answers.get(path, job), stream=Manager().stream)
+    return Mock(get=lambda path, **_: answers.get(path, job))
 
 
 @pytest.mark.parametrize("key", ["file", "compose"])
@@ -317,9 +316,9 @@ def test_up_reports_the_result_of_the_run_before_a_long_restart_delay(
 ):
     edited = deployed(tmp_path, RESTS) | {"UpdateStatus": {"State": "paused"}}
     polls = iter([assess(edited, [run_of(edited, "running")])])
-    rest = assess(edited, [run_of(edited, "ready", desired="ready") | {"ID": "next"}])
+    ended = run_of(edited, "complete" if has_ended_well else "failed", desired="shutdown")
+    rest = assess(edited, [ended, run_of(edited, "ready", desired="ready") | {"ID": "next"}])
     monkeypatch.setattr(waiting, "progress_of", lambda *_, **__: next(polls, rest))
-    monkeypatch.setattr(waiting, "has_ended_well", lambda *_: has_ended_well)
     monkeypatch.setattr(waiting, "has_health_check", lambda *_: False)
     monkeypatch.setattr(failure_record, "read_log", lambda *_: [])
     fails = pytest.raises(waiting.ServiceFailedError, match="its run has failed")

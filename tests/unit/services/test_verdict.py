@@ -6,10 +6,10 @@ import pytest
 
 from components.services.convergence import Progress
 from components.services.verdict import (
-    ENDED_EARLY,
     FAILED,
     Failures,
     Goal,
+    Listeners,
     RolloutSample,
     RolloutState,
     Verdict,
@@ -26,6 +26,9 @@ UNPLACED = replace(NONE_RUNS, waiting="no suitable node")
 PAUSED = replace(NONE_RUNS, stop_message="the update was paused")
 JOB_RUNS = replace(RUNS, job=True)
 SERVER = Goal()
+UPDATED_SERVER = Goal(fails_at_first_crash=True)
+LOADS = Listeners(awaited=1)
+NO_CURL = Failures(check_lacks_program=True)
 
 
 def look(progress, **more):
@@ -37,7 +40,7 @@ def failed(count, error="task: non-zero exit (1)", **more):
 
 
 def unhealthy(count, **more):
-    return failed(count, "unhealthy container", unhealthy=count, check_failed=True, **more)
+    return failed(count, "unhealthy container", unhealthy=count, **more)
 
 
 def case(name, *steps, goal=SERVER):
@@ -123,19 +126,50 @@ CASES = [
         goal=Goal(until_done=True),
     ),
     case(
-        "a paused update fails as soon as the reason is known",
-        (0, look(PAUSED), RolloutState.STARTING),
-        (1, look(PAUSED, failures=failed(1)), RolloutState.STOPPED_BY_SWARM),
+        "a paused update fails at once",
+        (0, look(PAUSED), RolloutState.STOPPED_BY_SWARM),
     ),
     case(
-        "a failed health check is a reason",
-        (0, look(PAUSED, failures=Failures(check_failed=True)), RolloutState.STOPPED_BY_SWARM),
+        "a server is watched for as long as it needed to listen",
+        (0, look(RUNS, listeners=LOADS), RolloutState.LOADING),
+        (8, look(RUNS, listeners=Listeners(loading_seconds=8)), RolloutState.WATCHING),
+        (15, look(RUNS, listeners=Listeners(loading_seconds=8)), RolloutState.WATCHING),
+        (16, look(RUNS, listeners=Listeners(loading_seconds=8)), RolloutState.SUCCEEDED),
     ),
     case(
-        "a paused update waits ten seconds for a reason",
-        (5, look(PAUSED, failures=failed(1, ENDED_EARLY)), RolloutState.STARTING),
-        (15, look(PAUSED, failures=failed(1, ENDED_EARLY)), RolloutState.STARTING),
-        (16, look(PAUSED, failures=failed(1, ENDED_EARLY)), RolloutState.STOPPED_BY_SWARM),
+        "waiting for a port never ends in a timeout",
+        (299, look(NONE_RUNS), RolloutState.STARTING),
+        (400, look(RUNS, listeners=LOADS), RolloutState.LOADING),
+        (420, look(RUNS), RolloutState.WATCHING),
+        (421, look(RUNS), RolloutState.SUCCEEDED),
+    ),
+    case(
+        "an updated server fails at its first crash, even just after its image was sent",
+        (20, look(NONE_RUNS, failures=failed(1), idle_seconds=20), RolloutState.CRASHED),
+        goal=UPDATED_SERVER,
+    ),
+    case(
+        "an updated server may crash while its database starts",
+        (9, look(NONE_RUNS, failures=failed(1), idle_seconds=0), RolloutState.WAITING_FOR_OTHERS),
+        (
+            99,
+            look(NONE_RUNS, failures=failed(2), seconds_since_other_server=89),
+            RolloutState.STARTING,
+        ),
+        (
+            105,
+            look(RUNS, failures=failed(2, is_failing=False), listeners=LOADS),
+            RolloutState.LOADING,
+        ),
+        (120, look(NONE_RUNS, failures=failed(3)), RolloutState.CRASHED),
+        goal=UPDATED_SERVER,
+    ),
+    case(
+        "a health check's program may be missing only during the start period",
+        (5, look(NOT_HEALTHY, failures=NO_CURL), RolloutState.STARTING),
+        (34, look(NOT_HEALTHY, failures=NO_CURL), RolloutState.STARTING),
+        (35, look(NOT_HEALTHY, failures=NO_CURL), RolloutState.CANNOT_START),
+        goal=Goal(check_start_period=30),
     ),
     case(
         "a task that Swarm does not start again fails at once",
@@ -151,7 +185,7 @@ CASES = [
         ),
     ),
     case(
-        "a health check without its program fails with the first task",
+        "an image's health check without its program fails with the first task",
         (5, look(NOT_HEALTHY, failures=Failures(check_lacks_program=True)), RolloutState.STARTING),
         (
             9,

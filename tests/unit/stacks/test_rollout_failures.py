@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import nullcontext
 from typing import Any
 
 import pytest
@@ -12,9 +11,11 @@ from fake_manager import ACCESS, Manager, talking
 from cloudlet.operations.lifecycle import state_edits
 from components.compose.model import ENDLESS
 from components.remote.ssh import PhoneError
-from components.services import failure_record, health_checks, one_time, verdict
+from components.services import health_checks, one_time
 from components.services import waiting as converging
 from components.stacks import rollout
+
+pytestmark = pytest.mark.usefixtures("clock")
 
 
 @pytest.fixture
@@ -64,11 +65,6 @@ def rollbacks(manager: Manager) -> list[tuple[str, Any, dict[str, Any]]]:
     return [sent for sent in manager.sent if "rollback" in sent[2]]
 
 
-@pytest.fixture(autouse=True)
-def no_waiting(monkeypatch: pytest.MonkeyPatch, clock) -> None:
-    monkeypatch.setattr(verdict, "REASON_TIMEOUT_SECONDS", 0.0)
-
-
 def test_an_update_that_fails_is_rolled_back_and_says_so(talk: Any) -> None:
     manager = talk(failing(Manager()))
     with pytest.raises(PhoneError) as caught:
@@ -112,57 +108,6 @@ FAILURE = {
     "Spec": {"ContainerSpec": {"Image": "web:2"}},
     "CreatedAt": "2026-01-01T00:00:00Z",
 }
-
-
-def test_the_log_of_a_task_that_swarm_has_pruned_is_reported_all_the_same(talk: Any) -> None:
-    manager = talk(failing(Manager()))
-    looks = iter([([FAILURE], "updating", b"no database\n"), ([], "paused", b"")])
-
-    def look(manager: Manager) -> list[Any]:
-        tasks, state, manager.log = next(looks)
-        manager.answers["/tasks"] = tasks
-        return [service(state)]
-
-    manager.answers["/services"] = look
-    with pytest.raises(PhoneError, match=r"non-zero exit(.|\n)*no database"):
-        update("b", rolls_back=False)
-
-
-def test_a_log_that_a_busy_phone_sends_late_is_printed(talk: Any) -> None:
-    class Busy(Manager):
-        logs = iter([b"", b"", b"", b"no database\n"])
-
-        def request(self, *arguments: Any, **more: Any) -> bytes:
-            self.log = next(self.logs, self.log)
-            return super().request(*arguments, **more)
-
-    manager = talk(failing(Busy()))
-    manager.answers["/tasks"] = [FAILURE]
-    with pytest.raises(PhoneError, match=r"non-zero exit(.|\n)*no database"):
-        update("b", rolls_back=False)
-
-
-def test_the_reason_why_an_update_was_cancelled_may_come_a_moment_later(
-    talk: Any, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(verdict, "REASON_TIMEOUT_SECONDS", 60.0)
-    manager = talk(failing(Manager()))
-    looks = iter([[], [], [FAILURE]])
-    manager.answers["/tasks"] = lambda _manager: next(looks)
-    with pytest.raises(PhoneError, match=r"its last task failed: task: non-zero exit \(3\)"):
-        update("b", rolls_back=False)
-
-
-def test_a_failed_task_that_swarm_has_pruned_unseen_leaves_its_reason_to_the_next(
-    talk: Any, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(verdict, "REASON_TIMEOUT_SECONDS", 60.0)
-    manager = talk(failing(Manager()))
-    starting = TASK | {"ID": "first", "Status": {"State": "starting"}}
-    looks = iter([[starting], [], []])
-    manager.answers["/tasks"] = lambda _manager: next(looks, [FAILURE])
-    with pytest.raises(PhoneError, match=r"its last task failed: task: non-zero exit \(3\)"):
-        update("b", rolls_back=False)
 
 
 @pytest.mark.parametrize(("digest", "rolls_back"), [("b", False), ("a", True)])
@@ -294,12 +239,6 @@ def test_a_failed_rollback_is_reported_with_the_error_of_the_old_version(talk: A
         "data does not roll back, and the new version may have changed it; if you have a backup "
         "from before the update, `make restore FILE=<file> VOLUMES=wiki` brings the old data back",
     ]
-
-
-def test_a_failed_rollback_shows_a_log_that_swarm_deletes_between_two_polls(talk, monkeypatch):
-    logs = iter([["migration failed"], ["wrong key"]])
-    monkeypatch.setattr(failure_record, "follow_log", lambda *_: nullcontext(next(logs)))
-    assert "log:\n  wrong key" in rolling_back(talk, "rollback_paused", [], [OLD_FAILS])
 
 
 def test_an_old_version_that_runs_only_for_a_moment_does_not_count(talk: Any) -> None:

@@ -8,7 +8,7 @@ from tests.lab.support import floating_address, marker_stack
 from tests.lab.support.pulumi_lab import apply
 from tests.lab.support.shared_lab import change_settings
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("unused_ports")]
 
 KINDS = ("Failover", "Standby", "FloatingAddress", "Scheduler", "OpenPorts", "LockedImages")
 HOME = """

@@ -23,7 +23,7 @@ from tests.lab.support.corpus import Corpus
 from tests.lab.support.harness import PHONES, Lab, Run, wait_for
 from tests.lab.support.parity import Objects, differences
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("unused_ports")]
 
 FOLDER = os.environ.get("CLOUDLET_STACK_FILES")
 NAMES = sorted(Corpus(folder=Path(FOLDER)).files()) if FOLDER else []

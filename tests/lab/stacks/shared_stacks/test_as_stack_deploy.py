@@ -8,7 +8,7 @@ from tests.lab.support.harness import wait_for
 from tests.lab.support.parity import differences
 from tests.lab.support.shared_lab import change_settings
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("unused_ports")]
 
 # Between them they have most keys; the others take minutes.
 FEW = ["external", "traefik", "web_shop"]

@@ -81,9 +81,7 @@ class TestAFirstUpAndAFailedUpdate:
         assert "Traceback" not in failed.output, failed.output
         error = report(failed, f"{stack.name}_web")
         assert "tasks run the new version; " in error
-        # On a busy machine, Swarm may delete every failed task between two polls.
-        reasons = ("task: non-zero exit (3)", "it ended before it was ready")
-        assert any(f"its last task failed: {reason}" in error for reason in reasons), error
+        assert "its last task failed: task: non-zero exit (3)" in error
         assert "idle fails: no database" in error
 
     def test_a_failed_update_is_rolled_back_and_touches_nothing_else(self, stack, before, failed):

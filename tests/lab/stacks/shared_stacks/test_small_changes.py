@@ -5,7 +5,7 @@ import pytest
 from tests.lab.support.edited_stack import EditedStack
 from tests.lab.support.shared_lab import change_settings
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("unused_ports")]
 
 STACK = """
 x-quick: &quick {monitor: 1s, parallelism: 0}

@@ -23,7 +23,7 @@ services:
     deploy: {<<: *client, endpoint_mode: dnsrr}
   web:
     image: busybox:1
-    command: [sh, -c, "hostname >/tmp/index.html && exec httpd -f -h /tmp"]
+    command: [sh, -c, "${FIRST:-true}; hostname >/tmp/index.html && exec httpd -f -h /tmp"]
     ports: ["8000:80"]
     stop_grace_period: 1s
     deploy: *server

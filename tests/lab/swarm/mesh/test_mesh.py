@@ -9,6 +9,7 @@ import pytest
 from tests.lab.support import virtual_pair
 from tests.lab.support.harness import LOOPBACK, Lab, wait_for
 from tests.lab.support.https import make_authority
+from tests.lab.support.shared_lab import change_settings
 from tests.lab.support.virtual_pair import PHONES, on
 
 pytestmark = pytest.mark.slow
@@ -137,6 +138,20 @@ def test_a_phone_without_wget_and_curl_exchanges_names(lab):
     on("phone-2", "! command -v wget && ! command -v curl")
     joined = "journalctl --unit docker --output cat | grep -c 'url=.*nid=cloudlet-names' || true"
     assert soon(lambda: int(on("phone-2", joined)))
+
+
+@pytest.mark.promise("mesh")
+def test_a_server_on_the_other_phone_that_dies_before_it_listens_is_rolled_back(lab):
+    stacks = lab.value("stacks")
+    crash = {"FIRST": "sleep 20; echo no settings; exit 3"}
+    change_settings(lab, stacks={"app": stacks["app"] | {"variables": crash}})
+    failed = lab.up()
+    change_settings(lab, stacks=stacks)
+    assert failed.status != 0, failed.output
+    for words in ("non-zero exit (3)", "  no settings\n", "the old version runs again"):
+        assert words in failed.output, failed.output
+    assert "warning: app_web" not in lab.output
+    assert soon(lambda: all(through_nginx("vip", phone) for phone in PHONES))
 
 
 def test_only_the_declared_port_of_the_phones_own_network_is_open(lab):

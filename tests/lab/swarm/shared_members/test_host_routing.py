@@ -16,7 +16,7 @@ from tests.lab.support.asking import container
 from tests.lab.support.harness import NAME, LabNames, wait_for
 from tests.lab.support.power import FAULTS
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("unused_ports")]
 
 NGINX = DebianImage(reference="docker.io/library/proxy:1", folder=Path(__file__).with_name("nginx"))
 

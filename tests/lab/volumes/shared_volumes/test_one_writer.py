@@ -103,6 +103,7 @@ def elect_a_new_leader(lab):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("unused_ports")
 def test_the_guard_holds_with_the_routing_mesh_and_a_new_leader(lab, own_stack):
     """The new leader must rebuild its list of used ports."""
     phones = lab.value("phones")

@@ -1,70 +1,42 @@
-"""The watch after an update, with Docker's log on a real connection."""
+"""The watch after an update."""
 
-import socket
-import time
 from contextlib import nullcontext
-from itertools import count
 from unittest.mock import Mock
 
 import pytest
+import swarm_answers
+from fake_manager import Manager
 
 from cloudlet.operations.updates import watching
 from cloudlet.operations.updates.trial import Rules
-from components.remote.engine_api import Engine
-from components.services.convergence import Progress
-
-LOG = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nf\r\n\1\0\0\0\0\0\0\7fatal!\n\r\n"
-REFUSAL = b"HTTP/1.1 501 No\r\nContent-Length: 2\r\n\r\n{}"
-PING = b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"
-
-
-class Channel(socket.socket):
-    """Closes at once, like an SSH channel, even while a thread reads."""
-
-    def __exit__(self, *_):
-        self.shutdown(socket.SHUT_RDWR)
-        self.close()
+from components.remote.engine_api import EngineError
 
 
 @pytest.fixture
-def watch(monkeypatch, clock):
-    """Watches a service whose task is another one at each poll, and is never listed as failed."""
-    tasks, ends = count(), []
+def manager(monkeypatch, clock):
+    """One more task of its service has failed at each poll."""
+    service, tasks = swarm_answers.service("web"), []
 
-    def progress(*_):
-        time.sleep(0.05)
-        placed = frozenset({(str(next(tasks)), "node")})
-        return Progress(running=1, desired=1, updating=False, placed=placed)
+    def fail_again(_manager):
+        failed = swarm_answers.task(service, state="failed", desired="shutdown", error="exit (1)")
+        tasks.append(failed | {"ID": f"task-{len(tasks)}"})
+        return tasks
 
-    def channel(answer):
-        ours, theirs = socket.socketpair()
-        theirs.sendall(answer)
-        theirs.settimeout(5)
-        ends.append(theirs)
-        return Channel(fileno=ours.detach())
-
-    def run(answer):
-        manager = Engine(Mock(open_channel=Mock(side_effect=[channel(PING), channel(answer)])))
-        manager.ping()
-        monkeypatch.setattr(manager, "request", lambda *_: b"")
-        monkeypatch.setattr(watching, "any_manager", lambda *_: nullcontext(manager))
-        monkeypatch.setattr(watching, "progress_of", progress)
-        rules = Rules(healthy_seconds=60, timeout_seconds=600, serving=frozenset())
-        fault = watching.watch(Mock(), ["web"], [], rules, print)
-        manager.close()
-        return fault, ends[1]
-
-    yield run
-    for end in ends:
-        end.close()
+    made = Manager(services=[service], tasks=fail_again)
+    monkeypatch.setattr(watching, "any_manager", lambda *_: nullcontext(made))
+    return made
 
 
-def test_the_error_has_the_last_words_of_a_task_that_swarm_deleted_between_two_polls(watch):
-    fault, docker = watch(LOG)
-    assert fault.endswith("the last lines of the log:\n  fatal!")
-    assert b"follow=1" in docker.recv(1000)
-    assert docker.recv(1) == b""
+def watch():
+    rules = Rules(healthy_seconds=60, timeout_seconds=600)
+    return watching.watch(Mock(), ["web"], [], rules, print)
 
 
-def test_a_service_without_a_readable_log_still_fails_the_update(watch):
-    assert watch(REFUSAL)[0].startswith("web keeps failing")
+def test_the_error_has_the_last_words_of_the_failed_task(manager):
+    manager.log = b"fatal!\n"
+    assert watch().endswith("the last lines of the log:\n  fatal!")
+
+
+def test_a_service_without_a_readable_log_still_fails_the_update(manager):
+    manager.request = Mock(side_effect=EngineError("phone-1", 501, "cannot read this log"))
+    assert watch().startswith("web keeps failing")

@@ -1,0 +1,56 @@
+"""Servers without a health check on a worker, in Docker's networks and in the phone's own."""
+
+import pytest
+
+from tests.lab.support.edited_stack import EditedStack, report
+
+pytestmark = pytest.mark.slow
+
+STACK = """
+x-server: &server
+  image: busybox:1
+  init: true
+  deploy: {mode: global, placement: {constraints: [node.labels.cloudlet.phone == phone-2]}}
+services:
+  late:
+    <<: *server
+    command: sh -c 'sleep 8; exec httpd -f -p 80'
+    ports: ["8301:80"]
+  wrong-port:
+    <<: *server
+    command: httpd -f -p 81
+    ports: ["8302:80"]
+  on-host:
+    <<: *server
+    command: sh -c 'httpd -p 8304; httpd -p 8303; sleep 1d'
+    networks: [host]
+    ports: ["8303:8303"]
+  port-taken:
+    <<: *server
+    command: sleep 1d
+    networks: [host]
+    ports: ["8304:8304"]
+networks: {host: {external: true}}
+"""
+
+
+@pytest.fixture(scope="class")
+def stack(lab, own_stack):
+    lab.environment["CLOUDLET_LISTEN_TIMEOUT"] = "30"
+    return EditedStack(own_stack, STACK)
+
+
+class TestServerStarts:
+    def test_only_servers_that_do_not_listen_get_a_warning(self, stack):
+        output = stack.up().ok().output
+        for service in ("late", "on-host"):
+            assert f"warning: {stack.name}_{service} " not in output
+        assert "_wrong-port runs, but does not listen on port 80 after 30 s" in output
+        assert "did you mean port 81, on which" in output
+        assert "_port-taken runs, but does not listen on port 8304 after 30 s; read" in output
+
+    def test_a_late_crash_is_rolled_back(self, stack):
+        stack.edit("late", "httpd", "htpd")
+        error = report(stack.up(), f"{stack.name}_late")
+        assert "htpd: not found" in error
+        assert "the old version runs again" in error

@@ -1,0 +1,246 @@
+"""Updates of a server without a health check, whose task Swarm calls running from its start."""
+
+from contextlib import nullcontext
+from ipaddress import ip_address
+
+import pytest
+from fake_manager import ACCESS, Manager
+
+from components.remote.engine_api import EngineError
+from components.remote.ssh import PhoneError
+from components.services import port_probe
+from components.services.activity import busy
+from components.services.health_checks import FailedCheck
+from components.services.listening import ListeningSocket, SocketReport, parse_reports
+from components.stacks import rollout
+
+NEVER = float("inf")
+RESTART_DELAY = 5
+NO_CURL = 'OCI runtime exec failed: exec: "curl": executable file not found in $PATH: unknown'
+
+
+def spec(image):
+    template = {"ContainerSpec": {"Image": image}, "Resources": {"Limits": {"MemoryBytes": 2**24}}}
+    return {"Name": "s", "TaskTemplate": template, "Mode": {"Replicated": {"Replicas": 1}}}
+
+
+class Server(Manager):
+    """Its first tasks die after their ``lives``. Each task's log names the task."""
+
+    def __init__(self, clock):
+        node = {"ID": "n", "Spec": {"Labels": {"cloudlet.phone": self.phone}}}
+        node |= {"Status": {"State": "ready"}, "Description": {"Hostname": "h"}}
+        super().__init__(nodes=[node], tasks=Server.tasks, services__s=Server.service)
+        self.answers["/services"] = lambda _: [self.service()]
+        self.clock, self.began, self.spec = clock, clock.now, spec("web:2")
+        self.lives, self.history, self.state = [], [], "running"
+        self.listens_after, self.socket = 0, ("0.0.0.0", 80)
+
+    @property
+    def seconds(self):
+        return self.clock.now - self.began
+
+    @property
+    def is_rolled_back(self):
+        return any("rollback" in query for _, _, query in self.sent)
+
+    def service(self):
+        state = "updating" if self.seconds < 5 or self.state == "starting" else "completed"
+        status = {"State": "rollback_completed" if self.is_rolled_back else state}
+        specs = {"Spec": self.spec, "PreviousSpec": spec("web:1")}
+        return {"ID": "s", "Version": {"Index": 1}, "UpdateStatus": status, **specs}
+
+    def task(self, key, state, desired="shutdown"):
+        status = {"State": state, "Err": "exit (1)", "ContainerStatus": {"ContainerID": key}}
+        task = {"ID": key, "CreatedAt": key, "Slot": 1, "NodeID": "n", "Status": status}
+        return task | {"Spec": self.spec["TaskTemplate"], "DesiredState": desired}
+
+    def tasks(self):
+        tasks, age = [*self.history], self.seconds
+        for number, life in enumerate([*self.lives, NEVER]):
+            if age < life:
+                states = ("ready", "ready") if age < 0 else (self.state, "running")
+                return [self.task(f"t{number}", *states) | {"age": age}, *reversed(tasks)]
+            tasks.append(self.task(f"t{number}", "failed"))
+            age -= life + RESTART_DELAY
+        raise AssertionError
+
+    def request(self, method, path, *more):
+        self.log = f"log of {path.split('/')[2]}".encode()
+        return super().request(method, path, *more)
+
+    def read_sockets(self, _manager, _node, tasks):
+        (task,) = tasks
+        socket = ListeningSocket(ip_address(self.socket[0]), self.socket[1])
+        sockets = [socket] if task["age"] >= self.listens_after else []
+        return {task["ID"]: SocketReport(age=task["age"], sockets=sockets)}
+
+    def fail_check(self, task, output):
+        health = {"Log": [{"ExitCode": -1, "Output": output}]}
+        self.answers[f"/containers/{task}/json"] = {"State": {"Health": health}}
+
+    def up(self, **inputs):
+        olds = {"service": "s", "replicas": 1, "spec_digest": "a", "start_seconds": 0, **ACCESS}
+        olds |= {"spec": spec("web:1"), "parts": {}}
+        news = {"spec": self.spec, "spec_digest": "b", "takes_back": True, "ports": [80.0]}
+        rollout.RolloutProvider().update("s", olds, olds | news | inputs)
+
+
+@pytest.fixture
+def server(clock, monkeypatch):
+    made = Server(clock)
+    monkeypatch.setattr(rollout, "manager_of", lambda _: nullcontext(made))
+    monkeypatch.setattr(port_probe, "read_sockets", made.read_sockets)
+    return made
+
+
+def test_a_server_that_listens_at_once_waits_only_for_swarm(server, capsys):
+    server.up()
+    assert (server.seconds, capsys.readouterr().out) == (pytest.approx(5, abs=0.3), "")
+
+
+def test_a_server_that_needs_a_minute_is_awaited(server, capsys):
+    server.listens_after = 60
+    server.up()
+    assert 60 < server.seconds < 80
+    assert "warning" not in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("listens_after", [NEVER, 12])
+def test_a_late_crash_is_rolled_back_with_the_log_of_its_task(server, listens_after):
+    server.lives, server.listens_after = [20], listens_after
+    server.history = [server.task("earlier", "failed")]
+    with pytest.raises(PhoneError, match="log:\n  log of t0\nthe old version runs again"):
+        server.up()
+    assert server.is_rolled_back
+    assert server.seconds < 22
+
+
+def test_a_rollback_is_repeated_if_swarm_has_just_changed_the_service(server):
+    def conflict(*_arguments, **_query):
+        del server.post
+        raise EngineError(server.phone, 500, "update out of sequence")
+
+    server.lives, server.post = [2], conflict
+    with pytest.raises(PhoneError, match="the old version runs again"):
+        server.up()
+
+
+def test_a_task_that_ran_out_of_memory_is_reported_with_its_limit(server):
+    server.lives = [2]
+    server.answers["/containers/t0/json"] = {"State": {"OOMKilled": True}}
+    with pytest.raises(PhoneError, match=r"failed: out of memory \(limit 16M\); write more"):
+        server.up()
+
+
+def test_the_failures_of_an_earlier_attempt_do_not_count(server):
+    server.history = [server.task(f"earlier{number}", "failed") for number in range(6)]
+    server.up()
+    assert server.seconds < 6
+
+
+@pytest.mark.parametrize("reason", ["no rollback", "a starting database", "max_failure_ratio"])
+def test_crashes_are_tolerated_with(server, reason):
+    server.lives, server.listens_after = [8, 8], 10
+    with busy() as other:
+        other.may_serve = reason == "a starting database"
+    if reason == "max_failure_ratio":
+        server.spec["UpdateConfig"] = {"MaxFailureRatio": 0.5}
+    server.up(takes_back=reason != "no rollback")
+    assert server.seconds > 36
+    assert not server.is_rolled_back
+
+
+@pytest.mark.parametrize(
+    ("socket", "seconds", "warning"),
+    [
+        (("127.0.0.1", 80), 15, "listens only on 127.0.0.1 at port 80"),
+        (("::1", 80), 15, "listens only on ::1 at port 80"),
+        (("127.0.0.1", 81), 120, "runs, but does not listen on port 80 after 120 s; read its log"),
+        (("::", 81), 120, "runs, but does not listen on port 80 after 120 s; did you mean port 81"),
+    ],
+)
+def test_an_unreachable_server_gets_a_warning(server, capsys, socket, seconds, warning):
+    server.socket = socket
+    server.up()
+    assert f"warning: s {warning}" in capsys.readouterr().out
+    assert seconds <= server.seconds < seconds + 4
+
+
+def test_a_task_that_has_run_for_long_is_not_awaited(server):
+    server.began, server.listens_after = server.began - 1000, NEVER
+    server.up()
+    assert server.seconds < 1002
+
+
+def test_a_phone_that_cannot_be_asked_causes_no_rollback(server, monkeypatch, capsys):
+    def silent(*_arguments):
+        raise PhoneError("phone-2 does not answer")
+
+    monkeypatch.setattr(port_probe, "read_sockets", silent)
+    server.up()
+    assert "could not check whether it listens (phone-2 does not" in capsys.readouterr().out
+    assert not server.is_rolled_back
+
+
+@pytest.mark.parametrize("place", ["file", "image"])
+def test_a_health_check_takes_the_place_of_the_port(server, place):
+    server.listens_after = NEVER
+    if place == "file":
+        server.spec["TaskTemplate"]["ContainerSpec"]["Healthcheck"] = {"Test": ["CMD", "true"]}
+    else:
+        server.answers["/containers/t0/json"] = {"State": {"Health": {"Status": "healthy"}}}
+    server.up()
+    assert server.seconds < 6
+
+
+def test_a_health_check_without_its_program_is_rolled_back_at_once(server):
+    server.state = "starting"
+    server.fail_check("t0", NO_CURL)
+    with pytest.raises(PhoneError, match=r"lacks the health check's program.*\nthe old version"):
+        server.up(check_start_period=0)
+    assert server.seconds < 1
+
+
+def test_a_corrected_health_check_is_not_blamed_for_the_one_before(server):
+    server.state, server.lives = "starting", [10]
+    server.history = [server.task("earlier", "shutdown")]
+    server.fail_check("earlier", NO_CURL)
+    with pytest.raises(PhoneError, match="log of t0") as raised:
+        server.up(check_start_period=0)
+    assert "curl" not in str(raised.value)
+
+
+@pytest.mark.parametrize(
+    ("test", "status", "output", "is_missing"),
+    [
+        ("curl", -1, NO_CURL, True),
+        ("true", -1, 'exec: "/bin/sh": stat /bin/sh: no such file or directory', True),
+        ("/check", 1, "exec /check: exec format error", True),
+        ("curl url 2>/dev/null", 127, "", True),
+        ("curl url || exit 1", 1, "/bin/sh: 1: curl: not found\n", True),
+        ("curl url || wget -q url || exit 1", 1, "/bin/sh: curl: not found", False),
+        ("check.sh", 1, "sh: tput: not found\nconnection refused", False),
+        ("/check", 1, "dial unix /run/app.sock: connect: no such file or directory", False),
+        ("test -e /ready", 1, "", False),
+    ],
+)
+def test_a_check_that_may_yet_pass_does_not_lack_its_program(test, status, output, is_missing):
+    assert FailedCheck(status=status, output=output, test=[test]).lacks_its_program is is_missing
+
+
+@pytest.mark.parametrize(
+    ("digits", "addresses"),
+    [
+        ("00000000", ["0.0.0.0"]),
+        ("0100007F", ["127.0.0.1"]),
+        ("0" * 32, ["::"]),
+        ("00000000000000000000000001000000", ["::1"]),
+        ("0000000000000000FFFF00000100007F", ["127.0.0.1"]),
+        pytest.param("0B00007F", [], id="Docker's name server"),
+    ],
+)
+def test_the_kernels_addresses_are_understood(digits, addresses):
+    sockets = [ListeningSocket(ip_address(address), 8000) for address in addresses]
+    reports = parse_reports(f"Welcome\nc 250 {digits}:1F40\n")
+    assert reports == {"c": SocketReport(age=2.5, sockets=sockets)}
