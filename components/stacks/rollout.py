@@ -83,36 +83,30 @@ class RolloutProvider(Provider):
     replaces = ("service_id", "job")
 
     def check(self, _olds: dict[str, Any], news: RolloutInputs) -> CheckResult:
-        """Adds the input ``spec_digest``, which changes with the service's compose definition.
-
-        The first release of cloudlet read fewer compose keys. A service that it created counts as
-        unchanged until somebody edits the service, so that an upgrade restarts nothing.
-        """
+        """Adds the input ``spec_digest``, which changes with the service's compose definition."""
         if lines := rollout_plan.problems(_olds, news):
             raise CloudletError("\n".join(lines))
-        digest = news["file_digest"]
-        before = _olds.get("file_digest")
-        if _olds and not before:
+        if _olds and not _olds.get("file_digest"):
             echo_once(
                 "stacks: resources of the type Scale are no longer needed; deleting them changes "
                 "nothing in the swarm"
             )
-        same = before == digest if before else _olds.get("spec_digest") == news["first_digest"]
-        has_specs = has_spec(_olds) and has_spec(news)
-        if same and has_specs and (address := moved_proxy(_olds["spec"], news["spec"])):
-            same, digest = False, digest_at(digest, address)
-        inputs: dict[str, Any] = {**news, "spec_digest": _olds["spec_digest"] if same else digest}
+        new_digest = _new_digest(_olds, news)
+        inputs: dict[str, Any] = dict(news)
+        inputs["spec_digest"] = _olds["spec_digest"] if new_digest is None else new_digest
+
         news = with_stand_ins(news)
-        replaced: Mapping[str, Any] = (
-            {} if _olds else rollout_plan.replaced_inputs(news["service"], dict)
-        )
-        if plan_words.is_for_plan() and not same:
-            inputs[SERVICE_PLAN] = rollout_plan.describe(_olds or replaced, news)
-        elif replaced.get("file_digest", digest) != digest:
-            echo_once(f"{news['service']}: {rollout_plan.in_words(replaced, news)}")
-        if _olds and has_spec(news) and (warning := rollout_plan.rotation_warning(_olds, news)):
-            echo_once(warning)
-        run_log.hide(news.get("known_secrets", ()) if has_spec(news) else ())
+        # Pulumi checks a resource that it replaces once more, without the old inputs.
+        before = _olds or rollout_plan.replaced_inputs(news["service"], dict)
+        if plan_words.is_for_plan() and new_digest is not None:
+            inputs[SERVICE_PLAN] = rollout_plan.describe(before, news)
+        elif not _olds and _has_other_definition(before, news):
+            echo_once(f"{news['service']}: {rollout_plan.in_words(before, news)}")
+
+        if has_spec(news):
+            if _olds and (warning := rollout_plan.rotation_warning(_olds, news)):
+                echo_once(warning)
+            run_log.hide(news.get("known_secrets", ()))
         if not plan_words.is_for_plan():
             inputs.pop(KNOWN_SECRETS, None)
         return CheckResult(inputs, [])
@@ -180,11 +174,7 @@ class RolloutProvider(Provider):
                 echo_once(f"{props['service']}: differs from its file in {words}; updating it")
             rolls_back = was_running and rollout_wait.should_roll_back(manager, props, running)
             if changed or renewal.wanted(spec):
-                rollout_wait.await_job_runs(manager, spec, running)
-                rolls_back &= not _move_unnamed_data(manager, props, running)
-                rolls_back &= not renewal.renew(manager, spec)
-                spec = keep_equivalent_parts(spec, running["Spec"])
-                update_service(manager, props["service"], spec, props.get("login", ""))
+                rolls_back = _send(manager, props, spec, running, rolls_back=rolls_back)
             else:
                 # The service was taken over, or an earlier `up` was interrupted, or failed.
                 rollout_wait.resume_update(manager, running, rolls_back=False)
@@ -224,44 +214,30 @@ class RolloutProvider(Provider):
         return ReadResult(id_, {**known, "replicas": replicas})
 
     def update(self, _id: str, _olds: RolloutOutputs, _news: RolloutInputs) -> UpdateResult:
-        changed = _olds["spec_digest"] != _news["spec_digest"]
-        needs_update = changed or any(
-            _olds.get(key) != _news.get(key) for key in ("replicas", "login", DRIFT)
-        )
         # The spec that was sent last; ``None`` if the first release created the service.
         sent: ServiceSpec | None = _olds.get("spec")
         _await_image(_news)
         with manager_of(_news) as manager, renewal.resuming_users(manager, _news["spec"]):
             filled_folders.await_releases(manager, _news["spec"])
             running = inspect_service(manager, _news["service"])
-            needs_update = needs_update or (
-                "updating" in _news and not one_time.is_kept_ended(running)
-            )
-            # A new `depends_on` alone changes the digest, and leaves nothing to roll back.
-            rolls_back = (
-                changed
-                and sent != _news["spec"]
-                and rollout_wait.should_roll_back(manager, _news, running)
+            rolls_back = _is_new_version(_olds, _news) and rollout_wait.should_roll_back(
+                manager, _news, running
             )
             was_running = bool(_news.get("may_end")) and rollout_wait.was_healthy(manager, running)
             spec = whole_numbers(_news["spec"])
             if sent is None:
                 spec = _keep_legacy_form(spec, running["Spec"], _olds, _news)
-            login = _news.get("login", "")
+
             renews = bool(renewal.wanted(spec))
-            needs_update |= renews
-            if needs_update and (
-                renews or changed_keys(spec, running["Spec"]) or login != _olds.get("login", "")
-            ):
-                rollout_wait.await_job_runs(manager, spec, running)
-                rolls_back &= not _move_unnamed_data(manager, _news, running)
-                rolls_back &= not renewal.renew(manager, spec)
-                update_service(
-                    manager, _news["service"], keep_equivalent_parts(spec, running["Spec"]), login
-                )
+            applies_spec = renews or _applies_spec(_olds, _news, running)
+            has_new_login = _news.get("login", "") != _olds.get("login", "")
+            if applies_spec and (renews or has_new_login or changed_keys(spec, running["Spec"])):
+                rolls_back = _send(manager, _news, spec, running, rolls_back=rolls_back)
             else:
                 rollout_wait.resume_update(manager, running, rolls_back=rolls_back)
-            if needs_update and spec["TaskTemplate"] is not running["Spec"]["TaskTemplate"]:
+
+            keeps_legacy_tasks = spec["TaskTemplate"] is running["Spec"]["TaskTemplate"]
+            if applies_spec and not keeps_legacy_tasks:
                 sent = _news["spec"]
             rollout_wait.wait_or_roll_back(
                 manager, _news, rolls_back=rolls_back, was_running=was_running
@@ -366,17 +342,6 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
     def __init__(
         self, name: str, args: RolloutArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
-        # Without a login, the input is missing, as in the states of the first release.
-        more = {} if args.login == "" else {"login": pulumi.Output.secret(args.login)}
-        if args.may_end:
-            more["may_end"] = pulumi.Output.from_input("yes")
-        if args.job:
-            more["job"] = pulumi.Output.from_input(args.job)
-        if args.updating:
-            more["updating"] = pulumi.Output.from_input(args.updating)
-            # A saved plan allows any value for an unknown input.
-            attempt: Any = UNKNOWN if pulumi.runtime.is_dry_run() else lab_lock.new_id()
-            more["attempt"] = pulumi.Output.from_input(attempt)
         self.drain = Drain(
             # A job's Drain has a different name than a service's. With one name, a service that
             # becomes a job would replace its Drain, and so be stopped before the rollout can refuse
@@ -387,42 +352,10 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
             access=args.access,
             opts=opts,
         )
-        secret_paths = args.legend["secret_paths"] if args.legend else ()
-        secret_keys = args.legend.get("secret_keys", ()) if args.legend else ()
-        inputs: dict[str, Any] = {
-            "service": args.service,
-            "service_id": args.service_id,
-            "spec": args.fill(
-                spec_secrets.encrypted(args.spec, secret_paths, pulumi.Output.secret)
-            ),
-            KNOWN_SECRETS: pulumi.Output.secret([*args.known_secrets]),
-            "file_digest": args.file_digest,
-            "first_digest": args.first_digest,
-            # A fast hash would let anybody with the state test guesses of a password.
-            "parts": pulumi.Output.secret(args.parts),
-            "replicas": -1 if args.replicas is None else args.replicas,
-            "grace_seconds": args.grace_seconds,
-            "start_seconds": args.start_seconds,
-            "takes_back": args.rolls_back,
-            "until_done": args.until_done,
-            "docker_id": None,
-            **more,
-            **({"image_name": args.image_name} if args.image_name else {}),
-            **({"legend": args.legend} if args.legend else {}),
-            **({} if args.storage is None else {"storage": args.storage}),
-            **({LATE_TEXTS: pulumi.Output.secret(args.late_texts)} if args.late_texts else {}),
-            **({"built": True} if args.is_built else {}),
-            **({"in_code": True} if args.is_in_code else {}),
-            **args.access.to_inputs(),
-        }
-        if args.ports:
-            inputs["ports"] = list(args.ports)
-        if args.check_start_period is not None:
-            inputs["check_start_period"] = args.check_start_period
-        secret_inputs = [
-            name for name, key in _DERIVED_INPUTS.items() if key in secret_keys and name in inputs
-        ]
-        inputs |= {name: pulumi.Output.secret(inputs[name]) for name in secret_inputs}
+        inputs = _required_inputs(args) | _optional_inputs(args)
+        secret_inputs = [key for key in _derived_from_secrets(args) if key in inputs]
+        for key in secret_inputs:
+            inputs[key] = pulumi.Output.secret(inputs[key])
         own = pulumi.ResourceOptions(
             depends_on=[self.drain],
             # This also encrypts the outputs of an unchanged rollout, without an update.
@@ -436,12 +369,120 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
         self.running_id = self.docker_id if args.job else self.service_id
 
 
+def _required_inputs(args: RolloutArgs) -> dict[str, Any]:
+    secret_paths = args.legend["secret_paths"] if args.legend else ()
+    return {
+        "service": args.service,
+        "service_id": args.service_id,
+        "spec": args.fill(spec_secrets.encrypted(args.spec, secret_paths, pulumi.Output.secret)),
+        KNOWN_SECRETS: pulumi.Output.secret([*args.known_secrets]),
+        "file_digest": args.file_digest,
+        "first_digest": args.first_digest,
+        # A fast hash would let anybody with the state test guesses of a password.
+        "parts": pulumi.Output.secret(args.parts),
+        "replicas": -1 if args.replicas is None else args.replicas,
+        "grace_seconds": args.grace_seconds,
+        "start_seconds": args.start_seconds,
+        "takes_back": args.rolls_back,
+        "until_done": args.until_done,
+        "docker_id": None,
+        **args.access.to_inputs(),
+    }
+
+
+def _optional_inputs(args: RolloutArgs) -> dict[str, Any]:
+    """Returns the inputs that are missing while unused, as in the states of earlier releases."""
+    plain = {
+        "job": args.job,
+        "updating": args.updating,
+        "ports": list(args.ports),
+        "image_name": args.image_name,
+        "legend": args.legend,
+        "built": args.is_built,
+        "in_code": args.is_in_code,
+    }
+    inputs: dict[str, Any] = {key: value for key, value in plain.items() if value}
+    if args.login != "":
+        inputs["login"] = pulumi.Output.secret(args.login)
+    if args.may_end:
+        inputs["may_end"] = "yes"
+    if args.updating:
+        # A saved plan allows any value for an unknown input.
+        attempt: Any = UNKNOWN if pulumi.runtime.is_dry_run() else lab_lock.new_id()
+        inputs["attempt"] = pulumi.Output.from_input(attempt)
+    if args.storage is not None:
+        inputs["storage"] = args.storage
+    if args.check_start_period is not None:
+        inputs["check_start_period"] = args.check_start_period
+    if args.late_texts:
+        inputs[LATE_TEXTS] = pulumi.Output.secret(args.late_texts)
+    return inputs
+
+
+def _derived_from_secrets(args: RolloutArgs) -> list[str]:
+    secret_keys = args.legend.get("secret_keys", ()) if args.legend else ()
+    return [name for name, compose_key in _DERIVED_INPUTS.items() if compose_key in secret_keys]
+
+
 def _written_start_period(service: Service) -> float | None:
     if service.healthcheck is None or not service.healthcheck.test:
         return None
     if service.written_start_period is not None:
         return service.written_start_period / SECOND
     return (service.healthcheck.start_period or 0) / SECOND
+
+
+def _new_digest(olds: Mapping[str, Any], news: RolloutInputs) -> str | None:
+    """Returns the ``spec_digest`` of a new or changed service; ``None`` if it is unchanged."""
+    if _is_edited(olds, news):
+        return news["file_digest"]
+    if has_spec(olds) and has_spec(news) and (address := moved_proxy(olds["spec"], news["spec"])):
+        return digest_at(news["file_digest"], address)
+    return None
+
+
+def _is_edited(olds: Mapping[str, Any], news: RolloutInputs) -> bool:
+    if olds.get("file_digest"):
+        return olds["file_digest"] != news["file_digest"]
+    # The first release read fewer compose keys. A service that it created counts as unchanged until
+    # somebody edits the service, so that an upgrade restarts nothing.
+    return olds.get("spec_digest") != news["first_digest"]
+
+
+def _has_other_definition(replaced: Mapping[str, Any], news: RolloutInputs) -> bool:
+    return "file_digest" in replaced and replaced["file_digest"] != news["file_digest"]
+
+
+def _is_new_version(olds: RolloutOutputs, news: RolloutInputs) -> bool:
+    # A new `depends_on` alone changes the digest, and leaves nothing to roll back.
+    return olds["spec_digest"] != news["spec_digest"] and olds.get("spec") != news["spec"]
+
+
+def _applies_spec(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObject) -> bool:
+    """Returns whether an update makes the service match its spec. Otherwise it only waits for the
+    tasks, as after a restore or a change of the managers."""
+    if any(olds.get(key) != news.get(key) for key in ("spec_digest", "replicas", "login", DRIFT)):
+        return True
+    # `cloudlet update` stops services behind Pulumi's back. A completed one must not run again.
+    return "updating" in news and not one_time.is_kept_ended(running)
+
+
+def _send(
+    manager: Engine,
+    props: RolloutInputs,
+    spec: ServiceSpec,
+    running: ServiceObject,
+    *,
+    rolls_back: bool,
+) -> bool:
+    """Prepares the service's volumes, and sends ``spec``. Returns whether a failure still rolls
+    back: the old version must not return once its data has moved, or was renewed."""
+    rollout_wait.await_job_runs(manager, spec, running)
+    has_moved = _move_unnamed_data(manager, props, running)
+    has_renewed = renewal.renew(manager, spec)
+    spec = keep_equivalent_parts(spec, running["Spec"])
+    update_service(manager, props["service"], spec, props.get("login", ""))
+    return rolls_back and not has_moved and not has_renewed
 
 
 def _is_new_attempt(olds: RolloutOutputs, news: RolloutInputs) -> bool:
