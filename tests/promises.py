@@ -71,6 +71,7 @@ PROMISES = {
     "moving-in": "A compose folder moves in from a server with its data",
     "released-folders": "Mounted code and settings roll back, and pin no service to a phone",
     "folders": "A mirrored folder gets its edits at any size, and an image's VOLUME keeps its data",
+    "written-folders": "What replicas write into a mounted folder outlasts `down` and a lost lab",
     "files": "Files can be copied into and out of a volume",
     "backup-file": "A backup in one file restores a volume's data",
     "blank-phones": "A backup restores a whole lab onto blank phones",
@@ -89,6 +90,7 @@ PROMISES = {
     "alerts": "The owner gets a message when something is wrong",
     # Upgrades
     "last-release": "A lab of the last release goes on after an upgrade",
+    "folder-roles": "An upgrade keeps the role and the files of each mounted folder",
     "used-projects": "An upgrade renews the shipped files of a project, and keeps every edit",
     "proxy-update": "An owner updates the proxy without a new release",
     "old-backups": "Backups of earlier releases can be restored",

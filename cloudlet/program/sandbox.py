@@ -71,6 +71,9 @@ class SandboxFolder(AppFolder):
                     found[path] = FileContent(checksum=checksum, size=len(data), data=data)
         return found
 
+    def is_template(self, path: str) -> bool:
+        return path.partition("/")[0] == FILES
+
     def _filled(self, path: str, data: bytes) -> bytes:
         def value(found: re.Match[bytes]) -> bytes:
             name = found[1].decode()

@@ -1,6 +1,7 @@
 """The folders that a ``docker compose`` file mounts, and who owns their files. Does no I/O."""
 
 import hashlib
+import json
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -46,8 +47,8 @@ class KnownFolder:
     is_inferred: bool = False
     is_written: bool = False
     """A mount lacked ``:ro``."""
-    is_complete: bool = False
-    """For a mirror: this computer had all of its files."""
+    services: frozenset[str] = frozenset()
+    """The Swarm services that mounted it, without a release's fillers."""
     had: Versions = field(default_factory=dict[str, Sequence[str]])
     may_remove_many: bool = False
     is_pruned: bool = False
@@ -89,6 +90,33 @@ def link_checksum(target: str) -> str:
 
 
 @dataclass(frozen=True, kw_only=True)
+class WrittenMount:
+    """A mount in a compose file. ``key`` has the form ``services.web.volumes[0]``."""
+
+    file: str = ""
+    key: str = ""
+    target: str = ""
+    read_only: bool = False
+
+    @property
+    def place(self) -> str:
+        return f"{self.file}: {self.key}"
+
+    def with_role(self, source: str, role: FolderRole) -> str:
+        """Returns the mount in the long syntax, since the short one has no room for a role."""
+        keys = ["type: bind", f"source: {_in_yaml(source)}", f"target: {_in_yaml(self.target)}"]
+        if self.read_only or role is FolderRole.RELEASE:
+            keys.append("read_only: true")
+        return "{" + ", ".join([*keys, f"{ROLE}: {role}"]) + "}"
+
+
+def _in_yaml(path: str) -> str:
+    if re.fullmatch(r"[\w./-]+", path):
+        return path
+    return json.dumps(path.replace("$", "$$"), ensure_ascii=False)
+
+
+@dataclass(frozen=True, kw_only=True)
 class DataFolder:
     """A folder that a ``docker compose`` file bind-mounts, and the volume that replaces it."""
 
@@ -111,6 +139,13 @@ class DataFolder:
     role: FolderRole | None = None
     """The planned role. The volume's record overrules it, unless the compose file has chosen it."""
     is_chosen: bool = False
+    has_default_role: bool = False
+    """The role comes from the rules for a new folder, not from the compose file or the state."""
+    may_be_release: bool = False
+    """For another role: no mount demands to write, and the folder seems small enough."""
+    outside_git: tuple[str, ...] = ()
+    """For a release: the files that git does not track, apart from caches."""
+    mount: WrittenMount = field(default=WrittenMount(), compare=False)
     mark: str = ""
     last_mark: str = ""
     """The mark in Pulumi's state."""
@@ -125,6 +160,19 @@ class DataFolder:
         default=None, compare=False, repr=False
     )
     """Lists the files to mirror, with "" for the folder itself. ``None`` if it has no files."""
+
+    @property
+    def plain_volume(self) -> str:
+        """The volume that the folder has as a mirror or an import."""
+        return self.volume.removesuffix(RELEASE_SUFFIX)
+
+    @property
+    def release_volume(self) -> str:
+        return self.plain_volume + RELEASE_SUFFIX
+
+    def mount_line(self, role: FolderRole) -> str:
+        """Returns the mount that gives the folder this role."""
+        return self.mount.with_role(self.path, role)
 
     @property
     def is_edited(self) -> bool:

@@ -61,6 +61,7 @@ LONGEST_SERVICE = 63
 _LONGEST_CONTENT = 64
 # The length of the suffix that ``services/fingerprints.py`` adds to such a name: -0123abcd.
 _FINGERPRINT = 9
+LONGEST_UNPINNED_CONTENT = _LONGEST_CONTENT - _FINGERPRINT
 
 
 def own_name(fields: Mapping[str, YamlNode]) -> str | None:
@@ -85,7 +86,7 @@ def check_content_name(node: YamlNode, name: str, *, pinned: bool) -> None:
             "- _ or . between them"
         )
     elif not pinned:
-        _check_length(node, name, _LONGEST_CONTENT - _FINGERPRINT)
+        _check_length(node, name, LONGEST_UNPINNED_CONTENT)
 
 
 def check_network_name(node: YamlNode, name: str) -> None:

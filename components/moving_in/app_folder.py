@@ -10,7 +10,7 @@ from pathlib import Path
 from components.compose.data_folders import FileContent
 from components.compose.translation.disk import DiskEntry
 from components.config.paths import portable
-from components.project import user_files
+from components.project import run_options, user_files
 
 from . import checksums, git_files
 
@@ -48,7 +48,13 @@ class AppFolder:
         return checksums.contents({it.path: self._folder / it.path for it in files}, cache)
 
     def tracked(self, path: str) -> frozenset[str]:
-        return git_files.tracked(self._at(path))
+        return git_files.tracked(self._original(path))
+
+    def ignored(self, path: str) -> frozenset[str]:
+        return git_files.ignored(self._original(path))
+
+    def is_template(self, path: str) -> bool:  # noqa: ARG002  for subclasses
+        return False
 
     def is_ignored(self, path: str) -> bool:
         return bool(git_files.is_ignored(self._at(path)))
@@ -83,6 +89,10 @@ class AppFolder:
         if "\0" in path:
             raise OSError(errno.EINVAL, "the path contains a NUL character")
         return self._folder / path
+
+    def _original(self, path: str) -> Path:
+        """Returns the path in the repository, of which a preview may read a copy without git."""
+        return Path(self.absolute(path).removeprefix(run_options.current().copy_root))
 
     def _entry(self, path: str, status: os.stat_result) -> DiskEntry | None:
         mode = status.st_mode

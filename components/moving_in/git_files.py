@@ -9,8 +9,12 @@ _TIMEOUT_SECONDS = 10
 
 def tracked(path: Path) -> frozenset[str]:
     """Returns the files in git's index, relative to the folder; for a file, its own name."""
-    folder, inner = (path, ".") if path.is_dir() else (path.parent, path.name)
-    return frozenset(_git(folder, "--literal-pathspecs", "ls-files", "-z", "--", inner)[1])
+    return _listed(path, "--recurse-submodules")
+
+
+def ignored(path: Path) -> frozenset[str]:
+    """Returns the files that git ignores and does not track, in the form of :func:`tracked`."""
+    return _listed(path, "--others", "--ignored", "--exclude-standard")
 
 
 def is_ignored(path: Path) -> bool | None:
@@ -24,6 +28,12 @@ def committed(folder: Path) -> set[tuple[str, str]]:
     form = ("--format=", "--raw", "-z", "--no-abbrev", "--no-renames", "--no-show-signature")
     _, words = _git(folder, "log", "HEAD", "--relative", *form, "--", ".")
     return {(path, it.split()[3]) for it, path in zip(words[::2], words[1::2], strict=False)}
+
+
+def _listed(path: Path, *options: str) -> frozenset[str]:
+    folder, inner = (path, ".") if path.is_dir() else (path.parent, path.name)
+    _, names = _git(folder, "--literal-pathspecs", "ls-files", "-z", *options, "--", inner)
+    return frozenset(names)
 
 
 def _git(folder: Path, *words: str) -> tuple[int, list[str]]:

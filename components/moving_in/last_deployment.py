@@ -23,12 +23,11 @@ from components.project.saved_state import SavedResource, of_type, plain
 @dataclass(frozen=True, kw_only=True)
 class LastDeployment:
     """``folders`` is keyed by volume, and ``services`` by the name in Swarm. ``volumes`` has each
-    volume that has got a phone, and ``borrowed`` each that a service mounts by its name."""
+    volume that has got a phone."""
 
     folders: Mapping[str, KnownFolder] = field(default_factory=dict[str, KnownFolder])
     services: Mapping[str, ImageVolumes] = field(default_factory=dict[str, ImageVolumes])
     volumes: frozenset[str] = frozenset()
-    borrowed: frozenset[str] = frozenset()
 
 
 NOTHING = LastDeployment()
@@ -62,10 +61,7 @@ def parse(resources: Iterable[SavedResource]) -> LastDeployment:
     inferred: dict[str, KnownFolder] = {}
     folders: dict[str, KnownFolder] = {}
     services: dict[str, ImageVolumes] = {}
-    borrowed: set[str] = set()
     for inputs in (_mapping(it, "inputs") for it in of_type(resources, "Rollout")):
-        own = (inputs.get("service"), *_mapping(inputs, "storage", "folders"))
-        borrowed.update(volume for volume, _ in _inferred(inputs) if volume not in own)
         image = _mapping(inputs, "storage", "image")
         services[str(inputs.get("service"))] = ImageVolumes(
             paths=tuple(image.get("paths", ())),
@@ -74,15 +70,18 @@ def parse(resources: Iterable[SavedResource]) -> LastDeployment:
         )
         for volume, it in _mapping(inputs, "storage", "folders").items():
             role = FolderRole(it["role"]) if it["role"] else None
-            folders[volume] = KnownFolder(role=role, mark=it["mark"], is_written="written" in it)
+            users = folders.get(volume, KnownFolder()).services
+            if RELEASE_LABEL not in _mapping(inputs, "spec", "Labels"):
+                users = frozenset([*users, str(inputs.get("service"))])
+            folders[volume] = KnownFolder(
+                role=role, mark=it["mark"], is_written="written" in it, services=users
+            )
         for volume, known in () if "storage" in inputs else _inferred(inputs):
             if known.mark or volume not in inferred:
                 inferred[volume] = known
     homes = (_mapping(it, "outputs", "homes") for it in of_type(resources, "Volumes"))
     volumes = frozenset(name for each in homes for name in each)
-    return LastDeployment(
-        folders=inferred | folders, services=services, volumes=volumes, borrowed=frozenset(borrowed)
-    )
+    return LastDeployment(folders=inferred | folders, services=services, volumes=volumes)
 
 
 def archive_parts(resources: Sequence[SavedResource], volume: str, version: str) -> list[str]:

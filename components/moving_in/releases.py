@@ -2,30 +2,27 @@
 
 import base64
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cache, partial
 
 from components.compose.data_folders import (
-    KEEP_FILE,
-    RELEASE_SUFFIX,
     ROLE,
     DataFolder,
     FolderRole,
-    Versions,
 )
 from components.compose.report import one_line
 from components.project import run_options
 from components.project.hints import copy_hint, hint
 from components.project.saved_state import SavedResource
-from components.remote.parallel import query_reachable
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id
 from components.remote.swarm_objects import NodeObject
-from components.volumes import advice, in_swarm, inventory, on_phones
+from components.volumes import in_swarm
 
+from .deployed_folders import had_here, refusals
 from .importer import Manager
-from .kept_files import Receipt, versions
+from .kept_files import Receipt
 from .last_deployment import LastDeployment, archive_parts
 from .receipts import Receipts
 
@@ -38,10 +35,7 @@ def with_history(last: LastDeployment, receipts: Receipts, decrypted: State) -> 
     """Adds what this computer had of each folder, and a release's deployed files."""
     folders, options = dict(last.folders), run_options.current()
     for volume, known in folders.items():
-        if known.role is FolderRole.MIRROR and volume not in last.borrowed:
-            receipt = receipts.of_own(volume)
-            folders[volume] = replace(known, is_complete=bool(receipt.had) and not receipt.kept)
-        elif known.role is FolderRole.RELEASE:
+        if known.role is FolderRole.RELEASE:
             folders[volume] = replace(
                 known,
                 had=receipts.of_own(volume).had,
@@ -54,13 +48,8 @@ def with_history(last: LastDeployment, receipts: Receipts, decrypted: State) -> 
 
 def record(folder: DataFolder, receipts: Receipts) -> None:
     """Records which of the version's files this computer has had."""
-    if folder.has_files and receipts.read(folder).had != (had := _had(folder)):
+    if folder.has_files and receipts.read(folder).had != (had := had_here(folder)):
         receipts.write(folder, Receipt(had=had))
-
-
-def _had(folder: DataFolder) -> Versions:
-    # A deleted file stays deleted if this rollout fails.
-    return {**folder.deleted, **versions(folder.list_files() if folder.list_files else {})}
 
 
 def _archive(decrypted: State, volume: str, version: str) -> bytes:
@@ -106,75 +95,6 @@ def old_engines(folders: Sequence[DataFolder], nodes: Iterable[NodeObject]) -> s
                 f"write {ROLE}: mirror at each mount"
             )
     return ""
-
-
-def refusals(
-    folders: Iterable[DataFolder],
-    hosts: Mapping[str, Host],
-    receipts: Receipts,
-    homes: Mapping[str, Sequence[str]],
-    *,
-    has_backups: bool = False,
-) -> Iterator[str]:
-    """Yields an error for each folder that would leave files on a phone behind: those of a version
-    that Pulumi's state does not show, as after `down`, or of a mirror that becomes a release."""
-    named = {it.volume.removesuffix(RELEASE_SUFFIX): it for it in folders}
-    asked = [it + RELEASE_SUFFIX for it in named if it + RELEASE_SUFFIX not in run_options.pruned()]
-    mirrors = {name: it for name, it in named.items() if it.volume in asked}
-    answers = query_reachable(
-        lambda it: on_phones.run(it, "folder_files.sh", *mirrors, *asked), hosts
-    )
-    for volume, folder in mirrors.items():
-        for phone in (it for it in homes.get(volume, ()) if it not in answers):
-            yield one_line(
-                f"{phone} may have more files of {folder.path}, but does not answer; switch it on, "
-                f"or `{hint('up', prune=folder.volume)}` deploys only this computer's files"
-            )
-    found: dict[tuple[str, str], tuple[str, set[str]]] = {}
-    for phone, printed in answers.items():
-        for volume, source, name in (it.split(" ", 2) for it in printed.split("\n") if it):
-            found.setdefault((volume, source), (phone, set()))[1].add(name.removeprefix("./"))
-    if has_backups and answers:
-        for volume in sorted(mirrors.keys() - {volume for volume, _ in found}):
-            yield from _only_in_backup(volume, mirrors[volume], hosts, min(answers))
-    for (volume, source), (phone, names) in found.items():
-        folder, release = named[volume], volume + RELEASE_SUFFIX
-        # After a restore, which leaves KEEP_FILE, this computer's receipt does not count.
-        own = (volume, release) if folder.has_files and KEEP_FILE not in names else ()
-        more = sorted(
-            names.difference([KEEP_FILE], _had(folder), *(receipts.of_own(it).had for it in own))
-        )
-        if more:
-            fetch = hint("cp", from_=source, to=f"{volume}-files", phone=phone)
-            stays = f", or write {ROLE}: mirror at its mount" * (source == f"{volume}:/")
-            yield one_line(
-                f"{folder.path} lacks files that {phone} has, such as {more[0]} ({len(more)} in "
-                f"all). To keep them, fetch them with `{fetch}` and add them to the folder{stays}. "
-                f"`{hint('up', prune=release)}` deploys without them"
-            )
-
-
-def _only_in_backup(
-    volume: str, folder: DataFolder, hosts: Mapping[str, Host], asked: str
-) -> Iterator[str]:
-    """Yields an error if the folder was a mirror on a lost phone. A clone lacks the ignored files
-    that made it one."""
-    without = f"`{hint('up', prune=folder.volume)}` deploys only this computer's files"
-    newest = partial(inventory.newest_scheduled, hosts, asked, volume)
-    try:
-        try:
-            copy = newest()
-        except PhoneError:
-            # A phone that is off must not block a new folder.
-            copy = newest(only_away=True)
-    except PhoneError as error:
-        yield one_line(f"{folder.path} may have more files in a backup. {error}. {without}")
-        return
-    if copy:
-        yield one_line(
-            f"{folder.path} may lack files of {advice.describe(copy)}. To restore them, write "
-            f"{ROLE}: mirror at its mount, and run `{hint('up')}`. {without}"
-        )
 
 
 def removal_note(folder: DataFolder, count: int) -> str:

@@ -5,7 +5,7 @@ from collections.abc import Collection, Container, Iterable, Iterator, Mapping, 
 from dataclasses import replace
 
 from components.compose import Service, StackSpec, storage
-from components.compose.data_folders import ROLE, FolderRole
+from components.compose.data_folders import DataFolder, FolderRole
 from components.compose.identifiers import (
     LEAVES_VOLUME_LABEL,
     ONE_TASK_LABEL,
@@ -57,6 +57,7 @@ def warnings(spec: StackSpec, ingress: Ingress, nodes: Sequence[Node]) -> list[s
 def with_notes(stacks: Mapping[str, StackSpec], nodes: Collection[Node]) -> dict[str, StackSpec]:
     """Returns the stacks with a note for each group of volumes that keeps tasks together."""
     found, services = dict(stacks), services_by_name(stacks)
+    crowded: set[str] = set()
     for group in volume_groups(stacks.values()) if len(nodes) > 1 else ():
         spec = found[group.stack]
         folders = {it.volume: it for it in spec.data_folders if it.volume in group.volumes}
@@ -68,10 +69,27 @@ def with_notes(stacks: Mapping[str, StackSpec], nodes: Collection[Node]) -> dict
             )
             users = ", ".join(f"all replicas of {it}" if counts[it] > 1 else it for it in counts)
             note = f"stacks.{spec.name}: {users} run on one phone, because of {names}"
-            if any(it.role is FolderRole.MIRROR for it in folders.values()):
-                note += f"; if they only read a folder, write {ROLE}: release at its mount"
             found[group.stack] = replace(spec, notes=(*spec.notes, one_line(note)))
+            if any(map(_could_be_released, folders.values())):
+                crowded.add(group.stack)
+    for name in crowded:
+        found[name] = replace(found[name], notes=(*found[name].notes, _unpinning_note(found[name])))
     return found
+
+
+def _could_be_released(folder: DataFolder) -> bool:
+    return folder.role is FolderRole.MIRROR and folder.may_be_release and not folder.is_chosen
+
+
+def _unpinning_note(spec: StackSpec) -> str:
+    """Names one mount for each folder. Unlike ``:ro``, a role also changes a deployed mirror."""
+    lines = [
+        f"stacks.{spec.name}: a folder that services only read need not keep them on one phone. "
+        "For each such folder, replace this one mount, which makes all its mounts read-only:"
+    ]
+    folders = sorted(filter(_could_be_released, spec.data_folders), key=lambda it: it.path)
+    lines += [f"  {it.mount.place}: {it.mount_line(FolderRole.RELEASE)}" for it in folders]
+    return "\n".join(map(one_line, lines))
 
 
 def writers_across_stacks(stacks: Collection[StackSpec], nodes: Sequence[Node]) -> Iterator[str]:

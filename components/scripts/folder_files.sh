@@ -1,26 +1,64 @@
-# folder_files.sh VOLUME..., as root. Lists the files that this phone has of mounted folders: those in a mirror's
-# VOLUME, or in a release's newest version. Prints `NAME SOURCE PATH` for each: the volume's name without .release, and a
-# SOURCE as cloudlet's `cp` takes it.
+# As root. Shows what this phone has of mounted folders.
+#   folder_files.sh list VOLUME...   prints `NAME SOURCE ./PATH` for each file of a mirror, an import, or a release's
+#                                    newest version, and `NAME SOURCE ROLE` if the role is known. NAME is the volume's
+#                                    name without .release, and SOURCE is as cloudlet's `cp` takes it. The volumes after
+#                                    `--` get only their role
+#   folder_files.sh written VOLUME   prints `CHECKSUM ./PATH` for each file that is not as a mirror has written it
 # shellcheck shell=sh
+. include/mirrors.sh
+
+# find_files ACTION...
+find_files() { find . \( -name '.cloudlet-*' -o -name __pycache__ \) -prune -o -type f -size +0 "$@"; }
 
 # print_files NAME SOURCE FOLDER
 print_files() (
 	cd "$3" 2>/dev/null || return 0
-	[ ! -e .cloudlet-keep ] || echo "$1 $2 ./.cloudlet-keep"
-	find . \( -name '.cloudlet-*' -o -name __pycache__ \) -prune -o -type f -size +0 -print0 |
-		tr '\n\000' '?\n' | sed "s|^|$1 $2 |"
+	[ ! -e "$KEEP" ] || echo "$1 $2 ./$KEEP"
+	find_files -print0 | tr '\n\000' '?\n' | sed "s|^|$1 $2 |"
 )
 
-main() {
-	local volumes volume version
-	volumes=$(docker_root '')/volumes
+# print_role VOLUME
+print_role() {
+	local own="$volumes/$1"
+	# A restore brings the record back, and the oldest volumes have only the mark.
+	if [ -e "$own/cloudlet.imported" ] || grep -qs '"role":"import"' "$own/cloudlet.images"; then
+		echo "$1 $1:/ import"
+	elif [ -s "$own/_data/$LIST" ]; then
+		echo "$1 $1:/ mirror"
+	fi
+}
+
+list() {
+	local volume version
+	local only_role=''
 	for volume; do
-		if [ "$volume" = "${volume%.release}" ]; then
+		if [ "$volume" = -- ]; then
+			only_role=yes
+		elif [ -n "$only_role" ]; then
+			print_role "$volume"
+		elif [ "$volume" = "${volume%.release}" ]; then
+			print_role "$volume"
 			print_files "$volume" "$volume:/" "$volumes/$volume/_data"
 		elif version=$(cat "$volumes/$volume/_data/newest" 2>/dev/null) && [ -n "$version" ]; then
+			echo "${volume%.release} $volume:/$version/ release"
 			print_files "${volume%.release}" "$volume:/$version/" "$volumes/$volume/_data/$version"
 		fi
 	done
+}
+
+written() {
+	local sums
+	cd "$volumes/$1/_data" || die "the volume $1 is not here"
+	sums=$(find_files -exec sha256sum {} +) || die "cannot read $1; check the phone's disk"
+	printf '%s' "$sums" | awk -v list="$LIST" '
+		BEGIN { while ((getline line <list) > 0) listed[line] }
+		{ sub("  ", " ") }
+		!($0 in listed)'
+}
+
+main() {
+	volumes=$(docker_root '')/volumes
+	"$@"
 }
 
 main "$@"

@@ -2,6 +2,7 @@
 
 import json
 import os
+import subprocess
 
 import yaml
 from file_trees import write
@@ -16,7 +17,9 @@ ROLLOUT = "pulumi-python:dynamic/cloudlet:Rollout"
 
 
 def chosen(role, source, *, read_only=False):
-    mount = {"type": "bind", "source": source, "target": source[1:], "read_only": read_only}
+    mount = {"type": "bind", "source": source, "target": source[1:]}
+    if read_only:
+        mount["read_only"] = True
     return mount | {"x-cloudlet-role": role}
 
 
@@ -34,6 +37,11 @@ class ComposeApp:
     def delete(self, *names):
         for name in names:
             (self.folder / name).unlink()
+
+    def commit(self):
+        identity = ("-c", "user.name=a", "-c", "user.email=a@example.org")
+        for words in (["init"], ["add", "-A"], [*identity, "commit", "-m", "edit"]):
+            subprocess.run(["git", *words], cwd=self.folder, check=True, capture_output=True)
 
     def plan(self):
         return load_compose(

@@ -10,6 +10,7 @@ from functools import partial
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab, RecordedLab
 from cloudlet.operations.problems import Problem
+from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.operations.recorded import RecordedState, not_up
 from cloudlet.operations.services import failed_tasks, foreign, running
 from cloudlet.operations.services.running import SwarmSnapshot
@@ -22,6 +23,7 @@ from components.volumes.origins import Comparison
 from components.volumes.standby import Protected
 
 from . import (
+    folder_notes,
     https_status,
     job_problems,
     page_problems,
@@ -53,6 +55,7 @@ class HealthReport:
     in_doubt: Sequence[Problem] = ()
     compared: Sequence[Comparison] = ()
     unknown_copies: Sequence[str] = ()
+    folder_notes: Sequence[str] = ()
 
     @property
     def answered(self) -> dict[str, TaskReport]:
@@ -92,6 +95,7 @@ def _collect(lab: RecordedLab) -> HealthReport:
         in_doubt=in_doubt(),
         compared=copies.comparisons(kept(), lab.recorded.volumes.get("homes") or {}),
         unknown_copies=[*copies.unknown_on(lab, kept())],
+        folder_notes=folder_notes.collect(lab.configured, lab.recorded, ROOT),
     )
 
 
@@ -205,6 +209,7 @@ def notes(seen: HealthReport) -> list[str]:
         *foreign.note(service.name for service in unmanaged),
         *phone_problems.batteries(limits.ceiling, seen.cluster, untried=limits.untried_switches),
         *(it.message() for it in seen.compared if not it.newer),
+        *seen.folder_notes,
         *copies.shrink_warnings(seen.copied, time.time()),
         *(f"{time.ctime(at)}: {it} restarted Docker, as {why}" for at, it, why in seen.repairs),
     ]

@@ -68,6 +68,14 @@ class Disk(Protocol):
         """Returns whether git ignores the path."""
         ...
 
+    def ignored(self, path: str) -> Collection[str]:
+        """Returns the files that git ignores, in the form of :meth:`tracked`."""
+        ...
+
+    def is_template(self, path: str) -> bool:
+        """Returns whether reading fills in placeholders there, which an import would not do."""
+        ...
+
     def committed(self, path: str) -> Collection[tuple[str, str]]:
         """Returns the relative path and object id of each file in the folder's git history."""
         ...

@@ -1,21 +1,21 @@
 """Collects the facts from which ``folder_roles.py`` chooses a mounted path's role."""
 
 import posixpath
-import re
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cache, partial
+from functools import cache
 from itertools import islice
 
-from components.compose.data_folders import ROLE, FolderRole, KnownFolder
+from components.compose.data_folders import ROLE, FolderRole, KnownFolder, WrittenMount
 from components.compose.node import YamlNode
+from components.project.relative_paths import parents
 
 from . import folder_kinds
 from .disk import Disk, DiskEntry
 from .folder_roles import FolderFacts
-from .imports import has_live_data, shown
-from .nodes import Keys, entries, items, text
-from .packing import MAX_FILES, content, fits, is_of_database
+from .imports import shown
+from .nodes import Keys, entries, text
+from .packing import MAX_FILES, SQLITE_HEADER, content, fits, is_of_database
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -23,13 +23,20 @@ class PathUse:
     """One bind mount of a path by a service. ``writable`` means an explicit ``rw``."""
 
     service: Keys
+    service_name: str
     target: str
     place: YamlNode
     read_only: bool
     writable: bool = False
     role: FolderRole | None = None
-    is_awaited: bool = False
-    """Another service waits until this one has ended."""
+
+
+def mount_for_role(uses: Sequence[PathUse]) -> WrittenMount:
+    """Returns the mount at which the owner should write the folder's role."""
+    use = next((it for it in uses if it.role), uses[0])
+    return WrittenMount(
+        file=use.place.report.source, key=use.place.path, target=use.target, read_only=use.read_only
+    )
 
 
 def of_mounts(path: str, uses: Sequence[PathUse], known: KnownFolder) -> FolderFacts:
@@ -45,60 +52,76 @@ def of_mounts(path: str, uses: Sequence[PathUse], known: KnownFolder) -> FolderF
         is_written=not all(use.read_only for use in uses),
         is_code=any((text(it, "context") or ".") == path for it in builds),
         is_named_data=folder_kinds.is_named_data(path, *(use.target for use in uses)),
-        invites_writes=any(map(_seems_to_write, uses)),
-        has_setup=any(_runs_once(it) for it in uses if not it.read_only),
-        tasks=sum({id(use.service): _replicas(use.service) for use in uses}.values()),
     )
-
-
-def _seems_to_write(use: PathUse) -> bool:
-    words = (it.scalar() for key in ("entrypoint", "command") for it in items(use.service, key))
-    redirects = re.search(rf">\s*{re.escape(use.target)}/", " ".join(words))
-    return use.writable or bool(redirects)
-
-
-def _runs_once(use: PathUse) -> bool:
-    policy = entries(entries(use.service, "deploy"), "restart_policy")
-    return use.is_awaited or text(policy, "condition") == "none"
-
-
-def _replicas(service: Keys) -> int:
-    written = text(entries(service, "deploy"), "replicas")
-    # `int` fails on thousands of digits. The parser of `deploy` refuses such a number later.
-    return int(written) if written.isdecimal() and len(written) < 20 else 1
 
 
 def with_content(
     facts: FolderFacts, disk: Disk, entry: DiskEntry, hidden: Collection[str]
 ) -> FolderFacts:
     """Adds what the path holds, without the ``hidden`` paths. Raises OSError or PackError."""
-    facts = replace(
-        facts,
-        tracked=cache(partial(disk.tracked, entry.path)),
-        is_ignored=partial(disk.is_ignored, entry.path),
-    )
     if entry.kind == "file":
+        files = {posixpath.basename(entry.path): entry}
         # An empty file takes the place of an imported one.
         has_files = bool(entry.size) or (facts.chosen or facts.known.role) is not FolderRole.IMPORT
-        own = {posixpath.basename(entry.path): entry}
-        is_small = fits(disk, own)
-        is_live = not is_small and has_live_data(disk, own)
-        return replace(
-            facts, has_files=has_files, fits=is_small, has_live_data=is_live, files=frozenset(own)
-        )
-    files: dict[str, DiskEntry] = {}
-    for name, inner in islice(content(disk, entry.path, hidden), MAX_FILES + 1):
-        if is_of_database(posixpath.basename(name)):
-            return replace(facts, has_files=True, fits=False, has_database=True)
-        files[name] = inner
-    folders = {name for name, it in files.items() if it.kind == "folder"}
-    names = frozenset(files.keys() - folders)
-    is_guessed = not (facts.chosen or facts.known.role)
+        facts = replace(facts, is_file=True, has_files=has_files, fits=fits(disk, files))
+    else:
+        files, has_database = _first_files(disk, entry.path, hidden)
+        is_small = not has_database and fits(disk, files)
+        facts = replace(facts, has_files=bool(files), fits=is_small, has_database=has_database)
+    facts = replace(
+        facts,
+        files=frozenset(name for name, file in files.items() if file.kind != "folder"),
+        is_code=facts.is_code or (facts.fits and disk.is_template(entry.path)),
+        tracked=cache(lambda: _tracked(disk, entry, hidden)),
+        ignored=cache(lambda: disk.ignored(entry.path)),
+    )
+    if not facts.is_new:
+        return facts
     return replace(
         facts,
-        has_files=bool(files),
-        fits=fits(disk, files),
-        has_live_data=is_guessed and facts.is_written and has_live_data(disk, files),
-        files=names,
-        invites_writes=facts.invites_writes or folder_kinds.invites_writes(names, folders),
+        has_sqlite=facts.is_written and not facts.has_database and _has_sqlite(disk, files),
+        has_foreign_files=_has_foreign_files(disk, files),
     )
+
+
+def _first_files(
+    disk: Disk, path: str, hidden: Collection[str]
+) -> tuple[dict[str, DiskEntry], bool]:
+    """Returns as many entries as the rules look at, and whether they show a running database."""
+    files: dict[str, DiskEntry] = {}
+    has_database = False
+    try:
+        for name, entry in islice(content(disk, path, hidden), MAX_FILES + 1):
+            files[name] = entry
+            if is_of_database(posixpath.basename(name)):
+                has_database = True
+    except PermissionError:
+        # A database server keeps its folders private. The import says how to open them.
+        if not has_database:
+            raise
+    return files, has_database
+
+
+def _tracked(disk: Disk, entry: DiskEntry, hidden: Collection[str]) -> set[str]:
+    """Returns the files that git tracks, without those of folders that are mounted separately."""
+    inner = {path.removeprefix(f"{entry.path}/") for path in hidden if _is_below(path, entry.path)}
+    return {name for name in disk.tracked(entry.path) if inner.isdisjoint([name, *parents(name)])}
+
+
+def _is_below(path: str, folder: str) -> bool:
+    return path != folder and (folder == "." or path.startswith(f"{folder}/"))
+
+
+def _has_sqlite(disk: Disk, files: Mapping[str, DiskEntry]) -> bool:
+    # Another user's file may be unreadable.
+    readable = (file for file in files.values() if file.size and not file.foreign_owner)
+    return any(disk.read_start(it.path, len(SQLITE_HEADER)) == SQLITE_HEADER for it in readable)
+
+
+def _has_foreign_files(disk: Disk, files: Mapping[str, DiskEntry]) -> bool:
+    if not any(file.foreign_owner for file in files.values()):
+        return False
+    # In somebody else's checkout, as in CI, the code has a different owner, too.
+    project = disk.look(".")
+    is_elses_project = project is not None and not (project.is_own or project.is_roots)
+    return not (is_elses_project and any(map(folder_kinds.is_source, files)))

@@ -1,14 +1,14 @@
-"""Plans whether each mounted folder is imported, mirrored or released. Does no I/O."""
+"""Plans whether a mounted folder is imported, mirrored or released. Does no I/O.
 
-from collections.abc import Callable, Collection, Mapping
+``docs/concepts/mounted-folders.md`` has the same five rules, in the same order.
+"""
+
+from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 
 from components.compose.data_folders import FolderRole, KnownFolder
 
 from . import folder_kinds as kinds
-
-# Two tasks often share a folder because one writes what the other reads.
-_MANY_TASKS = 3
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -18,107 +18,102 @@ class FolderFacts:
     chosen: FolderRole | None = None
     known: KnownFolder = field(default_factory=KnownFolder)
     has_files: bool = True
+    is_file: bool = False
     is_written: bool = True
+    """A mount lacks ``:ro``."""
     fits: bool = True
     """The files fit into a Swarm config, and are not those of a running database."""
     has_database: bool = False
     """It has a database server's files, or a SQLite journal."""
-    has_live_data: bool = False
-    """A service seems to have written it: it has a SQLite file, or another user's files."""
+    has_sqlite: bool = False
+    has_foreign_files: bool = False
+    """A file belongs to another user, as do those that a container has written."""
+    is_named_data: bool = False
     is_code: bool = False
-    """It is a service's build context."""
+    """It is a service's build context, or has a template's settings."""
     files: frozenset[str] = frozenset()
     """Its first files, without folders."""
     tracked: Callable[[], Collection[str]] = frozenset[str]
-    is_ignored: Callable[[], bool] = bool
-    """These two ask git, which only a guess needs."""
-    is_named_data: bool = False
-    invites_writes: bool = False
-    """A mount has ``:rw``, or the folder's content suggests that a service writes there."""
-    has_setup: bool = False
-    """A one-time service may write there, as one does that generates the others' settings."""
-    tasks: int = 1
-    """The number of tasks that mount it."""
+    ignored: Callable[[], Collection[str]] = frozenset[str]
+    """The files that git tracks and ignores. Asking git takes time, so these are functions."""
 
     @property
-    def is_tracked(self) -> bool:
-        return 2 * len(self.files.intersection(self.tracked())) > len(self.files)
-
-    @property
-    def is_media(self) -> bool:
-        """Whether it is mostly media that git lacks, so that a phone may have the only copy."""
-        found = kinds.media(self.files)
-        return bool(found) and 2 * len(found.difference(self.tracked())) > len(self.files)
-
-    @property
-    def is_only_read(self) -> bool:
-        """Whether it has code or settings, and nothing suggests that a service writes there."""
-        is_data = self.has_live_data or self.is_named_data or self.invites_writes
-        is_generated = self.has_setup and not kinds.has_program(self.files)
-        return not (is_data or is_generated) and kinds.is_source(self.files)
+    def is_new(self) -> bool:
+        """Whether it has neither a written nor a deployed role."""
+        return not (self.chosen or self.known.role)
 
 
-def choose_roles(
-    folders: Mapping[str, FolderFacts], *, imports_more: bool = False
-) -> dict[str, FolderRole | None]:
-    """Returns the role of each folder of one stack. Only a folder without a role gets a guess.
-
-    If the stack imports anything (``imports_more``: a named volume), its small folders with live
-    data are imported too, because a config would lose the files' owners.
-    """
-    settled = {path: it.chosen or it.known.role for path, it in folders.items()}
-    roles = {path: settled[path] or _guess(it) for path, it in folders.items()}
-    if imports_more or FolderRole.IMPORT in roles.values():
-        for path, it in folders.items():
-            if not settled[path] and it.is_written and it.fits and it.has_live_data:
-                roles[path] = FolderRole.IMPORT
-    return roles
-
-
-def _guess(folder: FolderFacts) -> FolderRole | None:
+def choose_role(folder: FolderFacts) -> FolderRole | None:
+    """Returns the folder's role; ``None`` for a new folder without files. Only packing shows
+    whether a release fits, so ``releases.py`` may still leave it to a mirror."""
+    if folder.chosen:
+        return folder.chosen
+    if role := _deployed_role(folder):
+        return role
     if not folder.has_files:
         return None
-    if folder.fits:
-        return FolderRole.MIRROR
-    is_data = folder.has_database or (folder.is_written and has_data(folder))
-    # Releases that recorded no role imported each folder that did not fit.
-    return FolderRole.IMPORT if is_data or folder.known.is_inferred else FolderRole.MIRROR
+    if _has_data(folder):
+        return FolderRole.MIRROR if _has_code(folder) else FolderRole.IMPORT
+    if not (folder.is_written or folder.is_file or _has_ignored_files(folder)):
+        return FolderRole.RELEASE
+    return FolderRole.MIRROR
 
 
-def has_data(folder: FolderFacts) -> bool | None:
-    """Returns whether a large, writable folder is data; ``None`` if nothing shows what it is."""
-    if folder.is_code:
+def needs_written_role(folder: FolderFacts) -> bool:
+    """Returns whether no role is safe. An import would freeze the folder's code, and a mirror may
+    put a journal or a part of a database beside the phone's own."""
+    if folder.chosen or _deployed_role(folder):
         return False
-    if folder.has_live_data:
-        return True
-    if folder.is_tracked or (kinds.is_source(folder.files) and not folder.is_named_data):
+    return folder.has_database and _has_code(folder)
+
+
+def may_be_data(folder: FolderFacts) -> bool:
+    """Returns whether a new, large mirror shows neither code nor data."""
+    if not folder.is_new or folder.fits or not folder.is_written:
         return False
-    if folder.is_named_data or folder.is_ignored():
-        return True
-    return None if kinds.has_code(folder.files) else folder.is_media or None
+    return not (_has_data(folder) or _has_code(folder) or kinds.is_mostly_source(folder.files))
 
 
-def suits_release(folder: FolderFacts, stack: Collection[FolderFacts]) -> bool:
-    """Returns whether a folder that is not imported belongs to its services' release.
-
-    Files for clusters often omit ``:ro``. If many tasks share code or settings, they and the
-    stack's programs count as read-only, or the whole stack would run on one phone.
-    """
+def _deployed_role(folder: FolderFacts) -> FolderRole | None:
     known = folder.known
-    if folder.chosen:
-        return folder.chosen is FolderRole.RELEASE
-    if known.role is FolderRole.RELEASE:
-        return known.is_written or not folder.is_written
-    if not folder.has_files or folder.has_database:
+    if known.role or not (known.is_inferred and folder.has_files):
+        return known.role
+    # The versions of cloudlet that recorded no role imported each folder that did not fit.
+    if not folder.fits:
+        return FolderRole.IMPORT
+    return FolderRole.MIRROR if known.mark else None
+
+
+def _has_data(folder: FolderFacts) -> bool:
+    if folder.has_database:
+        return True
+    if not folder.is_written or (folder.is_file and folder.fits):
         return False
-    if known.role and (folder.is_written or not known.is_complete):
+    if folder.has_sqlite or folder.has_foreign_files:
+        return True
+    if not folder.files:
         return False
-    if folder.is_written:
-        is_cluster = any(it.is_only_read and it.tasks >= _MANY_TASKS for it in stack)
-        is_part = folder.tasks >= _MANY_TASKS or kinds.has_program(folder.files)
-        return is_cluster and is_part and folder.is_only_read and known == KnownFolder()
-    if folder.is_named_data and not (kinds.is_source(folder.files) or folder.is_tracked):
+    if folder.is_named_data:
+        return _is_ignored(folder) or not kinds.is_mostly_source(folder.files)
+    return not any(map(kinds.is_source, folder.files)) and _is_ignored(folder)
+
+
+def _has_code(folder: FolderFacts) -> bool:
+    if folder.is_code:
+        return True
+    # No list of endings knows every language, so whatever git tracks counts.
+    if not all(kinds.is_placeholder(name) or kinds.is_database(name) for name in folder.tracked()):
+        return True
+    # Applications keep plugins and hooks among their data.
+    if folder.is_named_data or folder.has_foreign_files:
         return False
-    return not folder.is_media and (
-        folder.fits or kinds.has_program(folder.files) or folder.is_tracked
-    )
+    return any(kinds.is_program(name) and name not in folder.ignored() for name in folder.files)
+
+
+def _is_ignored(folder: FolderFacts) -> bool:
+    names = [name for name in folder.files if not kinds.is_placeholder(name)]
+    return bool(names) and all(name in folder.ignored() for name in names)
+
+
+def _has_ignored_files(folder: FolderFacts) -> bool:
+    return any(name in folder.ignored() and not kinds.is_cache(name) for name in folder.files)

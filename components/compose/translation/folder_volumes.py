@@ -38,11 +38,11 @@ from .filler import (
     numeric_user,
     owner,
 )
-from .folder_facts import PathUse, of_mounts, with_content
-from .folder_roles import FolderFacts, choose_roles, has_data
+from .folder_facts import PathUse, mount_for_role, of_mounts, with_content
+from .folder_roles import FolderFacts, choose_role, may_be_data, needs_written_role
 from .imports import COPIED_ONCE, shown, unreadable
 from .nodes import Keys, append, items, mapping, node_like, text
-from .packing import SQLITE_HEADER, PackError, content, pack
+from .packing import SQLITE_HEADER, PackError, content, is_of_database, pack
 from .releases import Release
 
 _LONGEST_KEY = 32
@@ -70,7 +70,7 @@ def key_of(path: str, kind: str = "") -> str:
 
 def _copy_advice(draft: Draft, path: str) -> str:
     command = copy_hint("<folder>", f"{draft.stack}_{key_of(path)}:/")
-    return f"When the stack runs, `{command}` copies files into the volume"
+    return f"`{command}` copies files into the volume once the stack runs"
 
 
 def _is_in(path: str, folder: str) -> bool:
@@ -96,6 +96,7 @@ class FolderVolumes:
         self._facts: dict[str, FolderFacts] = {}
         self._roles: dict[str, FolderRole | None] = {}
         self._imported: set[str] = set()
+        self._releasable: set[str] = set()
         self._targets = {id(each): set(mounts_by_target(each)) for each in draft.services.values()}
         for use in (use for each in uses.values() for use in each):
             self._targets[id(use.service)].add(use.target)
@@ -127,8 +128,12 @@ class FolderVolumes:
 
     def _known(self, path: str, kind: str) -> KnownFolder:
         volume = f"{self._draft.stack}_{key_of(path, kind)}"
-        known = self._draft.known_folders
-        return known.get(volume + RELEASE_SUFFIX) or known.get(volume, KnownFolder())
+        plain = self._draft.known_folders.get(volume, KnownFolder())
+        release = self._draft.known_folders.get(volume + RELEASE_SUFFIX)
+        # After a failed change of role, the state has a release that only its filler mounts.
+        if release is None or (plain.role and not release.services):
+            return plain
+        return release
 
     def _choose_roles(self, paths: Collection[str]) -> None:
         self._facts = dict.fromkeys(paths, FolderFacts(has_files=False))
@@ -139,15 +144,29 @@ class FolderVolumes:
                 entry = self._look(path)
                 folders |= {path} if entry and entry.kind == "folder" else set[str]()
                 self._facts[path] = self._inspect(path, entry, folders | self._covered(path))
-        self._roles = choose_roles(self._facts, imports_more=bool(self._draft.data_folders))
+        self._roles = {path: choose_role(facts) for path, facts in self._facts.items()}
         self._imported = {path for path, it in self._roles.items() if it is FolderRole.IMPORT}
-        for path, it in self._facts.items():
-            is_guessed = self._roles[path] is FolderRole.MIRROR and not (it.chosen or it.known.role)
-            if is_guessed and it.is_written and not it.fits and has_data(it) is None:
-                self._uses[path][0].place.warn(
-                    f"cloudlet cannot tell whether this path has code or data, and mirrors it; "
-                    f"write {ROLE}: mirror at its mount, or {ROLE}: import to copy it only once"
-                )
+        for path, facts in self._facts.items():
+            self._report_doubt(path, facts)
+
+    def _report_doubt(self, path: str, facts: FolderFacts) -> None:
+        place = self._uses[path][0].place
+        if needs_written_role(facts):
+            line = mount_for_role(self._uses[path]).with_role(shown(path), FolderRole.MIRROR)
+            database = min(
+                (name for name in facts.files if is_of_database(posixpath.basename(name))),
+                default=shown(path),
+            )
+            place.problem(
+                f"{shown(path)} has both code and the files of a database, such as {database}; "
+                f"move the database away, or write the folder's role. With {line}, each `up` sends "
+                f"your edits. With {ROLE}: import, the folder is copied only once"
+            )
+        elif self._roles[path] is FolderRole.MIRROR and may_be_data(facts):
+            place.warn(
+                f"cloudlet cannot tell whether this path has code or data, and mirrors it; "
+                f"write {ROLE}: mirror at its mount, or {ROLE}: import to copy it only once"
+            )
 
     def _inspect(self, path: str, entry: DiskEntry | None, hidden: set[str]) -> FolderFacts:
         known = self._known(path, "file" if entry and entry.kind == "file" else "")
@@ -214,7 +233,7 @@ class FolderVolumes:
             # A computer without the inner folder lacks this one, too.
             entry = None
         uses = [*self._uses[path], *self._through_parents(path)]
-        if path not in self._imported and self._release(path, entry, files, uses):
+        if self._release(path, entry, files, uses):
             self._done.add(path)
             return
         points, facts = self._mount_points(uses), self._facts[path]
@@ -263,12 +282,16 @@ class FolderVolumes:
             files=self._mount_points(replace(it, read_only=True) for it in uses) | files,
             is_writable=any(it.writable for it in uses) or not all(it.read_only for it in above),
         )
-        if release.mount(self._facts.values()):
-            self._note_private(release.entries.values())
-            return True
-        if facts.known.role is FolderRole.RELEASE:
-            self._facts[path] = replace(facts, known=KnownFolder())
+        if self._roles[path] is FolderRole.RELEASE:
+            if release.mount():
+                self._note_private(release.entries.values())
+                return True
             self._roles[path] = FolderRole.MIRROR
+        elif release.is_possible():
+            self._releasable.add(path)
+        if facts.known.role is FolderRole.RELEASE and path not in self._imported:
+            # The release's mark says nothing about the mirror's volume.
+            self._facts[path] = replace(facts, known=KnownFolder(role=FolderRole.MIRROR))
         return False
 
     def _mount_points(self, uses: Iterable[PathUse]) -> dict[str, DiskEntry]:
@@ -314,7 +337,8 @@ class FolderVolumes:
             )
         elif not exists and is_local(path) and not is_written:
             yield (
-                f"{shown(path)} is missing and no service writes into it, so it stays empty; "
+                f"{shown(path)} is missing on this computer, and no service writes into it, so "
+                f"the services see only what {volume} already has. If that is a new volume, "
                 f"correct the path. {fill}"
             )
         for use in (it for it in uses[len(self._uses[path]) :] if not it.read_only):
@@ -391,11 +415,14 @@ class FolderVolumes:
             user=numeric_user(users),
             role=self._roles[path],
             is_chosen=facts.chosen is not None,
+            has_default_role=facts.is_new,
+            may_be_release=path in self._releasable,
+            mount=mount_for_role(uses),
             # Without files to send, the label stays, so that no service restarts.
             mark=facts.known.mark,
             last_mark=facts.known.mark,
         )
-        if is_local(path) and not subpath and folder.role is not FolderRole.IMPORT:
+        if is_local(path) and not subpath:
             folder = replace(folder, is_new=folder.volume not in draft.known_folders)
         if facts.has_files:
             lister = partial(mirrored.describe, self._disk, folder, everything, owner(users))

@@ -27,10 +27,10 @@ def translate_folders(draft: Draft, disk: Disk) -> None:
         _volumes_from(name, draft)
     uses: dict[str, list[PathUse]] = {}
     shared = _shared_below_run(draft)
-    for service in draft.services.values():
+    for name, service in draft.services.items():
         if "volumes" in service:
             mounts = items(service, "volumes")
-            kept = [_bind(it) for it in mounts if _stays(it, service, uses, draft, shared)]
+            kept = [_bind(it) for it in mounts if _stays(it, name, uses, draft, shared)]
             service["volumes"] = node_like(service["volumes"], kept)
     FolderVolumes(draft, disk, uses).translate()
 
@@ -97,17 +97,8 @@ def _shared_below_run(draft: Draft) -> set[str]:
     }
 
 
-def _is_awaited(service: Keys, draft: Draft) -> bool:
-    return any(
-        text(need.entries(), "condition") == "service_completed_successfully"
-        for other in draft.services.values()
-        for name, need in entries(other, "depends_on").items()
-        if draft.services.get(name) is service
-    )
-
-
 def _stays(
-    item: YamlNode, service: Keys, uses: dict[str, list[PathUse]], draft: Draft, shared: set[str]
+    item: YamlNode, service: str, uses: dict[str, list[PathUse]], draft: Draft, shared: set[str]
 ) -> bool:
     """Returns whether Swarm gets the mount ``item`` unchanged. A bind mount that must become a
     volume or a Swarm config is added to ``uses``."""
@@ -141,11 +132,11 @@ def _stays(
             return True
     uses.setdefault(path, []).append(
         PathUse(
-            service=service,
+            service=draft.services[service],
+            service_name=service,
             target=target,
             place=item,
             read_only=flag(keys, "read_only"),
-            is_awaited=_is_awaited(service, draft),
             writable=WRITABLE in keys,
             role=FolderRole(keys[ROLE].choice(*map(str, FolderRole))) if ROLE in keys else None,
         )

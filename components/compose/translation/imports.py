@@ -8,29 +8,18 @@ import posixpath
 import shlex
 from collections.abc import Iterator, Mapping
 
-from components.compose.data_folders import DataFolder, FolderRole
+from components.compose.data_folders import ROLE, DataFolder, FolderRole
 from components.compose.model import Service
 from components.compose.node import YamlNode
 from components.compose.sections import IMPORT
 from components.compose.storage import volumes_to_pin
 
-from .disk import Disk, DiskEntry
+from .disk import Disk
 from .draft import Draft
 from .filler import numeric_user
 from .nodes import items, node_like, text
-from .packing import SQLITE_HEADER
 
 COPIED_ONCE = "imported data, which `up` copies only once, and which the phone then owns"
-
-
-def has_live_data(disk: Disk, files: Mapping[str, DiskEntry]) -> bool:
-    """Guesses whether a running service wrote ``files``: one of them is an SQLite database, or
-    belongs to neither root nor the current user."""
-    return any(
-        entry.foreign_owner
-        or (entry.size and disk.read_start(entry.path, len(SQLITE_HEADER)) == SQLITE_HEADER)
-        for entry in files.values()
-    )
 
 
 def name_imports(draft: Draft, disk: Disk) -> None:
@@ -85,9 +74,10 @@ def check_imports(
     for folder, place in folders.items():
         if not folder.needs_transfer:
             continue
-        start = f"{folder.path} is too large for a config or has a database, but"
+        start = f"{folder.path} has data or is too large for a config, but"
         if folder.is_required or (folder.source and folder.is_chosen):
             start = f"{folder.path} cannot be imported, because"
+        is_data = folder.role is FolderRole.IMPORT and folder.has_default_role
         if not is_allowed:
             place.report.problem(
                 place.path,
@@ -98,7 +88,8 @@ def check_imports(
             place.report.problem(
                 place.path,
                 f"{start} {name} does not keep {folder.volume} on one phone; give the service one "
-                "task and a plain volume, or copy the files into an image with build:",
+                "task and a plain volume, or copy the files into an image with build:"
+                + (f". If it is small, write {ROLE}: mirror at its mount" if is_data else ""),
             )
 
 

@@ -21,21 +21,24 @@ from components.compose.data_folders import (
     Versions,
 )
 from components.compose.files import LARGEST
+from components.compose.identifiers import LONGEST_UNPINNED_CONTENT
 from components.compose.model import Placement, Service, with_defaults
 from components.compose.yaml_text import Value
 
-from . import absent_files, filler, mirrored
+from . import absent_files, filler, mirrored, role_advice
 from .absent_files import Files
 from .disk import Disk, DiskEntry
 from .draft import Draft
-from .folder_facts import PathUse
-from .folder_roles import FolderFacts, suits_release
+from .folder_facts import PathUse, mount_for_role
+from .folder_kinds import is_cache
+from .folder_roles import FolderFacts
 from .imports import shown
 from .nodes import Keys, append, mapping, node_like
 from .packing import MAX_FILES, RELEASE_CONFIGS, PackError, UnfitError, pack, unpack
+from .renaming import service_key, swarm_name
 
 _RELEASED = "read-only folders that roll back with their services, and pin none to a phone"
-_GUESSED = f"{_RELEASED}; if a service writes into one, add :rw to its mount"
+_OUTSIDE_GIT = "releases with files that neither git nor a scheduled backup has; commit them"
 _NONE_ABSENT: tuple[Files, Versions] = {}, {}
 
 
@@ -59,34 +62,36 @@ class Release:
         top = self.top if self.facts.has_files else None
         return {**self.files, ".": top} if top and top.sent_mode != top.usual_mode else self.files
 
-    def mount(self, stack: Collection[FolderFacts]) -> bool:
-        """Mounts a version of the folder if it suits, and returns whether. Raises PackError."""
-        facts, is_chosen = self.facts, self.facts.chosen is FolderRole.RELEASE
-        if is_chosen and self.is_writable:
+    def mount(self) -> bool:
+        """Mounts a version of the folder. Returns false if the folder must be a mirror instead.
+        Raises PackError if the compose file does not allow that."""
+        facts, was_release = self.facts, self.facts.known.role is FolderRole.RELEASE
+        if facts.chosen and self.is_writable:
             raise PackError("is a release, which no service may write; add :ro to all its mounts")
-        # `review.py` refuses a large folder with the lab's own keys.
-        is_large = len(self.files) > MAX_FILES or (not facts.fits and "Pulumi.yaml" in self.files)
-        if not (self.is_writable or is_large or self._is_same_mirror()):
+        has_lost_ro = facts.is_written and not facts.known.is_written
+        if self.is_writable or (has_lost_ro and not facts.chosen):
+            return False
+        if len(self.files) <= MAX_FILES:
             with suppress(UnfitError):
-                if suits_release(facts, stack):
-                    self._add()
-                    return True
-        if is_chosen:
+                self._add()
+                return True
+        if facts.chosen:
             raise PackError(f"is too large for {ROLE}: release; mount its large files separately")
+        if was_release:
+            self.uses[0].place.warn(
+                f"{shown(self.path)} has become too large for a release, so it is now a mirror, "
+                "which keeps its services on one phone; to avoid that, mount its large files "
+                "separately"
+            )
         return False
 
-    def _is_same_mirror(self) -> bool:
-        """Whether a read-only mirror is unedited, so that its services must not restart."""
-        facts, known = self.facts, self.facts.known
-        if known.role is not FolderRole.MIRROR or facts.chosen or not known.is_complete:
+    def is_possible(self) -> bool:
+        """Returns whether the owner could write the role release for this folder."""
+        if self.is_writable or not self.facts.has_files or len(self.files) > MAX_FILES:
             return False
-        if known.is_written or facts.is_written:
-            return False
-        if facts.fits:
-            content = gzip.decompress(pack(self.disk, self.entries))
-        else:
-            content = mirrored.fingerprint(self._list_files())
-        return known.mark == filler.mark_of(self.key, content)
+        # Packing a large mirror at each `up`, only for advice, would take too long.
+        size = sum(file.size for file in self.files.values())
+        return self.facts.fits or size < RELEASE_CONFIGS * LARGEST["config"]
 
     @cached_property
     def _users(self) -> list[Keys]:
@@ -103,6 +108,8 @@ class Release:
             user=filler.numeric_user(self._users),
             role=FolderRole.RELEASE,
             is_chosen=self.facts.chosen is not None,
+            has_default_role=self.facts.is_new,
+            mount=mount_for_role(self.uses),
             last_mark=known.mark if known.role is FolderRole.RELEASE else "",
             has_filler=True,
             list_files=self._list_files if self.facts.has_files else None,
@@ -144,19 +151,45 @@ class Release:
             keys: dict[str, Value] = {"type": "volume", "source": volume, "read_only": True}
             keys["volume"] = {"nocopy": True, "subpath": mark}
             append(use.service, "volumes", mapping(use.place, target=use.target, **keys))
-        is_guessed = folder.is_written and not folder.is_chosen
-        draft.note(_GUESSED if is_guessed else _RELEASED, folder.path)
+        draft.note(_RELEASED, folder.path)
         is_new = not folder.last_mark or (is_edited and not self.facts.known.archive())
         names = tuple(sorted(name for name, it in kept.items() if it.kind != "folder"))
         folder = replace(folder, mark=mark, is_new=is_new, deleted=deleted, kept=names)
+        folder = replace(folder, outside_git=self._outside_git(names))
         draft.data_folders[folder] = place
+        self._report_missing_ro(folder)
+        self._report_missing_backup(folder)
+
+    def _outside_git(self, kept: Collection[str]) -> tuple[str, ...]:
+        names = sorted(name for name in (*self.facts.files, *kept) if not is_cache(name))
+        return tuple(name for name in names if name not in self.facts.tracked())
+
+    def _report_missing_ro(self, folder: DataFolder) -> None:
+        """Reports mounts that are read-only although the compose file does not say so."""
+        writers = [use for use in self.uses if not use.read_only]
+        if folder.is_chosen or not writers:
+            return
+        advice = role_advice.made_read_only(folder)
+        writers[0].place.warn(advice)
+        for use in writers:
+            service = f"{self.draft.stack}_{service_key(use.service_name, self.draft)}"
+            if service not in self.facts.known.services:
+                use.place.problem(f"this new mount cannot be writable: {advice}")
+
+    def _report_missing_backup(self, folder: DataFolder) -> None:
+        # The next commit takes the other files, so they are worth only a note.
+        if any(name in self.facts.ignored() for name in folder.outside_git):
+            self.uses[0].place.warn(role_advice.without_backup(folder))
+        elif folder.outside_git:
+            self.draft.note(_OUTSIDE_GIT, folder.path)
 
     def _add_filler(self, archive: bytes, mark: str) -> None:
         draft, key, place, size = self.draft, self.key, self.uses[0].place, LARGEST["config"]
         parts: list[Value] = []
+        config = swarm_name(key, LONGEST_UNPINNED_CONTENT - len(f"{draft.stack}_.1"))
         for number, start in enumerate(range(0, len(archive), size), 1):
-            filler.add_config(draft, f"{key}.{number}", archive[start : start + size], place)
-            parts.append({"source": f"{key}.{number}", "target": f"/parts/{number}"})
+            filler.add_config(draft, f"{config}.{number}", archive[start : start + size], place)
+            parts.append({"source": f"{config}.{number}", "target": f"/parts/{number}"})
         script = filler.read_script("keep_release.sh")
         keys: dict[str, Value] = {
             "command": ["sh", "-c", script, "fill", "/volume", "/parts", mark],

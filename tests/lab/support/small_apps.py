@@ -208,7 +208,14 @@ FILES = {
             "web": stays(
                 f"{WRITE}; see $(stat -c %a /data /data/in /data/in/a /data/key /data/run)",
                 user="nobody",
-                volumes=["./site:/data"],
+                volumes=[
+                    {
+                        "type": "bind",
+                        "source": "./site",
+                        "target": "/data",
+                        "x-cloudlet-role": "mirror",
+                    }
+                ],
             )
         },
         ["777 777 666 600 755", "writes yes"],

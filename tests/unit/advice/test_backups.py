@@ -12,7 +12,7 @@ from cloudlet.operations import labs
 from cloudlet.operations.monitoring.service_problems import TaskFailure, of_services
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.volumes import copies
-from components.moving_in import releases
+from components.moving_in import deployed_folders
 from components.moving_in.receipts import Receipts
 from components.project import run_options
 from components.services import volume_data
@@ -322,7 +322,9 @@ def test_a_clone_decides_about_files_that_only_a_backup_has(lab, monkeypatch, is
 
     def refusal():
         folders, receipts = mount("release").data_folders, Receipts(lab.folder, "lab")
-        return "".join(releases.refusals(folders, lab.hosts, receipts, {}, has_backups=True))
+        return "".join(
+            deployed_folders.refusals(folders, lab.hosts, receipts, {}, has_backups=True)
+        )
 
     write(lab.folder, {"src/main.py": b"1", "src/logo.png": LARGE})
     mount("mirror")

@@ -24,7 +24,7 @@ from cloudlet.operations.phones import packages
 from cloudlet.operations.volumes import homes, set_aside_files
 from components.compose.data_folders import KEEP_FILE
 from components.compose.translation.filler import read_script
-from components.moving_in import last_deployment, mirror_undo, releases
+from components.moving_in import deployed_folders, last_deployment, mirror_undo, releases
 from components.moving_in.review import review
 from components.project import run_options
 from components.remote.ssh import PhoneError
@@ -99,7 +99,7 @@ def test_a_folder_that_was_missing_is_filled_later(app):
     app.describe("./e:/e:ro")
     warnings = "\n".join(app.plan().warnings)
     app.up()
-    follow(app, warnings, "When the stack runs, ``", folder=app.folder / "d")
+    follow(app, warnings, "`` copies files into the volume", folder=app.folder / "d")
     app.up(yes=True)
     assert count(app.volume("e")) == 13
 
@@ -161,7 +161,7 @@ def test_a_missing_release_is_fetched(app, released):
 def refusals(app, released, *, is_off=False):
     folders, hosts = released.plan().data_folders, {} if is_off else {"phone-7": app.wired.host}
     return "".join(
-        releases.refusals(folders, hosts, released.receipts, {"app_dir-src": ["phone-7"]})
+        deployed_folders.refusals(folders, hosts, released.receipts, {"app_dir-src": ["phone-7"]})
     )
 
 

@@ -69,19 +69,23 @@ def test_a_computer_without_the_data_deploys_the_same_services(lab, mounts, keys
     assert (with_data.services, with_data.configs) == (without.services, without.configs)
 
 
-def test_a_small_database_keeps_its_filler_unless_its_stack_moves_in(lab):
-    files = {"db/app.db": SQLITE, "conf/a": b"a"}
-    added(lab, ["./db:/db", "./conf:/conf", "./films:/films"], files)
-    assert [*lab.stacks().specs["notes"].configs] == ["dir-conf", "dir-db"]
-    write(lab.root / "notes", {"films/one": LARGE})
+def test_small_data_is_imported_so_that_its_folder_may_go(lab):
+    files = {"db/app.db": SQLITE, "conf/a": b"a", "data/note": b"1", "data/.htaccess": b"deny"}
+    added(lab, ["./db:/db", "./conf:/conf", "./data:/d"], files)
     assert [*lab.stacks().specs["notes"].configs] == ["dir-conf"]
-    assert [*imports(lab)] == ["./db", "./films"]
+    assert lab.written["stacks"]["notes"]["imports"] == ["./data", "./db"]
+
+
+def test_merged_warnings_about_absolute_folders_have_no_stray_word(lab):
+    added(lab, ["/music:/music:ro", "/films:/films:ro"])
+    (warning,) = [line for line in lab.stacks().warnings if "Likewise" in line]
+    assert "(/music, `make cp " in warning
 
 
 def test_the_size_limit_of_compose_files_does_not_apply_to_mounted_files(lab):
     """The database and the log compress so well that they fit into a config."""
     files = {"db/app.db": SQLITE + bytes(5_000_000), "log": bytes(5_000_000), "film": LARGE * 5}
-    added(lab, ["./db:/db", "./log:/log"], files)
+    added(lab, ["./db:/db:ro", "./log:/log"], files)
     assert not imports(lab)
     services = {"web": {"image": "web:1", "volumes": ["./db:/db", "./film:/film"]}}
     (lab.root / "notes/compose.yaml").write_text(yaml.safe_dump({"services": services}))
@@ -207,4 +211,4 @@ def test_two_stacks_with_one_folder_get_a_warning_whose_remedy_works(lab, first,
 
 def test_the_labs_own_folder_is_not_mirrored(lab):
     with pytest.raises(OperationError, match="the lab's own files"):
-        added(lab, ["..:/d:ro"], {"photo": LARGE})
+        added(lab, ["..:/d"], {"photo": LARGE})

@@ -2,16 +2,15 @@
 
 import base64
 import shutil
-import subprocess
 from unittest.mock import Mock
 
 import pytest
-from compose_app import LARGE, ROLLOUT, SQLITE, ComposeApp, chosen
+from compose_app import LARGE, ComposeApp, chosen
 
 from components.compose import ComposeError
 from components.compose.translation.packing import unpack
-from components.moving_in import last_deployment, releases
-from components.moving_in.kept_files import KeptBecause, Receipt
+from components.moving_in import deployed_folders, last_deployment, releases
+from components.moving_in.kept_files import Receipt
 from components.moving_in.receipts import Receipts
 from components.moving_in.review import review
 from components.placement.pipeline import Ingress, place
@@ -53,11 +52,6 @@ class ReleasedApp(ComposeApp):
         shutil.rmtree(self.folder.parent / ".cloudlet")
         self.delete(*names)
 
-    def commit(self):
-        identity = ("-c", "user.name=a", "-c", "user.email=a@example.org")
-        for words in (["init"], ["add", "-A"], [*identity, "commit", "-m", "edit"]):
-            subprocess.run(["git", *words], cwd=self.folder, check=True, capture_output=True)
-
 
 @pytest.fixture
 def app(tmp_path):
@@ -77,7 +71,8 @@ def role(spec):
 
 
 @pytest.mark.parametrize(
-    "mount", ["./src:/src:ro", "./src:/src", chosen("release", "./src", read_only=True)]
+    "mount",
+    ["./src:/src:ro", chosen("release", "./src"), chosen("release", "./src", read_only=True)],
 )
 @pytest.mark.parametrize("picture", [b"1", LARGE], ids=["small", "large"])
 def test_shared_code_pins_no_task_and_reaches_every_phone(app, mount, picture):
@@ -100,27 +95,6 @@ def test_an_edit_leaves_the_old_version_and_its_filler_for_a_rollback(app):
     assert app.up().services == old
 
 
-@pytest.mark.parametrize(
-    ("mount", "keys", "more"),
-    [
-        ("./src:/src", {}, {}),
-        ("./pics:/p:ro", {}, {"pics/1": b"1"}),
-        ("./src:/src:rw", MANY, {}),
-        ("./src:/results", MANY, {}),
-        ("./conf:/conf", MANY | {"restart": "no"}, {"conf/a.ini": b"1"}),
-        ("./src:/src", MANY | {"command": "sh -c 'date >>/src/seen'"}, {}),
-        ("./src:/src", MANY, {"src/app": SQLITE}),
-        ("./src:/src", MANY, {"src/tmp/.gitkeep": b""}),
-        ("./src:/src", MANY, {"src/manage.py": b"1"}),
-        ("./src:/src:ro", MANY, {"src/a.jpg": b"1", "src/b.jpg": b"2"}),
-    ],
-)
-def test_a_folder_that_may_have_data_is_mirrored(app, mount, keys, more):
-    app.describe(mount, **keys)
-    app.write(more)
-    assert role(app.plan()) == "mirror"
-
-
 def test_a_release_becomes_writable_without_its_ro(app):
     app.up()
     app.describe("./src:/src")
@@ -133,17 +107,14 @@ def test_keys_reach_only_the_phones_that_may_run_their_service(app):
     assert filler.placement == web.placement
 
 
-@pytest.mark.parametrize(
-    ("kept", "after"), [({}, "release"), ({"x": KeptBecause.ABSENT}, "mirror")]
-)
-def test_a_mirror_moves_at_its_next_edit_if_this_computer_has_all_of_it(app, kept, after):
-    app.describe(chosen("mirror", "./src", read_only=True))
+@pytest.mark.parametrize("first", ["./src:/src", chosen("mirror", "./src", read_only=True)])
+def test_a_mirror_stays_one_with_ro_and_after_an_edit(app, first):
+    app.describe(first)
     before = app.remember(app.plan())
-    app.receipts.write(before.data_folders[0], Receipt(had={"main.py": ["0"]}, kept=kept))
+    app.receipts.write(before.data_folders[0], Receipt(had={"main.py": ["0"]}))
     app.describe("./src:/src:ro")
-    assert app.plan().services == before.services
     app.write({"src/main.py": b"2"})
-    assert role(app.plan()) == after
+    assert role(app.plan()) == "mirror"
 
 
 def test_files_that_a_computer_never_had_stay_until_it_prunes_them(app, monkeypatch):
@@ -202,13 +173,13 @@ def test_without_the_deployed_files_the_phones_are_asked(app, monkeypatch, unkno
     monkeypatch.setattr(on_phones, "run", lambda *_: listed)
     (folder,) = app.plan().data_folders
     assert folder.is_new
-    (line,) = releases.refusals([folder], {"a": Mock()}, app.receipts, {})
+    (line,) = deployed_folders.refusals([folder], {"a": Mock()}, app.receipts, {})
     assert "such as key (1 in all)" in line
 
 
 @pytest.mark.integration
 def test_git_shows_that_a_large_folder_is_no_data(app):
-    app.describe("./assets:/assets")
+    app.describe("./assets:/media")
     app.write({"assets/a.png": LARGE})
     assert role(app.plan()) == "import"
     app.commit()
@@ -236,13 +207,15 @@ def test_a_docker_that_ignores_subpaths_is_named(app, version, is_refused):
 
 
 def test_a_failed_write_into_a_shared_folder_gets_the_remedy(app):
-    app.describe("./src:/src", **MANY)
+    app.describe(chosen("release", "./src"), **MANY)
     storage = last_deployment.storage_of(app.plan(), "web", {})
     assert ":rw" in read_only_advice(storage, "touch: /src/a: Read-only file system")
 
 
 def test_a_mirror_whose_phone_is_off_does_not_count_as_empty(app):
-    (line,) = releases.refusals(app.plan().data_folders, {}, app.receipts, {"app_dir-src": ["a"]})
+    (line,) = deployed_folders.refusals(
+        app.plan().data_folders, {}, app.receipts, {"app_dir-src": ["a"]}
+    )
     assert "does not answer" in line
 
 
@@ -258,7 +231,7 @@ def test_a_mirror_whose_phone_is_off_does_not_count_as_empty(app):
 def test_a_clone_does_not_leave_a_lost_mirrors_files_in_the_backup(app, monkeypatch, answers, told):
     monkeypatch.setattr(on_phones, "run", Mock(side_effect=["", *answers]))
     folders = app.plan().data_folders
-    lines = releases.refusals(folders, {"a": Mock()}, app.receipts, {}, has_backups=True)
+    lines = deployed_folders.refusals(folders, {"a": Mock()}, app.receipts, {}, has_backups=True)
     assert [told in it for it in lines] == [True] * bool(told)
 
 
@@ -268,13 +241,6 @@ def test_a_volume_that_another_stack_mounts_never_goes_stale(app):
     mirrored = app.plan()
     (line,) = review({"app": released, "other": mirrored}, app.folder.parent).problems
     assert "x-cloudlet-role: mirror" in line
-    spec = {"TaskTemplate": {"ContainerSpec": {"Mounts": [{"Source": "app_dir-src"}]}}}
-    inputs = [{"storage": last_deployment.storage_of(mirrored, "web", {})}, {"spec": spec}]
-    app.last = last_deployment.parse({"type": ROLLOUT, "inputs": it} for it in inputs)
-    app.receipts.write(mirrored.data_folders[0], Receipt(had={"main.py": ["0"]}))
-    app.describe("./src:/src:ro")
-    app.write({"src/main.py": b"2"})
-    assert role(app.plan()) == "mirror"
 
 
 def test_deleting_an_old_version_leaves_that_of_another_computer(app, tmp_path):
@@ -309,7 +275,7 @@ def test_a_role_on_a_missing_folder_gets_one_warning(app, role, read_only):
 def test_a_former_release_does_not_start_without_its_files(app, phone, monkeypatch, lacks):
     def refusals():
         due = [it for it in app.plan().data_folders if it.is_new]
-        return [*releases.refusals(due, {"a": Mock()}, app.receipts, {})]
+        return [*deployed_folders.refusals(due, {"a": Mock()}, app.receipts, {})]
 
     monkeypatch.setattr(on_phones, "run", lambda _, *words: phone.succeeds(*words))
     app.write({"src/key": b"k"})

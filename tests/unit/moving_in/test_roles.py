@@ -25,11 +25,11 @@ def role(spec):
 @pytest.mark.parametrize(
     ("mount", "keys", "files", "expected"),
     [
-        ("./d:/d:ro", {}, {"d/photo": LARGE}, "mirror"),
+        ("./d:/d:ro", {}, {"d/photo": LARGE * 8}, "mirror"),
         ("./d:/d:ro", {}, {"d": LARGE}, "mirror"),
         (".:/app", {"build": "."}, {"photo": LARGE}, "mirror"),
         ("./d:/d", {}, {"d/settings": b"1"}, "mirror"),
-        ("./d:/d", {}, {"d/photo.jpg": LARGE}, "import"),
+        ("./d:/d", {}, {"d/photo.jpg": LARGE}, "mirror"),
         ("./d:/uploads", {}, {"d/0123": LARGE}, "import"),
         ("./d:/d", {}, {"d/index": SQLITE + LARGE}, "import"),
         ("./b/src:/src", {"build": "b"}, {"b/src/a.png": LARGE, "b/src/a.html": b"1"}, "mirror"),
@@ -67,7 +67,7 @@ def test_tidying_an_imported_folder_changes_no_service(app):
 
 @pytest.mark.parametrize("name", ["d/photo", "d"])
 def test_a_large_mirror_restarts_its_service_only_for_an_edit(app, name):
-    app.describe("./d:/d:ro")
+    app.describe(chosen("mirror", "./d", read_only=True))
     app.write({name: LARGE})
     before = app.remember(app.plan()).services
     os.utime(app.folder / name, (5, 5))
@@ -107,7 +107,7 @@ def test_a_wrong_role_is_a_mistake(app, mounts, words):
 def test_only_an_edited_file_is_read_again(app, tmp_path, monkeypatch):
     monkeypatch.setattr(checksums, "SETTLED_NANOSECONDS", 0)
     (tmp_path / ".cloudlet").mkdir()
-    app.describe("./d:/d:ro")
+    app.describe(chosen("mirror", "./d", read_only=True))
     app.write({"d/photo": LARGE, "d/page": b"1"})
     app.plan()
     read, inspect = [], checksums._inspect

@@ -29,7 +29,7 @@ def app(phone, tmp_path, monkeypatch):
 
 @pytest.fixture
 def site(app):
-    app.describe("./d:/d:ro")
+    app.describe(chosen("mirror", "./d", read_only=True))
     app.write(SITE)
     app.up()
     return app
@@ -120,7 +120,7 @@ def test_the_key_changes_the_role_and_the_role_outlasts_the_key(app):
     assert (app.is_equal(), app.set_aside()) == (True, {"index": b"one", "old/page": b"old"})
     app.describe(chosen("import", "./d", read_only=True))
     app.up()
-    app.describe("./d:/d:ro")
+    app.describe("./d:/d")
     app.delete("d/index")
     app.down()
     app.up()
@@ -224,3 +224,16 @@ def test_a_first_up_that_deployed_nothing_decides_no_role(app, monkeypatch):
     app.write({"d/app.db": SQLITE + LARGE})
     app.up()
     assert (app.plan().data_folders[0].role, app.is_equal()) == ("import", True)
+
+
+def test_adding_ro_keeps_what_the_service_has_written(app):
+    app.describe("./d:/d")
+    app.write({"d/users.json": b"1 row", "d/app.conf": b"old"})
+    app.up()
+    written = {"users.json": b"100 rows", "upload": b"new"}
+    write(app.volume(), written)
+    (app.volume() / "users.json").chmod(0o600)
+    app.describe("./d:/d:ro")
+    app.write({"d/app.conf": b"edited"})
+    app.up()
+    assert files_in(app.volume()) == written | {"app.conf": b"edited"}

@@ -74,8 +74,15 @@ def test_a_phone_lists_the_files_of_a_mirror_and_of_the_newest_version(phone):
         ".release/_data/newest",
     ):
         phone.write(f"var/lib/docker/volumes/v{path}", NEW)
-    listed = phone.succeeds("folder_files.sh", "v", "v.release", "missing", "missing.release")
-    assert listed.splitlines() == ["v v:/ ./a b", f"v v.release:/{NEW}/ ./c"]
+    listed = phone.succeeds(
+        "folder_files.sh", "list", "v", "v.release", "missing", "missing.release"
+    )
+    assert listed.splitlines() == [
+        "v v:/ mirror",
+        "v v:/ ./a b",
+        f"v v.release:/{NEW}/ release",
+        f"v v.release:/{NEW}/ ./c",
+    ]
 
 
 def test_a_version_that_a_revert_brings_back_is_the_newest(fill, tmp_path):

@@ -47,9 +47,9 @@ def site(lab, own_stack):
 
 
 class TestFoldersOfAProtectedStack:
-    def test_a_mirror_becomes_a_release_at_its_next_edit(self, lab, site):
+    def test_a_mirror_becomes_a_release_when_its_owner_writes_that_role(self, lab, site):
         site.deploy(b"mirrored", b"saved")
-        site.describe({})
+        site.describe({"x-cloudlet-role": "release"})
         site.deploy(b"released", b"saved")
         assert site.shows() == ["1.0", "released", "saved"]
         assert "_dir-src.release" in in_service(lab, "cat /proc/self/mountinfo", site.name)

@@ -19,8 +19,6 @@ SERVICES = ("posts", "users")
 
 
 class Network:
-    """Its mounts lack ``:ro``, as in most published files."""
-
     def __init__(self, lab, name):
         self.lab, self.name, self.folder = lab, name, lab.folder / name
         self.phones = lab.value("phones")
@@ -35,7 +33,7 @@ class Network:
             "image": "busybox:1",
             "init": True,
             "command": "sh -e /src/main.sh",
-            "volumes": ["./src:/src", "./config:/config", "./keys:/keys"],
+            "volumes": ["./src:/src:ro", "./config:/config:ro", "./keys:/keys:ro"],
         }
         services = {"posts": service | {"deploy": {"replicas": replicas}}, "users": service}
         write(self.folder, {"compose.yaml": yaml.safe_dump({"services": services}).encode()})
