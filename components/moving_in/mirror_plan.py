@@ -204,7 +204,17 @@ class _Planner:
     def _is_outdated(self, path: str) -> bool:
         if not self._comparison.may_differ(path):
             return False
-        return not self._has_same_content(path) or self._comparison.has_other_rights(path)
+        if self._has_same_content(path):
+            return self._comparison.has_other_rights(path)
+        return not self._was_written_before_ro(path)
+
+    def _was_written_before_ro(self, path: str) -> bool:
+        """Returns whether only the volume's file has changed, as when a service wrote it before its
+        mount became read-only. Its other rights are then no reason to replace it."""
+        comparison, file = self._comparison, self._wanted[path]
+        if comparison.is_written or comparison.adopts or file.content.is_sqlite:
+            return False
+        return path in self._actual and comparison.written.get(path) == {file.checksum}
 
     def _has_same_content(self, path: str) -> bool:
         return path in self._actual and self._actual[path].checksum == self._wanted[path].checksum
