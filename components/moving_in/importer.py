@@ -113,7 +113,7 @@ class Importer:
                         _mark(host, it.folder, FolderRole.MIRROR, stops_filler=bool(it.kept))
             except (CloudletError, OSError) as error:
                 return Ruling(warnings=[_failure(folders, error)])
-            return Ruling(warnings=_kept(due))
+            return Ruling(warnings=_kept(mirrors))
 
         with self._mutex:
             found = map_all(bring_to, self._swarm.hosts)

@@ -19,7 +19,16 @@ from components.transfer import on_phone, set_aside
 from components.transfer.entries import PIECE, FileEntry, Tree, first_names, shown
 from components.volumes import replacing
 
-from .mirror_plan import LIST, UNFINISHED, Comparison, MirrorPlan, dump_list, entry_of, parse_list
+from .mirror_plan import (
+    LIST,
+    UNFINISHED,
+    Comparison,
+    MirrorPlan,
+    Obstacle,
+    dump_list,
+    entry_of,
+    parse_list,
+)
 from .source import disk_needed
 from .staging import BATCH_BYTES, BATCH_FILES
 
@@ -46,7 +55,15 @@ class MirrorEdit(TypedDict):
 class MirrorTransfer:
     """One transfer into a volume, whose services may run. Raises CloudletError."""
 
-    def __init__(self, session: Session, folder: DataFolder, files: Files, *, adopts: bool) -> None:
+    def __init__(
+        self,
+        session: Session,
+        folder: DataFolder,
+        files: Files,
+        *,
+        adopts: bool,
+        resets_rights: bool = False,
+    ) -> None:
         self._session, self._folder, self._files = session, folder, files
         self.edit = MirrorEdit(paths=[], set_aside="")
         self._listing = on_phone.listing(session, folder.volume, "")
@@ -62,16 +79,29 @@ class MirrorTransfer:
             is_written=folder.is_written,
             adopts=adopts,
             has_filler=folder.has_filler,
+            resets_rights=resets_rights,
         )
         self._actual = self._contents(self.comparison.suspects())
 
     def plan(self, spared: Collection[str], forced: Collection[str] = ()) -> MirrorPlan:
         return self.comparison.plan(self._actual, spared, forced)
 
+    def obstacles(self, plan: MirrorPlan) -> dict[str, Obstacle]:
+        """Returns why the plan leaves an edit or a deletion out, except for the spared paths."""
+        handled = {*plan.set_aside, *plan.spared}
+        # Such a file leaves the volume's list, and belongs to the service from now on.
+        rewritten = [path for path in self.comparison.dropped() if path not in handled]
+        return {**dict.fromkeys(rewritten, Obstacle.CHANGED), **plan.kept}
+
     def run(
-        self, plan: MirrorPlan, echo: Callable[[str], object], progress: Callable[[int], Counter]
+        self,
+        plan: MirrorPlan,
+        echo: Callable[[str], object],
+        progress: Callable[[int], Counter],
+        phone: str = "",
     ) -> str:
-        """Returns the transfer's fingerprint. ``progress`` gets the number of bytes to send."""
+        """Returns the transfer's fingerprint. ``progress`` gets the number of bytes to send.
+        ``phone`` is set if each phone has its own volume; any other volume may change its phone."""
         volume = self._folder.volume
         # Web servers and caches notice an edit by the file's time.
         sent = {path: entry_of(self._files[path], int(time.time())) for path in plan.sent}
@@ -85,9 +115,7 @@ class MirrorTransfer:
         if plan.set_aside:
             name = set_aside.keep(self._session, self._listing.folder, plan.set_aside, taken)
             self.edit["set_aside"] = name
-            back = hint(
-                "restore", volumes=volume + set_aside.INFIX + name, phone=self._session.host.name
-            )
+            back = hint("restore", volumes=volume + set_aside.INFIX + name, phone=phone)
             echo(
                 f"{volume}: set {first_names(plan.set_aside)} aside for up to {set_aside.DAYS} "
                 f"days; `{back}` puts them back"
@@ -181,9 +209,6 @@ class MirrorTransfer:
                 f"mirrored {shown(self._folder.path)} to {volume} on {self._session.host.name}: "
                 f"{sent} sent ({format_size(size)}), {removed} removed"
             )
-        for why in dict.fromkeys(plan.kept.values()):
-            paths = [path for path in plan.kept if plan.kept[path] == why]
-            yield f"{volume}: kept {first_names(paths)}, because {why}"
 
 
 def _read(content: FileContent, count: Counter) -> Iterator[bytes]:

@@ -74,6 +74,8 @@ class Comparison:
     is_written: bool
     adopts: bool = False
     has_filler: bool = False
+    resets_rights: bool = False
+    """Whether files get their mode and owner even if a service may have chosen others."""
 
     def dropped(self) -> list[str]:
         """Returns the volume's mirrored files and links that the folder lacks."""
@@ -114,7 +116,7 @@ class Comparison:
         file, old = self.wanted[path], self.present[path]
         if file.kind != "file":
             return file.kind == "folder"
-        if self.is_written:
+        if self.is_written and not self.resets_rights:
             return bool(file.mode & ~old.mode & stat.S_IXUSR)
         return (file.mode, file.owner) != (old.permissions, old.owner)
 

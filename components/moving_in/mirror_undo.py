@@ -16,9 +16,11 @@ from components.remote.scripts import run_script
 from components.remote.ssh import Host, Session, connect
 from components.run import shared
 from components.transfer import on_phone, set_aside
+from components.transfer.entries import first_names
 
 from .mirror import MirrorEdit, MirrorTransfer
 from .staging import SCRIPT
+from .unsent_edits import Obstacles, by_obstacle
 
 
 class _Undone:
@@ -46,13 +48,22 @@ def _attempt(volume: str, host: Host | None, edit: MirrorEdit) -> str:
         if host is None:
             raise CloudletError("its phone is out of reach")
         with connect(host) as session:
-            _put_back(session, volume, edit)
+            obstacles = _put_back(session, volume, edit)
     except (CloudletError, OSError, tarfile.TarError) as error:
         return f"{volume} still has its new files: {error}; undo your edit, and run `{hint('up')}`"
+    if obstacles:
+        kept = "; ".join(
+            f"{first_names(paths)}, because {why}" for why, paths in by_obstacle(obstacles).items()
+        )
+        return (
+            f"{volume} still has a part of your edit: it kept {kept}. Correct these files, and "
+            f"run `{hint('up')}`"
+        )
     return f"{volume} has its old code and settings again"
 
 
-def _put_back(session: Session, volume: str, edit: MirrorEdit) -> None:
+def _put_back(session: Session, volume: str, edit: MirrorEdit) -> Obstacles:
+    """Returns the edited files that stay as they are."""
     files = dict(_old_files(session, volume, edit)) if edit["set_aside"] else {}
     owner = on_phone.listing(session, volume, "", 0).tree[""].owner
     above = {"", *(it for path in files for it in parents(path))}
@@ -60,12 +71,15 @@ def _put_back(session: Session, volume: str, edit: MirrorEdit) -> None:
     # The filler has the new files. The next `up` lets it work again.
     run_script(session, SCRIPT, "mark", volume, FolderRole.MIRROR, "yes")
     # As for any writable folder, a file that a service has changed meanwhile stays.
-    transfer = MirrorTransfer(session, DataFolder(volume=volume, path=""), files, adopts=False)
+    transfer = MirrorTransfer(
+        session, DataFolder(volume=volume, path=""), files, adopts=False, resets_rights=True
+    )
     written = transfer.comparison.written
     others = written.keys() - edit["paths"]
     plan = transfer.plan(spared=others)
     plan = replace(plan, written={**plan.written, **{it: written[it] for it in others}})
     transfer.run(plan, lambda _: None, lambda _: lambda _: None)
+    return {path: why for path, why in transfer.obstacles(plan).items() if path not in others}
 
 
 def _old_files(

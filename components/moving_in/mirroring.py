@@ -8,10 +8,10 @@ from functools import cached_property
 from components.compose.data_folders import DataFolder, FolderRole, Versions
 from components.remote.ssh import Session
 
-from . import kept_files, source
+from . import kept_files, source, unsent_edits
 from .kept_files import Kept, KeptBecause, Receipt
 from .mirror import Counter, Files, MirrorEdit, MirrorTransfer, fingerprint
-from .mirror_plan import dump_list
+from .mirror_plan import Obstacle, dump_list
 from .receipts import Receipts
 from .steps import VolumeFacts, VolumeImportState
 
@@ -45,6 +45,7 @@ class Mirror:
         self.folder, self._receipts, self._consent, self._phone = folder, receipts, consent, phone
         self._receipt = receipts.read(folder, phone)
         self._files: Files = folder.list_files() if folder.list_files else {}
+        self._transfer_warnings: list[str] = []
 
     @cached_property
     def _now(self) -> Mapping[str, list[str]]:
@@ -132,10 +133,24 @@ class Mirror:
         versions = dict(had)
         for path, checksums in self._now.items():
             versions[path] = sorted({*checksums, *had.get(path, ())})
-        self._store(Receipt(had=versions, restore=facts.restore, kept=kept))
+        unsent = self._unsent()
+        self._store(Receipt(had=versions, restore=facts.restore, kept=kept, unsent=unsent))
+
+    def _unsent(self) -> dict[str, str]:
+        """Returns the edits that this transfer or an earlier one leaves out, because a service
+        has changed the same file. The volume's list does not show the earlier ones."""
+        last = self._receipt
+        paths = [path for path, why in self._plan.kept.items() if why is Obstacle.CHANGED]
+        decided_anew = {*self._transfer.comparison.suspects(), *self._plan.sent}
+        for path in last.unsent:
+            is_same_edit = path in self._now and self._now[path] == last.had.get(path)
+            if is_same_edit and path not in decided_anew:
+                paths.append(path)
+        return {path: unsent_edits.local_file(self.folder, path) for path in paths}
 
     def run(self, echo: Callable[[str], object], progress: Callable[[int], Counter]) -> MirrorEdit:
-        done, last = self._transfer.run(self._plan, echo, progress), self._receipt
+        done, last = self._transfer.run(self._plan, echo, progress, self._phone), self._receipt
+        self._transfer_warnings = self._warnings_given_once(last.had)
         kept = {path: last.kept[path] for path in self._plan.spared}
         owed = {path: last.had[path] for path, why in kept.items() if why is KeptBecause.MANY}
         removed = {
@@ -147,7 +162,28 @@ class Mirror:
         return self._transfer.edit
 
     def warnings(self) -> list[str]:
-        return [kept_files.warning(self.folder, self.kept)] if self.kept else []
+        """Returns a line for each way in which the volume stays unlike the folder."""
+        lines = [kept_files.warning(self.folder, self.kept)] if self.kept else []
+        unsent = dict.fromkeys(self._receipt.unsent, Obstacle.CHANGED)
+        lines += unsent_edits.of_edits(self.folder, unsent, self._phone)
+        return [*lines, *self._transfer_warnings]
+
+    def _warnings_given_once(self, had: Versions) -> list[str]:
+        """Names what the receipt does not remember, since it may be right that it stays so: a
+        database on the phone soon differs from any on this computer."""
+        edits: dict[str, Obstacle] = {}
+        deletions: dict[str, Obstacle] = {}
+        for path, obstacle in self._transfer.obstacles(self._plan).items():
+            if path in self._receipt.unsent:
+                continue
+            if path in self._files:
+                edits[path] = obstacle
+            elif path in had:
+                deletions[path] = obstacle
+        return [
+            *unsent_edits.of_edits(self.folder, edits, self._phone),
+            *unsent_edits.of_deletions(self.folder, deletions),
+        ]
 
     def _store(self, receipt: Receipt) -> None:
         self._receipts.write(self.folder, receipt, self._phone)

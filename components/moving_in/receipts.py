@@ -35,7 +35,7 @@ class Receipts:
         try:
             found = Receipt(**json.loads(self._file(volume, phone).read_bytes()))
             kept = {path: KeptBecause(why) for path, why in found.kept.items()}
-            return replace(found, had={**found.had}, kept=kept)
+            return replace(found, had={**found.had}, kept=kept, unsent={**found.unsent})
         except (AttributeError, OSError, RecursionError, TypeError, ValueError):
             return Receipt()
 
@@ -47,11 +47,26 @@ class Receipts:
     def write(self, folder: DataFolder, receipt: Receipt, phone: str = "") -> None:
         """Raises OSError."""
         self._folder.mkdir(parents=True, exist_ok=True)
-        text = json.dumps(vars(receipt) | {"origin": self._origin(folder)})
-        atomic_file.write(self._file(folder.volume, phone), text, mode=0o600)
+        self._save(folder.volume, phone, replace(receipt, origin=self._origin(folder)))
+
+    def note_upload(self, volume: str, phone: str, source: Path, target: str) -> None:
+        """Ends the warnings about those unsent edits that `cp` has now copied from ``source`` to
+        the volume's path ``target``. Raises OSError."""
+        for own_phone in ("", phone):
+            receipt = self.of_volume(volume, own_phone)
+            unsent = dict(receipt.unsent)
+            for path, file in receipt.unsent.items():
+                is_in_source = Path(file).resolve().is_relative_to(source.resolve())
+                if is_in_source and Path(path).is_relative_to(target):
+                    del unsent[path]
+            if unsent != receipt.unsent:
+                self._save(volume, own_phone, replace(receipt, unsent=unsent))
 
     def forget(self) -> None:
         shutil.rmtree(self._folder, ignore_errors=True)
+
+    def _save(self, volume: str, phone: str, receipt: Receipt) -> None:
+        atomic_file.write(self._file(volume, phone), json.dumps(vars(receipt)), mode=0o600)
 
     def _file(self, volume: str, phone: str) -> Path:
         return self._folder / f"{volume}@{phone}.json"

@@ -72,7 +72,7 @@ class App(ComposeApp):
                     lab, arguments.parse(words["FROM"], words["TO"]), "", str, yes=True
                 )
             else:
-                unpacking.put_back(lab, words["VOLUMES"], words["PHONE"], str, yes=True)
+                unpacking.put_back(lab, words["VOLUMES"], words.get("PHONE", ""), str, yes=True)
 
     def attempt(self, limit=math.inf, **consent):
         spec, self.said = self.plan(), []

@@ -4,7 +4,7 @@ import math
 import posixpath
 import shutil
 from collections.abc import Callable, Collection, Generator, Iterable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -69,6 +69,14 @@ def copy_files(
             echo=echo,
             yes=yes,
         ).run()
+    if request.is_upload:
+        receipts, source = (
+            Receipts(lab_folder(), lab.stack.name),
+            on_computer.resolved(request.local),
+        )
+        # The copy has succeeded. At worst, `up` repeats its warning.
+        with suppress(OSError):
+            receipts.note_upload(request.volume, found.copy.phone, source, request.path)
 
 
 def only_kept(receipts: Receipts, request: CopyRequest, phone: str) -> tuple[CopyRequest, str]:

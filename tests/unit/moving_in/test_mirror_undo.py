@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from compose_app import LARGE, chosen
+from compose_app import LARGE, SQLITE, chosen
 from mirrored_app import files_in, on_phone
 
 from components.moving_in import importer, last_deployment, mirror_undo
@@ -59,3 +59,34 @@ def test_a_file_whose_mode_alone_has_changed_survives_the_undo(app, read_only):
     app.up()
     undo(app)
     assert files_in(app.volume()) == before
+
+
+def test_a_file_that_the_edit_has_made_unreadable_gets_its_mode_back(app):
+    app.describe(chosen("mirror", "./d", read_only=True))
+    app.write({"d/main.py": b"good"})
+    app.up()
+    (app.folder / "d/main.py").chmod(0o600)
+    app.up()
+    undo(app)
+    assert (app.volume() / "main.py").stat().st_mode & 0o777 == 0o644
+
+
+def test_new_files_that_stay_beside_a_database_are_named(app):
+    app.write({"d/main.py": b"good"})
+    app.up()
+    app.write({"d/broken.conf": b"x", "d/app.db": SQLITE})
+    app.up()
+    line = undo(app)
+    assert "broken.conf" in line
+    assert "main.py" not in line
+    assert "has its old code" not in line
+
+
+@pytest.mark.parametrize("name", ["old.conf", "new.conf"])
+def test_an_edited_file_that_the_service_has_rewritten_since_is_named(app, name):
+    app.write({"d/old.conf": b"good"})
+    app.up()
+    app.write({f"d/{name}": b"typo"})
+    app.up()
+    (app.volume() / name).write_bytes(b"typo, and more")
+    assert f"{name}, because the service has changed it" in undo(app)

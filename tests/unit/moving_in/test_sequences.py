@@ -101,10 +101,10 @@ def test_a_written_mirror_loses_nothing_of_its_service(app):
     before = files_in(app.volume())
     app.write({"d/index": b"two", "d/own": b"2", "d/app.db": SQLITE + b"x", "d/app.db-wal": b"x"})
     app.delete("d/old/page")
-    app.up()
+    warnings = app.up()
     assert files_in(app.volume()) == before | {"index": b"two"}
     assert app.set_aside() == {"index": b"one"}
-    assert "own, because the service has changed it" in "".join(app.said)
+    assert "own, because the service has changed it" in warnings
 
 
 def test_the_key_changes_the_role_and_the_role_outlasts_the_key(app):
