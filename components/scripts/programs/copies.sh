@@ -272,9 +272,18 @@ is_ahead() {
 	[ "$count" -eq 0 ] || [ "$count" -lt "$COPIES" ]
 }
 
+# is_replaced NAME FOLDER: a restore or an undo gives the volume a new folder for its files. `folders` has its inode at
+# the last visit. The origin stays, so data that is behind a backup is still reported.
+is_replaced() { [ -s "$PLACE/folders/$1" ] && [ "$(cat "$PLACE/folders/$1")" != "$(inode_of "$2")" ]; }
+
+inode_of() { stat -c %i "$1/"; }
+
 # may_wait NAME FOLDER: whether no copy is due. Data that the user has just chosen must soon be the newest backup.
 may_wait() {
 	local last
+	if is_replaced "$1" "$2"; then
+		return 1
+	fi
 	last=$(compared "$1" origin)
 	[ -z "$last" ] || [ "$last" = "$(origin_of "$2")" ] || return 1
 	! is_due "$1" || ! has_passed "$EVERY" "$(cat "$PLACE/resting/$1" 2>/dev/null)"
@@ -286,21 +295,24 @@ is_comparison_due() { [ -n "$(compared "$1" unread)" ] && has_passed "$RETRY_SEC
 # visit VOLUME NAME running|idle [due]. For an idle volume that needs no copy, `resting` has the time of that finding.
 visit() {
 	local resting="$PLACE/resting/$2"
-	local folder
+	local folder inode
 	folder=$(folder_of "$1") || return 0
+	inode=$(inode_of "$folder") || true
 	if [ "${4-}" = due ] && may_wait "$2" "$folder"; then
 		if is_comparison_due "$2"; then
 			compare "$2" "$folder"
 		fi
-		return 0
-	fi
-	compare "$2" "$folder"
-	if [ "$3" = running ] || is_ahead "$2" "$folder"; then
-		rm -f "$resting"
-		save "$1" "$2" "$folder"
 	else
-		put_file "$resting" 600 "$(date +%s)" || true
+		compare "$2" "$folder"
+		if [ "$3" = running ] || is_ahead "$2" "$folder"; then
+			rm -f "$resting"
+			save "$1" "$2" "$folder"
+		else
+			put_file "$resting" 600 "$(date +%s)" || true
+		fi
 	fi
+	# On a full disk, put_file ends its shell.
+	(put_file "$PLACE/folders/$2" 600 "$inode") || true
 }
 
 # list_volumes: as in_use, with the word `running`; then the other declared volumes that have files here, with `idle`
