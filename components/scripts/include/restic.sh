@@ -58,14 +58,30 @@ refusal() {
 	esac
 }
 
+# damage MESSAGES: names the file of a damaged snapshot; fails if there is none. restic also "fails to load" a good
+# snapshot when the connection breaks, and nobody must delete that one.
+damage() {
+	local id
+	id=$(printf '%s\n' "$1" | grep -E 'invalid data returned|ciphertext verification failed|too short' |
+		sed -n 's/.*failed to load snapshot \([0-9a-f][0-9a-f]*\).*/\1/p' | head -n 1)
+	[ -n "$id" ] || return 1
+	echo "a copy there is damaged; delete the file snapshots/$id* in that volume's folder there"
+}
+
 # reason STATUS <MESSAGES: why restic failed, in one line
 reason() {
-	local messages words
+	local messages unloaded words
 	messages=$(cat)
 	if [ "$1" -ne "$LOCKED" ] && [ "$1" -ne "$WRONG_PASSWORD" ] && refusal "$messages"; then
 		return
 	fi
-	words=$(printf '%s\n' "$messages" | grep -v '^ *$' | tail -n 2 | tr '\n\t' '  ')
+	# Some commands only warn of a snapshot, and fail for a different reason.
+	unloaded=$(printf '%s\n' "$messages" | grep -v '^Ignoring' | grep 'failed to load snapshot') || true
+	if damage "$unloaded"; then
+		return
+	fi
+	# A stack trace follows the line about a snapshot.
+	words=$(printf '%s\n' "${unloaded:-$messages}" | grep -v '^ *$' | tail -n 2 | tr '\n\t' '  ')
 	case $1:$words in
 	"$LOCKED":*) echo "its copies are locked; the lock of a phone that died ends after 30 minutes" ;;
 	# restic tries a bucket again and again, until its time is over.
@@ -183,7 +199,7 @@ snapshots() {
 	esac
 	# restic skips a snapshot that it cannot load, and ends with 0.
 	case $answer in
-	*Ignoring* | *'could not load snapshots'*) echo "unread a copy there is damaged" ;;
+	*Ignoring* | *'could not load snapshots'*) echo "unread $(damage "$answer" || echo 'a copy there is damaged')" ;;
 	esac
 	printf '%s\n' "$answer" | parse_snapshots "$1" | in_order -r
 }

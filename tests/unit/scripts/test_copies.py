@@ -165,6 +165,10 @@ def test_what_failed_is_reported_and_the_last_copy_counts(
 
 
 RETRIES = "Stat(<config/>) returned error, retrying after 1.2s: Stat: "
+UNLOADED = (
+    "Error loading snapshot 4490fcde: failed to load snapshot 4490fcde: LoadRaw(<snapshot>): "
+)
+GO_STACK = "\nruntime.goexit\n\truntime/asm_amd64.s:1693"
 NO_SESSION = "\nFatal: unable to open repository: unable to start the sftp session, error: EOF"
 
 
@@ -181,6 +185,8 @@ NO_SESSION = "\nFatal: unable to open repository: unable to start the sftp sessi
             "refuses the SSH key of phone-1",
         ),
         (1, f"Host key verification failed.{NO_SESSION}", "its host key has changed"),
+        (1, f"{UNLOADED}invalid data returned{GO_STACK}", "delete the file snapshots/4490fcde*"),
+        (1, f"{UNLOADED}connection lost{GO_STACK}", "the connection broke"),
     ],
 )
 def test_a_server_that_refuses_the_phone_is_reported_with_its_reason(
