@@ -6,6 +6,12 @@ from components.project.hints import hint
 
 # The first and the last affected version, and the bug with its moby issue.
 _FAULTS = (
+    (
+        (0, 0, 0),
+        (26, 0, 99),
+        "ignores a mount's subpath, which needs 26.1, so a service gets a whole volume in place of "
+        "a released folder, a writable or empty mounted file, or a `subpath:`",
+    ),
     ((28, 2, 0), (28, 2, 2), "does not find some services by name (moby#50129)"),
     ((29, 1, 0), (29, 1, 0), "answers no question for a service's name (moby#51614)"),
     (

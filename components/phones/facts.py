@@ -32,7 +32,9 @@ class FactsProvider(Provider):
 
     def create(self, props: _Inputs) -> CreateResult:
         host = Host.from_inputs(props["phone"])
-        return CreateResult(host.name, {**props, "facts": _facts(host)})
+        facts = _facts(host)
+        _warn_of_docker(facts)
+        return CreateResult(host.name, {**props, "facts": facts})
 
     def read(self, id_: str, props: _Outputs) -> ReadResult:
         seen = cached_survey(Host.from_inputs(props["phone"]))
@@ -47,9 +49,7 @@ class FactsProvider(Provider):
         return ReadResult(id_, {**props, "facts": facts})
 
     def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
-        # One line for all phones with this version.
-        if fault := docker_faults.known_fault(_olds["facts"].get("docker_version", "")):
-            echo_once(fault)
+        _warn_of_docker(_olds["facts"])
         return super().diff(_id, _olds, _news)
 
     def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
@@ -72,6 +72,12 @@ class Facts(Resource, module="cloudlet", name="Facts"):
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         super().__init__(FactsProvider(), name, {"phone": phone, "facts": None}, opts)
+
+
+def _warn_of_docker(facts: dict[str, str]) -> None:
+    # One line for all phones with this version.
+    if fault := docker_faults.known_fault(facts.get("docker_version", "")):
+        echo_once(fault)
 
 
 def _facts(host: Host) -> dict[str, str]:

@@ -40,6 +40,8 @@ def test_a_phone_that_is_off_is_as_it_was(monkeypatch: pytest.MonkeyPatch) -> No
 @pytest.mark.parametrize(
     ("version", "fault"),
     [
+        ("25.0.5", "ignores a mount's subpath"),
+        ("26.0.2", "ignores a mount's subpath"),
         ("28.1.1", ""),
         ("28.2.2", "does not find some services by name"),
         ("29.1.0", "answers no question"),
@@ -60,3 +62,9 @@ def test_a_plan_names_a_version_of_docker_with_a_known_fault(
         assert "`make upgrade` installs a newer one" in printed
     else:
         assert printed == ""
+
+
+def test_a_phone_that_joins_with_an_old_docker_is_warned_of_at_once(capsys, monkeypatch):
+    monkeypatch.setattr("components.phones.facts._facts", lambda _: {"docker_version": "25.0.3"})
+    FactsProvider().create({"phone": PHONE})
+    assert "Docker 25.0.3 ignores" in capsys.readouterr().out
