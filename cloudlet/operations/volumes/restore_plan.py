@@ -18,13 +18,13 @@ from components.volumes import advice, copies, inventory
 from components.volumes.decision import DataState, decide
 from components.volumes.locating import Copy, Kind, VolumeScan
 
-from . import doubts, homes, mounted
+from . import backup_dates, doubts, homes, mounted
 
 
 @dataclass(frozen=True, kw_only=True)
 class RestorePlan:
     """Which volumes of a backup to restore. ``places`` pairs each with its target phone; ``left``
-    has a reason for each skipped volume. ``sealed`` lists, as (volume, stack, phone), the volumes
+    has notes, such as why a volume is skipped. ``sealed`` lists, as (volume, stack, phone), those
     that Docker must be kept from mounting, because the restored swarm would otherwise start a
     service on them while they are still empty."""
 
@@ -115,18 +115,25 @@ def with_defining_stacks(backup: Backup) -> Backup:
 
 def plan(lab: DeployedLab, backup: Backup, wanted: str, scan: VolumeScan) -> RestorePlan:
     """Chooses a phone for each of the backup's volumes. The restored swarm starts with only the
-    manager ``backup.phone``. A volume is restored only if the backup has its newest data."""
+    manager ``backup.phone``. A volume is restored only if the backup has its newest data.
+    Raises OperationError if a wrong clock hides which data that is."""
     known = {volume.name: volume.stack for volume in backup.volumes}
     names = mounted.select_volumes(wanted, known) if known else set[str]()
+    single = {volume.name for volume in backup.volumes if not volume.everywhere}
+    dates = backup_dates.deciding([name for name in names if name in single], scan)
+    backup_dates.refuse_future(dates, names)
     places: list[tuple[BackupVolume, str]] = []
     left: list[str] = []
     for volume in backup.volumes:
         if volume.name not in names:
             continue
+        both = dates.get(volume.name)
         if reason := _why_not_restored(volume, scan):
-            left.append(reason)
+            left.append(f"{reason} ({both.describe()})" if both else reason)
         elif phone := target_phone(lab, volume, backup.phone, scan.inventories):
             places.append((volume, phone))
+            if both:
+                left.append(f"{volume.name} gets the file's data ({both.describe()})")
         else:
             left.append(f"{volume.name} is not restored, because no phone that may have it answers")
     if places and lab.configured.backup and lab.configured.backup.addresses:

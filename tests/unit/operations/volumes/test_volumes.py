@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -227,6 +228,27 @@ def test_a_backup_file_gives_way_to_a_newer_scheduled_backup(tmp_path):
     )
     assert not found.places
     assert "is newer" in found.left[0]
+
+
+def beside_scheduled(tmp_path, written, wanted="shop_data"):
+    scheduled = Copy(volume="shop_data", phone="phone-2", kind=Kind.SCHEDULED, written=written)
+    homes = {"shop_data": ["phone-3"]}
+    return planned(tmp_path, scheduled, wanted=wanted, homes=homes, replaced=["phone-3"])
+
+
+@pytest.mark.parametrize(("written", "date"), [(3600, "01:00:00Z"), (9000, "02:30:00Z")])
+def test_a_choice_between_file_and_scheduled_backup_shows_both_dates(tmp_path, written, date):
+    (line,) = beside_scheduled(tmp_path, written).left
+    assert date in line
+    assert line.count("1970-01-01T") == 2
+
+
+@pytest.mark.parametrize(("wanted", "rest"), [("shop_data", "none"), ("shop_data log", "log")])
+def test_a_date_in_the_future_leaves_the_choice_to_the_owner(tmp_path, wanted, rest):
+    tomorrow = int(time.time()) + 86400
+    with pytest.raises(OperationError, match=f"(?s)in the future.*again with VOLUMES={rest},"):
+        beside_scheduled(tmp_path, tomorrow, wanted)
+    assert "shop_data" not in "".join(beside_scheduled(tmp_path, tomorrow, rest).lines())
 
 
 OUTDATED = Copy(volume="shop_data", phone="phone-2", generation=50, written=4000)
