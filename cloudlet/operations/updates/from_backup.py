@@ -15,7 +15,6 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.volumes import volume_files
 from components.images import image_lock, lock_file
-from components.images.lock_file import StackLock
 from components.images.update_record import Stage, Update, Versions
 from components.project.errors import CloudletError
 from components.project.hints import hint
@@ -90,7 +89,8 @@ def lock_versions(
         return
     specs, locks = lock.stacks_of(lab.configured), lock.load(lab.stack, lab.configured)
     for stack in sorted(specs.keys() & {*stacks}):
-        own = StackLock(images=locks.own(stack).images)
+        # The records of updates name copies in the lost lab.
+        own = replace(locks.own(stack), update=None, last_update=None, undone=0)
         images = {f"{stack}_{key}": it.image for key, it in specs[stack].services.items()}
         saved = Update(stage=Stage.DONE, began=0, old=versions_in(backup, stack), new={})
         versions = renames.followed(saved, images).old

@@ -8,6 +8,7 @@ import pytest
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.updates import from_backup
 from components import compose
+from components.images.lock_file import LockFile, StackLock
 
 OLD = f"web:1.0@sha256:{'a' * 64}"
 _TYPE = "pulumi-python:dynamic/cloudlet:"
@@ -47,3 +48,10 @@ def test_a_different_image_is_named_and_the_next_up_can_get_the_old_one(tmp_path
 @pytest.mark.parametrize("image", ["web:1.0", OLD])
 def test_the_same_image_is_not_mentioned(tmp_path, monkeypatch, image):
     assert offer(lab_with(image, tmp_path, monkeypatch)) == []
+
+
+def test_pinning_the_backups_images_keeps_the_time_of_the_last_rebuild(tmp_path, monkeypatch):
+    lab, rebuilt = lab_with("web:2.0", tmp_path, monkeypatch), {"wiki_worker": 1000}
+    lock.save(lab.stack, lab.configured, LockFile().with_own("wiki", StackLock(rebuilt=rebuilt)))
+    from_backup.lock_versions(lab, BACKUP, ["wiki"], lambda _line: None)
+    assert lock.load(lab.stack, lab.configured).rebuilt == rebuilt
