@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterable, Iterator
 
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.volumes import mounted
+from components.compose.data_folders import is_release
 from components.compose.identifiers import LEAVES_VOLUME_LABEL
 from components.compose.storage import leaves_volume
 from components.compose.system_paths import is_system
@@ -54,6 +55,9 @@ def describe(
     }
     for copy in copies:
         if copy.is_empty or copy.volume in (_REGISTRY, *remote):
+            continue
+        if is_release(copy.volume):
+            # Pulumi's state has a released folder's files.
             continue
         if copy.name:
             lines.add(f"the set-aside copy {copy.name} on {copy.phone}")

@@ -22,3 +22,10 @@ def test_an_unnamed_volume_is_harmless_only_if_its_service_says_so(name, verdict
     copy = Copy(volume="a" * 64, phone="phone-1", users=frozenset({f"shop_{name}"}))
     (line,) = left_out.describe([user], [copy], ())
     assert verdict in line
+
+
+def test_the_versions_of_a_released_folder_are_not_listed_as_forgotten_data():
+    copies = [Copy(volume=name, phone="a") for name in ("app_dir-src.release", "app_dir-src")]
+    assert left_out.describe([], copies, ()) == [
+        "the volume app_dir-src on a, which no stack names"
+    ]
