@@ -1,5 +1,6 @@
 """`make test-long`, `test-soak` and `test-release`: runs the suite's parts that have no result for
 the present source, and prints a table. A part that is named runs even if it has a result.
+With a time budget, the parts that passed longest ago come first.
 """
 
 from __future__ import annotations
@@ -16,11 +17,13 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
+from xml.etree import ElementTree
 
 from cloudlet.toolchain.tables import table
-from tests import promises
+from tests import last_passes, promises
 from tests.parts import (
     ALONE,
+    LAST_PASSES,
     SOAK,
     UNIT,
     UNIT_TESTS,
@@ -51,6 +54,7 @@ class Result:
 class Job:
     part: str
     source: str
+    commit: str
     began: float
     process: subprocess.Popen[bytes]
 
@@ -77,8 +81,8 @@ class Suite:
     def command(self, part: str) -> list[str]:
         if part == UNIT:
             return shlex.split(self.unit_command)
-        marks = ["-m", "promise"] if self.is_release else []
-        return [sys.executable, "-m", "pytest", "-v", *marks, str(folders()[part])]
+        options = ["-m", "promise"] if self.is_release else [f"--junitxml={_report(part)}"]
+        return [sys.executable, "-m", "pytest", "-v", *options, str(folders()[part])]
 
     def in_order(self, chosen: Sequence[str]) -> list[str]:
         """The release suite keeps both labs busy: it begins with the parts that run alone, and ends
@@ -105,6 +109,7 @@ class Suite:
 
 def start(suite: Suite, part: str, lab: str) -> Job:
     source, began = sources()[part], time.monotonic()
+    commit = last_passes.tested_commit()
     environment = dict(os.environ)
     # A recorded result must come from a new lab.
     environment.pop("CLOUDLET_KEEP_LAB", None)
@@ -112,7 +117,7 @@ def start(suite: Suite, part: str, lab: str) -> Job:
         environment["CLOUDLET_FUZZ"] = environment.get("CLOUDLET_FUZZ") or "1000"
     if not suite.is_release:
         process = subprocess.Popen(suite.command(part), env=environment)
-        return Job(part=part, source=source, began=began, process=process)
+        return Job(part=part, source=source, commit=commit, began=began, process=process)
     if part != UNIT:
         environment["CLOUDLET_TEST_LAB"] = lab
     if part not in ALONE:
@@ -122,7 +127,7 @@ def start(suite: Suite, part: str, lab: str) -> Job:
     with (LOGS / f"{part}.log").open("wb") as log:
         print(f"{part}: started, see {log.name}", flush=True)
         process = subprocess.Popen(suite.command(part), env=environment, stdout=log, stderr=log)
-    return Job(part=part, source=source, began=began, process=process)
+    return Job(part=part, source=source, commit=commit, began=began, process=process)
 
 
 def finish(suite: Suite, job: Job) -> bool:
@@ -149,7 +154,31 @@ def finish(suite: Suite, job: Job) -> bool:
     text = json.dumps({name: asdict(it) for name, it in results.items()}, indent=1)
     fresh.write_text(text, encoding="utf-8")
     fresh.replace(suite.record)
+    # The release suite runs only some tests of a part.
+    if passed and not suite.is_release:
+        if reason := _why_no_proof(job):
+            print(f"{part}: {LAST_PASSES} stays as it is, because {reason}", flush=True)
+        else:
+            last_passes.record(part, job.commit, seconds)
     return passed
+
+
+def _why_no_proof(job: Job) -> str:
+    """Why a successful job does not prove that its part passes on a commit; empty if it does."""
+    if not job.commit:
+        return "the source has uncommitted changes"
+    if os.environ.get("PYTEST_ADDOPTS"):
+        return "PYTEST_ADDOPTS may have left out tests"
+    if _report(job.part).exists():
+        cases = ElementTree.parse(_report(job.part)).iter("testcase")
+        if all(case.find("skipped") is not None for case in cases):
+            return "all tests were skipped"
+    return ""
+
+
+def _report(part: str) -> Path:
+    # Absolute, because pytest moves to a copy of a used clone.
+    return Path(f".cloudlet/test-long/{part}.xml").absolute()
 
 
 def run(suite: Suite, chosen: Sequence[str]) -> bool:
@@ -179,6 +208,22 @@ def run(suite: Suite, chosen: Sequence[str]) -> bool:
         for lab in sorted(left_running):
             down = [sys.executable, "-m", "cloudlet", "lab", "--name", lab, "down"]
             passed.append(subprocess.call(down) == 0)
+    return all(passed)
+
+
+def run_within(suite: Suite, chosen: Sequence[str], minutes: int) -> bool:
+    """Runs the parts that passed longest ago, and returns whether all of them passed. Leaves out a
+    part whose last duration exceeds the remaining time, but interrupts none."""
+    deadline = time.monotonic() + minutes * 60
+    durations = {part: last.seconds for part, last in last_passes.read().items()}
+    passed: list[bool] = []
+    for part in last_passes.oldest_first(chosen):
+        fits = time.monotonic() + durations.get(part, 0) < deadline
+        # Otherwise a part that takes longer than the whole budget would never run.
+        is_first = not passed
+        if fits or is_first:
+            passed.append(run(suite, [part]))
+    print(f"{len(passed)} of {len(chosen)} parts ran with MINUTES={minutes}.", flush=True)
     return all(passed)
 
 
@@ -230,10 +275,11 @@ def _not_in_suite(suite: Suite, name: str) -> str:
 
 def main(arguments: Sequence[str]) -> int:
     """Fails if a named part failed. Without names, fails unless every part has passed and, in the
-    release suite, every promise has a test."""
+    release suite, every promise has a test. A part that a budget leaves out is no failure."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--suite", choices=("long", "soak", RELEASE), default="long")
     parser.add_argument("--unit", required=True, help="the command that runs the unit tests")
+    parser.add_argument("--minutes", type=int, help="the time budget")
     parser.add_argument("parts", nargs="*")
     given = parser.parse_args(arguments)
     suite = Suite(name=given.suite, unit_command=given.unit)
@@ -248,14 +294,16 @@ def main(arguments: Sequence[str]) -> int:
     known = suite.current()
     try:
         chosen = named if given.parts else [part for part in own if part not in known]
-        passed = run(suite, [*dict.fromkeys(chosen)])
+        chosen = [*dict.fromkeys(chosen)]
+        passed = run_within(suite, chosen, given.minutes) if given.minutes else run(suite, chosen)
     except KeyboardInterrupt:
         return 130
     finally:
         known = suite.current()
         print("", *summary(suite, known), sep="\n")
     if not given.parts:
-        passed = passed and all(part in known and known[part].passed for part in own)
+        due = [part for part in own if part in known] if given.minutes else own
+        passed = passed and all(part in known and known[part].passed for part in due)
         passed = passed and not (suite.is_release and unproved())
     return 0 if passed else 1
 

@@ -21,6 +21,10 @@ LAB_TESTS = Path("tests/lab")
 SIMULATION = Path("tests/simulation")
 UNIT_TESTS = Path("tests/unit")
 UNIT = "unit"
+LAST_PASSES = Path("tests/last_passes.txt")
+# For `git ls-files`. Some parts write a lab here while others run. No test sees a lab that it has
+# not written.
+OF_LABS = ("--exclude=/Pulumi.*.yaml", "--exclude=/stacks", "--exclude=/apps")
 # Series and campaigns.
 SOAK = (
     "campaign",
@@ -170,14 +174,13 @@ def _owner(file: Path) -> str | None:
 
 def sources() -> dict[str, str]:
     """For each part, a digest of the files that it depends on, also of uncommitted ones."""
-    command = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
-    # Some parts write a lab here while others run. No test sees a lab that it has not written.
-    command += ["--exclude=/Pulumi.*.yaml", "--exclude=/stacks", "--exclude=/apps"]
+    command = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", *OF_LABS]
     names = os.fsdecode(subprocess.check_output(command)).split("\0")
     digests = {part: hashlib.sha256() for part in parts()}
     readers = [part for part in digests if reads_docs(part)]
     for name in sorted(set(names)):
-        if not (file := Path(name)).is_file():
+        file = Path(name)
+        if file == LAST_PASSES or not file.is_file():
             continue
         content = hashlib.sha256(file.read_bytes()).hexdigest()
         line = os.fsencode(f"{name} {file.stat().st_mode & 0o100} {content}\n")

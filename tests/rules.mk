@@ -98,8 +98,8 @@ MARKS := not slow
 test-lab: ready-packages ready #@ the real Pulumi engine against simulated phones; MARKS=ci runs CI's labs
 	@$(PYTEST) -v -m "$(MARKS)" $(SIDE_BY_SIDE) tests/lab
 
-test-long: ready-tests #@ all tests, slow ones included; PART=power runs one part, PART=phones/ a subject
-	@exec $(PYTHON) -m tests.long_run --unit '$(UNIT_TESTS)' $(PART)
+test-long: ready-tests #@ all tests, slow ones included; PART=power runs one part, PART=phones/ a subject; MINUTES=60 is a time budget
+	@exec $(PYTHON) -m tests.long_run --unit '$(UNIT_TESTS)' $(if $(MINUTES),--minutes $(MINUTES)) $(PART)
 
 test-release: ready-tests #@ the fast tests, and the labs that prove cloudlet's promises, two at a time
 	@exec $(PYTHON) -m tests.long_run --suite release --unit '$(UNIT_TESTS) $(FAST_OR_PROMISE)' $(PART)

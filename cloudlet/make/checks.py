@@ -6,6 +6,7 @@ it. Either mistake could target all volumes, all phones or the wrong lab.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from fnmatch import fnmatchcase
 from pathlib import Path
@@ -28,12 +29,13 @@ _MIX_UPS: Final[Mapping[str, Mapping[str, str]]] = {
     "backup": {"VOLUMES": "VOLUME APP"},
     "restore": {"VOLUMES": "VOLUME APP", "PHONE": "PHONES"},
     "bench": {"PHONES": "PHONE"},
+    "test-long": {"MINUTES": "TIME BUDGET"},
 }
 # The variables of the targets in tests/rules.mk, which run no command of cloudlet.
 _DEVELOPMENT_TARGETS: Final = {
     "bench": ("PHONES", "RUNS"),
     "test-lab": ("MARKS",),
-    "test-long": ("PART",),
+    "test-long": ("PART", "MINUTES"),
     "test-release": ("PART",),
     "test-soak": ("PART",),
 }
@@ -158,12 +160,15 @@ def _variables_of(target: str) -> list[str]:
 
 
 def _check_test_selection(target: str, make: MakeCall) -> None:
-    """Refuses a test filter (PART or MARKS) that would be ignored: the wrong tests take hours."""
+    """Refuses a test filter that would be ignored, because the wrong tests take hours."""
     suites = ("test-long", "test-release", "test-soak")
-    for name, owners in (("PART", suites), ("MARKS", ("test-lab",))):
+    for name, owners in (("PART", suites), ("MARKS", ("test-lab",)), ("MINUTES", ("test-long",))):
         if name in make.given and not {*owners} & {*make.goals}:
             right = f"make {owners[0]} {name}={make.value(name)}"
             raise UsageError(f"{name} is only for {', '.join(owners)}; write `{right}`")
+    minutes = make.value("MINUTES")
+    if target == "test-long" and minutes and not re.fullmatch("[1-9][0-9]{0,5}", minutes):
+        raise UsageError(f"MINUTES={minutes} is no time budget; write a whole number, such as 60")
     if target not in suites:
         return
     folders = {file.parent for file in Path("tests/lab").glob("*/*/test_*.py")}

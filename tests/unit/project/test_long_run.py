@@ -8,11 +8,13 @@ import shutil
 import signal
 import subprocess
 import sys
+import time
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
-from tests import long_run, parts, promises
+from tests import last_passes, long_run, parts, promises
 
 ROOT = Path(__file__).parents[3]
 # The values of PART in f74ab27, which has those of all earlier releases.
@@ -57,6 +59,7 @@ def run(tmp_path, monkeypatch, capsys):
         (tmp_path / name).write_text(text)
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(parts, "MOVED", {})
+    monkeypatch.delenv("PYTEST_ADDOPTS", raising=False)
     subprocess.run(["git", "init", "-q"], check=True)
     python = tmp_path / ".cloudlet/python"
     python.chmod(0o755)
@@ -324,3 +327,82 @@ def test_make_hands_on_the_parts_and_the_command_for_unit_tests(tmp_path):
     assert re.fullmatch(
         r"-m,tests\.long_run,--unit,.* -m pytest .*tests/unit,swarm,unit,names,names/,", words
     )
+
+
+def commit(year=2020):
+    """Commits a new version of the code, and returns its id."""
+    Path("code.py").write_text(str(year))
+    git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.org"]
+    environment = os.environ | {"GIT_COMMITTER_DATE": f"{year}-01-01T00:00:00Z"}
+    for command in (["add", "."], ["commit", "-qm", "edit"]):
+        subprocess.run([*git, *command], env=environment, check=True)
+    return subprocess.check_output(["git", "rev-parse", "HEAD"], text=True)[:12]
+
+
+@pytest.mark.integration
+def test_each_part_keeps_the_commit_on_which_it_last_passed(run):
+    first = commit(2020)
+    assert run()[:2] == (0, ALL)
+    second = commit(2021)
+    Path(".cloudlet/on-power").write_text("exit 1")
+    assert run()[:2] == (1, ALL)
+    commits = {part: last.commit for part, last in last_passes.read().items()}
+    assert commits == dict.fromkeys(ALL, second) | {"power": first}
+
+
+@pytest.mark.parametrize("edited", ["code.py", "new.py"])
+@pytest.mark.integration
+def test_a_pass_of_uncommitted_code_is_no_pass_of_a_commit(run, edited):
+    commit()
+    Path(edited).write_text("new")
+    assert (run("power")[0], last_passes.read()) == (0, {})
+
+
+@pytest.mark.integration
+def test_a_pass_of_only_some_tests_is_no_pass_of_their_part(run, release, monkeypatch):
+    commit()
+    assert release("power")[0] == 0
+    monkeypatch.setenv("PYTEST_ADDOPTS", "-k one")
+    assert (run("power")[0], last_passes.read()) == (0, {})
+
+
+@pytest.mark.parametrize(("body", "recorded"), [("pytest.skip()", []), ("pass", ["power"])])
+@pytest.mark.integration
+def test_a_part_whose_tests_were_all_skipped_has_not_passed(run, body, recorded):
+    Path("tests/lab/swarm/power/test_it.py").write_text(f"import pytest\ndef test(): {body}")
+    Path(".cloudlet/on-power").write_text(
+        f'PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 "{sys.prefix}/bin/python" -B "$@"'
+    )
+    commit()
+    assert (run("power")[0], [*last_passes.read()]) == (0, recorded)
+
+
+@pytest.mark.parametrize(
+    ("minutes", "expected"),
+    [
+        (100, ["power", "swarm", "unit", "manual"]),
+        (35, ["power", "swarm", "manual"]),
+        (15, ["power"]),
+    ],
+)
+@pytest.mark.integration
+def test_a_budget_goes_to_the_parts_that_passed_longest_ago(run, monkeypatch, minutes, expected):
+    def ten_minutes_for_each_part():
+        return 600 * len(Path(".cloudlet/ran").read_text().split())
+
+    clock = SimpleNamespace(monotonic=ten_minutes_for_each_part, sleep=time.sleep)
+    monkeypatch.setattr(long_run, "time", clock)
+    for part, year, seconds in (("swarm", 2020, 600), ("unit", 2021, 3000), ("manual", 2022, 600)):
+        last_passes.record(part, commit(year), seconds)
+    assert run(f"--minutes={minutes}")[:2] == (0, expected)
+
+
+@pytest.mark.integration
+def test_small_budgets_reach_every_part_in_turn_and_hide_no_failure(run):
+    old = commit(2020)
+    for part in ALL:
+        last_passes.record(part, old, 3000)
+    commit(2021)
+    Path(".cloudlet/on-power").write_text("exit 1")
+    runs = [run("--minutes=1")[:2] for _ in ALL]
+    assert runs == [(0, ["unit"]), (0, ["manual"]), (1, ["power"]), (1, ["swarm"])]

@@ -1,0 +1,66 @@
+"""Reads and writes the committed record of each part's last passing commit and duration."""
+
+from __future__ import annotations
+
+import subprocess
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from components.project import atomic_file
+from tests.parts import LAST_PASSES, OF_LABS, parts
+
+_HEADER = (
+    "# The last pass of each part of `make test-long`, which writes this file: PART COMMIT SECONDS"
+)
+
+
+class LastPass(NamedTuple):
+    commit: str
+    seconds: int
+
+
+def read() -> dict[str, LastPass]:
+    """Skips each line that is no record, such as the marker of a merge conflict."""
+    lines = LAST_PASSES.read_text("utf-8").splitlines() if LAST_PASSES.exists() else []
+    passes: dict[str, LastPass] = {}
+    for line in lines:
+        match line.split():
+            case [part, commit, seconds] if commit.isalnum() and seconds.isdecimal():
+                passes[part] = LastPass(commit, int(seconds))
+    return passes
+
+
+def record(part: str, commit: str, seconds: float) -> None:
+    """Replaces the part's line, and drops the lines of parts that no longer exist."""
+    passes = read() | {part: LastPass(commit, round(seconds))}
+    names = sorted(name for name in parts() if name in passes)
+    lines = [f"{name} {passes[name].commit} {passes[name].seconds}" for name in names]
+    atomic_file.write(LAST_PASSES, "\n".join([_HEADER, *lines, ""]))
+
+
+def tested_commit() -> str:
+    """The commit that a test would run now; empty if the source has uncommitted changes."""
+    edited = _git("diff", "--name-only", "HEAD", "--")
+    added = _git("ls-files", "--others", "--exclude-standard", *OF_LABS)
+    if any(name != str(LAST_PASSES) for name in (*edited.splitlines(), *added.splitlines())):
+        return ""
+    return _git("rev-parse", "--verify", "--short=12", "HEAD")
+
+
+def oldest_first(names: Sequence[str]) -> list[str]:
+    """Sorts parts by the date of their last passing commit. Those without one come first, as do
+    those whose commit this clone lacks."""
+    passes = read()
+
+    def date(part: str) -> int:
+        if part not in passes:
+            return 0
+        log = ("log", "-1", "--no-show-signature", "--format=%ct")
+        return int(_git(*log, passes[part].commit, "--") or 0)
+
+    return sorted(names, key=date)
+
+
+def _git(*words: str) -> str:
+    done = subprocess.run(["git", *words], capture_output=True, text=True, check=False)
+    return done.stdout.strip()
