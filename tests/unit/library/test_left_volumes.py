@@ -50,6 +50,14 @@ def test_a_volume_that_a_service_still_mounts_is_not_named(preview, mode):
     assert preview(lambda: stack(text, "shop")) == []
 
 
+def test_a_stack_with_a_mistake_does_not_count_as_removed(preview):
+    def program():
+        with pytest.raises(pulumi.RunError):
+            stack("services: [", "shop")
+
+    assert preview(program) == []
+
+
 def test_cloudlets_own_plan_gets_no_second_line(preview, monkeypatch):
     monkeypatch.setenv(run_options.VARIABLE, '{"for_plan": true}')
     assert preview(swarm) == []
