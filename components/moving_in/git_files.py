@@ -19,7 +19,10 @@ def ignored(path: Path) -> frozenset[str]:
 
 def is_ignored(path: Path) -> bool | None:
     """Returns whether git ignores the path; ``None`` if git cannot tell."""
-    status, _ = _git(path.parent, "check-ignore", "--quiet", "--no-index", "--", f"./{path.name}")
+    # A clone lacks a folder that has only ignored files.
+    folder = next((above for above in path.parents if os.path.isdir(above)), path.parent)  # noqa: PTH112  never raises
+    inner = f"./{path.relative_to(folder)}"
+    status, _ = _git(folder, "check-ignore", "--quiet", "--no-index", "--", inner)
     return {0: True, 1: False}.get(status)
 
 

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 
 from components.compose.data_folders import DataFolder, FolderRole, Versions
+from components.compose.translation.bytecode import is_bytecode
 from components.remote.ssh import Session
 
 from . import kept_files, source, unsent_edits
@@ -178,7 +179,7 @@ class Mirror:
                 continue
             if path in self._files:
                 edits[path] = obstacle
-            elif path in had:
+            elif path in had and not is_bytecode(path):
                 deletions[path] = obstacle
         return [
             *unsent_edits.of_edits(self.folder, edits, self._phone),

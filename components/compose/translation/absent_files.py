@@ -6,6 +6,7 @@ from collections.abc import Collection, Mapping
 from components.compose.data_folders import KnownFolder, MirroredFile, Versions, link_checksum
 from components.project.relative_paths import parents
 
+from . import bytecode
 from .disk import Disk, DiskEntry
 
 MAX_UNASKED_FILES = 10
@@ -22,6 +23,7 @@ def to_keep(
     """Returns the absent files whose ``deployed`` checksum this computer never ``had``, and those
     that it has deleted, if they are so many that it needs consent. ``sizes`` has all absent files,
     and ``files`` the folder's own."""
+    sizes = {name: size for name, size in sizes.items() if not bytecode.is_bytecode(name)}
     deleted = {it for it in sizes if {*deployed.get(it, ())} & {*had.get(it, ())}}
     added = {it.checksum for name, it in files.items() if name not in deployed}
     # A renamed file is no loss.
@@ -34,16 +36,23 @@ def of_release(
     disk: Disk, path: str, files: Mapping[str, MirroredFile], deployed: Files, known: KnownFolder
 ) -> tuple[Files, Versions]:
     """Returns the entries that a new version takes over, and the files that the user has deleted.
-    A file that git's history has counts as deleted on every computer."""
+    A file that git's history has counts as deleted on every computer, unless git ignores it."""
     listed = {name: [_checksum(it)] for name, it in deployed.items() if it.kind != "folder"}
-    gone = listed.keys() - files.keys()
+    gone = {name for name in listed if name not in files and not bytecode.is_bytecode(name)}
     in_git = disk.committed(path) if gone else ()
-    sizes = {
-        name: deployed[name].size
-        for name in gone
-        if not known.is_pruned and (name, _git_id(deployed[name])) not in in_git
-        if all(files[above].kind == "folder" for above in parents(name) & files.keys())
-    }
+
+    def may_stay(name: str) -> bool:
+        if known.is_pruned:
+            return False
+        if any(files[above].kind != "folder" for above in parents(name) if above in files):
+            # A file has taken the place of its folder.
+            return False
+        if (name, _git_id(deployed[name])) in in_git:
+            # People take a file with a password out of git, and go on using it.
+            return disk.is_ignored(f"{path}/{name}")
+        return True
+
+    sizes = {name: deployed[name].size for name in gone if may_stay(name)}
     foreign, many = to_keep(sizes, listed, files, known.had)
     kept = foreign if known.may_remove_many else foreign | many
     names = kept.union(*map(parents, kept)) & deployed.keys()

@@ -25,7 +25,7 @@ from components.compose.identifiers import LONGEST_UNPINNED_CONTENT
 from components.compose.model import Placement, Service, with_defaults
 from components.compose.yaml_text import Value
 
-from . import absent_files, filler, mirrored, role_advice
+from . import absent_files, bytecode, filler, mirrored, role_advice
 from .absent_files import Files
 from .disk import Disk, DiskEntry
 from .draft import Draft
@@ -60,7 +60,12 @@ class Release:
     @cached_property
     def entries(self) -> Files:
         top = self.top if self.facts.has_files else None
-        return {**self.files, ".": top} if top and top.sent_mode != top.usual_mode else self.files
+        files = self._sent_files
+        return {**files, ".": top} if top and top.sent_mode != top.usual_mode else files
+
+    @cached_property
+    def _sent_files(self) -> Files:
+        return bytecode.without(self.files)
 
     def mount(self) -> bool:
         """Mounts a version of the folder. Returns false if the folder must be a mirror instead.
@@ -71,7 +76,7 @@ class Release:
         has_lost_ro = facts.is_written and not facts.known.is_written
         if self.is_writable or (has_lost_ro and not facts.chosen):
             return False
-        if len(self.files) <= MAX_FILES:
+        if len(self._sent_files) <= MAX_FILES:
             with suppress(UnfitError):
                 self._add()
                 return True
@@ -87,7 +92,7 @@ class Release:
 
     def is_possible(self) -> bool:
         """Returns whether the owner could write the role release for this folder."""
-        if self.is_writable or not self.facts.has_files or len(self.files) > MAX_FILES:
+        if self.is_writable or not self.facts.has_files or len(self._sent_files) > MAX_FILES:
             return False
         # Packing a large mirror at each `up`, only for advice, would take too long.
         size = sum(file.size for file in self.files.values())
@@ -116,7 +121,7 @@ class Release:
         )
 
     def _list_files(self) -> Mapping[str, MirroredFile]:
-        whole = {**self.files, **({".": self.top} if self.top else {})}
+        whole = {**self._sent_files, **({".": self.top} if self.top else {})}
         # The mirror's name finds its cached checksums.
         folder = replace(self._folder, volume=f"{self.draft.stack}_{self.key}")
         return mirrored.describe(self.disk, folder, whole.copy, filler.owner(self._users))
@@ -133,6 +138,16 @@ class Release:
         rights = [filler.owner(self._users), *sorted(mirrored.of_root(entries, is_for_root=False))]
         return archive, filler.mark_of(self.key, gzip.decompress(archive) + ascii(rights).encode())
 
+    def _deployed_with_bytecode(self, entries: Files) -> bytes:
+        """Returns the deployed archive, if it differs from ``entries`` only by bytecode."""
+        for files in (self.files, unpack(self.facts.known.archive())):
+            if compiled := bytecode.among(files):
+                with suppress(PackError):
+                    archive, mark = self._packed({**compiled, **entries})
+                    if mark == self._folder.last_mark:
+                        return archive
+        return b""
+
     def _add(self) -> None:
         """Raises UnfitError, before it changes the draft."""
         draft, folder, place = self.draft, self._folder, self.uses[0].place
@@ -144,6 +159,8 @@ class Release:
         elif not folder.has_files:
             # The filler fails on a phone that lacks this version.
             archive, mark = b"", folder.last_mark
+        if is_edited and (deployed := self._deployed_with_bytecode({**kept, **self.entries})):
+            archive, mark, is_edited = deployed, folder.last_mark, False
         self._add_filler(archive, mark)
         volume = self.key + RELEASE_SUFFIX
         draft.add("volumes", volume, node_like(place, None))
