@@ -201,7 +201,7 @@ def _why_skipped(volume: BackupVolume) -> str:
     line = f"{volume.name} is not restored, because {volume.phone} does not answer; switch it on"
     if volume.everywhere:
         return line
-    return f"{line}. If it is permanently lost, remove it from the lab's file"
+    return f"{line}. If it is permanently lost, remove it from {lab_source()}"
 
 
 def _places_after(move: Move, backup: Backup, names: Collection[str]) -> list[_Place]:
