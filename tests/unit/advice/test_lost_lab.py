@@ -4,6 +4,7 @@ Of `adopt`, `docker swarm leave` and the start of a swarm, only the effects are 
 """
 
 import copy
+import time
 from pkgutil import resolve_name
 from types import SimpleNamespace
 
@@ -12,6 +13,7 @@ import pytest
 from cloudlet.operations.backup import inspection, lost_lab, restore
 from cloudlet.operations.backup.inspection import inspect_lab
 from cloudlet.operations.swarm import recover
+from cloudlet.operations.volumes import restore_plan
 from tests.advised import advised, arguments
 from tests.unit.scripted_lab import IMAGE
 
@@ -102,3 +104,24 @@ def test_a_swarm_without_a_quorum_is_recovered_with_its_newer_rows(lab, lost, mo
     )
     lab.follow(lab.follow(lab.refuses(lost.line), "To keep this swarm, run ``"), "on and run ``")
     assert (lab.serves(), lab.all_rows()) == (("b", 8), [8])
+
+
+def test_the_file_can_be_chosen_over_a_scheduled_backup_from_the_future(lab, request, monkeypatch):
+    phone = lab.machines["b"].fake
+    phone.program("date", f"echo {int(time.time()) + 86400}")
+    phone.succeeds("programs/copies.sh", "now")
+    phone.place_of("date").unlink()
+    lab.has_backups = True
+    lab.add_rows(3)
+    line = request.getfixturevalue("lost").line
+    # The phones have their backup settings already.
+    monkeypatch.setattr(restore_plan, "backup_args", lambda *_: dict.fromkeys(lab.machines))
+    monkeypatch.setattr(restore_plan.copies, "install", lambda *_: None)
+    refusal = lab.refuses(line)
+    assert "again with VOLUMES=none," in refusal
+    lab.type(f"{line} VOLUMES=none")
+    lab.follow(lab.refuses("make up"), "`` restores the scheduled backup")
+    assert lab.serves() == ("b", 5)
+    monkeypatch.setattr(restore, "inspect_lab", lambda *_: SimpleNamespace(alive=True, known=1))
+    lab.follow(refusal, "run `` after that", file=lab.folder / "my backup")
+    assert lab.serves() == ("b", 8)
