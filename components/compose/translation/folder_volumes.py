@@ -5,7 +5,7 @@ import hashlib
 import posixpath
 import re
 import stat
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache, partial
@@ -20,11 +20,10 @@ from components.compose.data_folders import (
     KnownFolder,
 )
 from components.compose.files import LARGEST
-from components.compose.sections import IMPORT
-from components.compose.system_paths import is_missing_below_run, looks_like_file
+from components.compose.system_paths import looks_like_file
 from components.compose.yaml_text import Value
-from components.project.hints import copy_hint
 
+from . import folder_differences as differences
 from . import mirrored
 from .disk import Disk, DiskEntry, is_local, normalize_path
 from .draft import Draft
@@ -68,11 +67,6 @@ def key_of(path: str, kind: str = "") -> str:
     return f"{key[: _LONGEST_KEY - 7]}_{hashlib.sha256(path.encode()).hexdigest()[:6]}"
 
 
-def _copy_advice(draft: Draft, path: str) -> str:
-    command = copy_hint("<folder>", f"{draft.stack}_{key_of(path)}:/")
-    return f"`{command}` copies files into the volume once the stack runs"
-
-
 def _is_in(path: str, folder: str) -> bool:
     inner = PurePosixPath(path)
     return inner.is_relative_to(folder) and ".." not in inner.relative_to(folder).parts
@@ -113,6 +107,7 @@ class FolderVolumes:
                     self._file(entry)
                 else:
                     self._folder(path, entry)
+                    self._done.add(path)
             except PackError as error:
                 place.report.problem(place.path, f"{shown(path)} {error}")
             except OSError as error:
@@ -222,47 +217,41 @@ class FolderVolumes:
         for entry in filter(_is_private, found):
             self._draft.note(_PRIVATE, shown(entry.path))
 
-    def _folder(self, path: str, entry: DiskEntry | None) -> None:
+    def _folder(self, path: str, top: DiskEntry | None) -> None:
+        """Mounts the folder by its role. ``top`` is ``None`` if this computer lacks the folder."""
         hidden = self._done | self._covered(path)
-        top = entry
-        if path in self._imported:
-            entry = None
+        # An import's services are the same with and without its folder, so it counts as missing.
+        entry = None if path in self._imported else top
         files = dict(content(self._disk, path, hidden)) if entry else {}
-        exists = entry is not None
-        if not files and any(_is_in(it, path) for it in self._imported):
+        if not files and any(_is_in(imported, path) for imported in self._imported):
             # A computer without the inner folder lacks this one, too.
             entry = None
         uses = [*self._uses[path], *self._through_parents(path)]
         if self._release(path, entry, files, uses):
-            self._done.add(path)
             return
-        points, facts = self._mount_points(uses), self._facts[path]
-        is_away = not files and self._roles[path] is FolderRole.MIRROR and bool(facts.known.mark)
-        if is_away:
-            fetch = copy_hint(f"{self._draft.stack}_{key_of(path)}:/", self._disk.absolute(path))
-            marker = f"{path}/{KEEP_FILE}"
-            then = f". Then delete {shown(marker)}" if self._disk.look(marker) else ""
-            uses[0].place.warn(
-                f"{shown(path)} has no files on this computer, so its volume stays as it is; "
-                f"`{fetch}` fetches them{then}"
-            )
+        points = self._mount_points(uses)
+        has_mark = bool(self._facts[path].known.mark)
+        is_absent_mirror = not files and has_mark and self._roles[path] is FolderRole.MIRROR
+        if is_absent_mirror:
+            volume = f"{self._draft.stack}_{key_of(path)}"
+            uses[0].place.warn(differences.of_absent_mirror(path, volume, self._disk))
         else:
             files = points | files
-        for line in self._differences(
-            path, files, uses, exists=exists or is_away or path in self._imported
-        ):
-            uses[0].place.warn(line)
+        is_missing = top is None and not is_absent_mirror and path not in self._imported
+        self._warn_of_differences(path, files, uses, is_missing=is_missing)
         if files and entry and entry.sent_mode != entry.usual_mode:
             files["."] = entry
         self._note_private(files.values())
-        is_owned = not files and not facts.known.mark and self._own(path, entry, uses)
+        is_owned = False
+        if not files and not has_mark:
+            is_owned = self._own(path, entry, uses)
 
         def everything() -> dict[str, DiskEntry]:
-            own = files if entry else points | dict(content(self._disk, path, hidden))
-            return own | ({".": top} if top else {})
+            # The phones may know a planned import as a mirror, which then needs its files.
+            inside = files if entry else points | dict(content(self._disk, path, hidden))
+            return inside | ({".": top} if top else {})
 
         self._volume(path, key_of(path), uses, files, everything, is_owned=is_owned)
-        self._done.add(path)
 
     def _release(
         self, path: str, top: DiskEntry | None, files: dict[str, DiskEntry], uses: list[PathUse]
@@ -307,52 +296,22 @@ class FolderVolumes:
                 found.setdefault(inner, DiskEntry(path="", kind="file" if is_file else "folder"))
         return found
 
-    def _differences(
-        self, path: str, files: dict[str, DiskEntry], uses: list[PathUse], *, exists: bool
-    ) -> Iterator[str]:
-        volume, fill = f"{self._draft.stack}_{key_of(path)}", _copy_advice(self._draft, path)
-        is_written = not all(use.read_only for use in uses)
-        own_folder = (
-            "To mount the phone's own folder, such as a disk, write the long form with "
-            "bind: {create_host_path: false}"
-        )
-        facts, roles = self._facts[path], {use.role for use in self._uses[path] if use.role}
-        if roles and not (facts.has_files or facts.known.role):
-            yield (
-                f"{shown(path)} is missing or empty on this computer, so there is nothing to "
-                f"{min(roles)}; correct the path, unless the phones already have its files"
+    def _warn_of_differences(
+        self, path: str, files: dict[str, DiskEntry], uses: list[PathUse], *, is_missing: bool
+    ) -> None:
+        direct, volume = self._uses[path], f"{self._draft.stack}_{key_of(path)}"
+        why_empty = differences.of_idle_role(path, direct, self._facts[path])
+        if is_missing and not why_empty:
+            why_empty = differences.of_missing_folder(
+                path, volume, uses, has_mount_points=bool(files)
             )
-        elif not exists and looks_like_file(path, uses[0].target):
-            yield (
-                f"{shown(path)} is not a file beside the compose file, so the service gets an "
-                "empty folder; put the file there"
-            )
-        elif not files and not is_local(path) and not is_written:
-            yield f"{path} becomes a volume into which no service writes. {own_folder}. {fill}"
-        elif not is_local(path) and not is_missing_below_run(path):
-            yield (
-                f"{path} becomes the volume {volume}, which does not get the files at that path, "
-                f"from the phone or from this computer. {own_folder}. Otherwise, mount a volume "
-                f"with `name: {volume}`, whose {IMPORT} may name a folder to start with"
-            )
-        elif not exists and is_local(path) and not is_written:
-            yield (
-                f"{shown(path)} is missing on this computer, and no service writes into it, so "
-                f"the services see only what {volume} already has. If that is a new volume, "
-                f"correct the path. {fill}"
-            )
-        for use in (it for it in uses[len(self._uses[path]) :] if not it.read_only):
-            yield (
-                f"{shown(path)} is a different volume than the folder above it, so no hard link "
-                f"or rename can cross {use.target} in the service that mounts both. If it needs "
-                "that, mount one named volume, with volume: {subpath: …} for the inner folder"
-            )
-        new_owner = owner([use.service for use in uses]).partition(":")[0]
-        if lost := {str(it.foreign_owner) for it in files.values()} - {"0", new_owner}:
-            yield (
-                f"{shown(path)} has files of the user {min(lost)}, but the phone gives them to "
-                f"{new_owner}; to keep their owners, mount a named volume with {IMPORT}"
-            )
+        warnings = [
+            why_empty,
+            *differences.of_parents(path, uses[len(direct) :]),
+            differences.of_owners(path, files, uses),
+        ]
+        for warning in filter(None, warnings):
+            uses[0].place.warn(warning)
 
     def _own(self, path: str, entry: DiskEntry | None, uses: list[PathUse]) -> bool:
         """Makes the empty volume that replaces ``path`` writable for its services, since Docker
@@ -400,41 +359,17 @@ class FolderVolumes:
     ) -> None:
         """Mounts a volume that gets ``files``. ``everything`` lists the files for a transfer."""
         draft, place, facts = self._draft, uses[0].place, self._facts[path]
+        users = [use.service for use in uses]
         draft.add("volumes", key, node_like(place, None))
-        hidden, users = {*self._done, *self._covered(path)}, [use.service for use in uses]
-        inner = (PurePosixPath(it).relative_to(path) for it in hidden if _is_in(it, path))
-        absolute = self._disk.absolute(path) if is_local(path) else path
-        folder = DataFolder(
-            volume=f"{draft.stack}_{key}",
-            path=shown(path),
-            place=absolute,
-            is_written=not all(use.read_only for use in uses),
-            source=absolute if path in self._imported and facts.has_files else "",
-            is_file=bool(subpath),
-            left_out=frozenset(map(str, inner)),
-            user=numeric_user(users),
-            role=self._roles[path],
-            is_chosen=facts.chosen is not None,
-            has_default_role=facts.is_new,
-            may_be_release=path in self._releasable,
-            mount=mount_for_role(uses),
-            # Without files to send, the label stays, so that no service restarts.
-            mark=facts.known.mark,
-            last_mark=facts.known.mark,
-        )
-        if is_local(path) and not subpath:
-            folder = replace(folder, is_new=folder.volume not in draft.known_folders)
+        folder = self._describe(path, key, uses, is_file=bool(subpath))
         if facts.has_files:
             lister = partial(mirrored.describe, self._disk, folder, everything, owner(users))
             folder = replace(folder, list_files=cache(lister))
         if folder.role is FolderRole.MIRROR and folder.list_files and not facts.fits:
+            # A large mirror has no filler: only `up` sends its files.
             folder = replace(folder, mark=mark_of(key, mirrored.fingerprint(folder.list_files())))
         elif files:
-            archive = pack(self._disk, files)
-            owned = everything() if folder.list_files and not folder.source else {}
-            end = mirrored.keep_roots(draft, folder, owned)
-            add_filler(draft, key, archive, users, place, is_written=folder.is_written, end=end)
-            folder = replace(folder, mark=mark_of(key, gzip.decompress(archive)), has_filler=True)
+            folder = self._with_filler(folder, key, uses, files, everything)
         if folder.mark:
             add_mark(key, folder.mark, users, place)
         if folder.role is FolderRole.IMPORT:
@@ -453,3 +388,45 @@ class FolderVolumes:
                 volume={"nocopy": bool(folder.mark) or is_owned, "subpath": subpath},
             )
             append(use.service, "volumes", mount)
+
+    def _describe(self, path: str, key: str, uses: list[PathUse], *, is_file: bool) -> DataFolder:
+        facts, volume = self._facts[path], f"{self._draft.stack}_{key}"
+        absolute = self._disk.absolute(path) if is_local(path) else path
+        hidden = [other for other in (*self._done, *self._covered(path)) if _is_in(other, path)]
+        is_local_folder = is_local(path) and not is_file
+        return DataFolder(
+            volume=volume,
+            path=shown(path),
+            place=absolute,
+            is_written=not all(use.read_only for use in uses),
+            source=absolute if path in self._imported and facts.has_files else "",
+            is_file=is_file,
+            left_out=frozenset(str(PurePosixPath(other).relative_to(path)) for other in hidden),
+            user=numeric_user([use.service for use in uses]),
+            role=self._roles[path],
+            is_chosen=facts.chosen is not None,
+            has_default_role=facts.is_new,
+            may_be_release=path in self._releasable,
+            mount=mount_for_role(uses),
+            # Without files to send, the label stays, so that no service restarts.
+            mark=facts.known.mark,
+            last_mark=facts.known.mark,
+            is_new=is_local_folder and volume not in self._draft.known_folders,
+        )
+
+    def _with_filler(
+        self,
+        folder: DataFolder,
+        key: str,
+        uses: list[PathUse],
+        files: dict[str, DiskEntry],
+        everything: Callable[[], dict[str, DiskEntry]],
+    ) -> DataFolder:
+        """Adds the service that unpacks ``files`` into the folder's volume."""
+        archive = pack(self._disk, files)
+        # Any other filler brings only mount points.
+        is_mirrored = folder.list_files and not folder.source
+        end = mirrored.keep_roots(self._draft, folder, everything() if is_mirrored else {})
+        users, place = [use.service for use in uses], uses[0].place
+        add_filler(self._draft, key, archive, users, place, is_written=folder.is_written, end=end)
+        return replace(folder, mark=mark_of(key, gzip.decompress(archive)), has_filler=True)

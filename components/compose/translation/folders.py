@@ -28,10 +28,18 @@ def translate_folders(draft: Draft, disk: Disk) -> None:
     uses: dict[str, list[PathUse]] = {}
     shared = _shared_below_run(draft)
     for name, service in draft.services.items():
-        if "volumes" in service:
-            mounts = items(service, "volumes")
-            kept = [_bind(it) for it in mounts if _stays(it, name, uses, draft, shared)]
-            service["volumes"] = node_like(service["volumes"], kept)
+        if "volumes" not in service:
+            continue
+        unchanged: list[YamlNode] = []
+        for mount in items(service, "volumes"):
+            path = _bound_path(mount)
+            if path == "/etc/timezone":
+                draft.note("mounts that are left out, because postmarketOS has no such file", path)
+            elif not path or (path not in shared and _is_on_the_phone(path, mount)):
+                unchanged.append(_bind(mount))
+            else:
+                uses.setdefault(path, []).append(_use(mount, name, service))
+        service["volumes"] = node_like(service["volumes"], unchanged)
     FolderVolumes(draft, disk, uses).translate()
 
 
@@ -97,48 +105,53 @@ def _shared_below_run(draft: Draft) -> set[str]:
     }
 
 
-def _stays(
-    item: YamlNode, service: str, uses: dict[str, list[PathUse]], draft: Draft, shared: set[str]
-) -> bool:
-    """Returns whether Swarm gets the mount ``item`` unchanged. A bind mount that must become a
-    volume or a Swarm config is added to ``uses``."""
-    keys = item.entries() if item.is_mapping else {}
-    path, target = text(keys, "source"), text(keys, "target")
-    if ROLE in keys and (text(keys, "type") != "bind" or not is_local(path)):
+def _bound_path(mount: YamlNode) -> str:
+    """Checks a mount, and returns its source if it is a complete bind mount."""
+    keys = mount.entries() if mount.is_mapping else {}
+    path, is_bind = text(keys, "source"), text(keys, "type") == "bind"
+    if ROLE in keys and not (is_bind and is_local(path)):
         keys[ROLE].problem("is only for a bind mount of a relative path, such as ./data; remove it")
-    if text(keys, "type") != "bind" or not path or not target:
-        return True
+    if not (is_bind and path and text(keys, "target")):
+        return ""
     written = keys["source"].value
+    # Without its variable, ${DATA}/etc is /etc.
     if isinstance(written, Text) and written.unset and is_system(path):
         keys["source"].problem("the service would get a folder of the phone's system")
-    if path == "/etc/timezone":
-        draft.note("mounts that are left out, because postmarketOS has no such file", path)
+    return path
+
+
+def _is_on_the_phone(path: str, mount: YamlNode) -> bool:
+    """Returns whether a bind mount means the phone's own path. Warns if that may be missing."""
+    keys = mount.entries()
+    if not path.startswith("/"):
         return False
-    if path.startswith("/") and path not in shared:
-        may_create = _may_create(keys)
-        if may_create and is_missing_below_run(path):
-            item.warn(
-                f"the service starts only on a phone that has {path}, because Swarm does not make "
-                "it; for a folder of the service's own, mount a named volume. For "
-                "the phone's own folder, write the long form with bind: {create_host_path: false}"
-            )
-        if is_system(path) or not may_create:
-            return True
-        if looks_like_file(path, target):
-            item.warn(
-                f"the service starts only on a phone that has the file {path}; to send the file, "
-                f"put it beside the compose file, and write ./{posixpath.basename(path)}"
-            )
-            return True
-    uses.setdefault(path, []).append(
-        PathUse(
-            service=draft.services[service],
-            service_name=service,
-            target=target,
-            place=item,
-            read_only=flag(keys, "read_only"),
-            writable=WRITABLE in keys,
-            role=FolderRole(keys[ROLE].choice(*map(str, FolderRole))) if ROLE in keys else None,
+    if not _may_create(keys):
+        return True
+    if is_missing_below_run(path):
+        mount.warn(
+            f"the service starts only on a phone that has {path}, because Swarm does not make "
+            "it; for a folder of the service's own, mount a named volume. For "
+            "the phone's own folder, write the long form with bind: {create_host_path: false}"
         )
-    )
+    if is_system(path):
+        return True
+    if looks_like_file(path, text(keys, "target")):
+        mount.warn(
+            f"the service starts only on a phone that has the file {path}; to send the file, "
+            f"put it beside the compose file, and write ./{posixpath.basename(path)}"
+        )
+        return True
     return False
+
+
+def _use(mount: YamlNode, name: str, service: Keys) -> PathUse:
+    keys = mount.entries()
+    return PathUse(
+        service=service,
+        service_name=name,
+        target=text(keys, "target"),
+        place=mount,
+        read_only=flag(keys, "read_only"),
+        writable=WRITABLE in keys,
+        role=FolderRole(keys[ROLE].choice(*map(str, FolderRole))) if ROLE in keys else None,
+    )

@@ -17,7 +17,7 @@ from components.compose.storage import volumes_to_pin
 from .disk import Disk
 from .draft import Draft
 from .filler import numeric_user
-from .nodes import items, node_like, text
+from .nodes import Keys, items, node_like, text
 
 COPIED_ONCE = "imported data, which `up` copies only once, and which the phone then owns"
 
@@ -29,41 +29,59 @@ def name_imports(draft: Draft, disk: Disk) -> None:
         if (place := keys.pop(IMPORT, None)) is None:
             continue
         draft.objects["volumes"][key] = node_like(node, keys)
-        path = place.text()
-        if not path or path.startswith("~"):
-            place.problem("write a path from the compose file's folder, or an absolute one")
-            continue
-        try:
-            entry = disk.look(path)
-            has_files = entry and entry.kind == "folder" and any(disk.walk(path, lambda _: False))
-        except OSError as error:
-            place.problem(unreadable(path, error))
-            continue
-        if entry and entry.kind != "folder":
-            place.problem(f"{path} is a file; unpack it, and write the folder's path")
-        users = [
-            service
-            for service in draft.services.values()
-            for mount in items(service, "volumes")
-            if mount.is_mapping and text(mount.entries(), "source") == key
-        ]
-        own_name = text(keys, "name") or (key if "external" in keys else f"{draft.stack}_{key}")
-        folder = DataFolder(
-            volume=own_name,
-            path=shown(path),
-            source=disk.absolute(path) if has_files else "",
-            user=numeric_user(users),
-            is_required=True,
-            role=FolderRole.IMPORT,
+        _add_import(draft, disk, key, place)
+
+
+def _add_import(draft: Draft, disk: Disk, key: str, place: YamlNode) -> None:
+    path = place.text()
+    if not path or path.startswith("~"):
+        place.problem("write a path from the compose file's folder, or an absolute one")
+        return
+    try:
+        has_files = _has_files(disk, path, place)
+    except OSError as error:
+        place.problem(unreadable(path, error))
+        return
+    users = [service for service in draft.services.values() if _mounts_volume(service, key)]
+    if not users:
+        return
+    folder = DataFolder(
+        volume=_volume_name(draft, key),
+        path=shown(path),
+        source=disk.absolute(path) if has_files else "",
+        user=numeric_user(users),
+        is_required=True,
+        role=FolderRole.IMPORT,
+    )
+    draft.data_folders[folder] = place
+    draft.note(COPIED_ONCE, f"{folder.path} into {folder.volume}")
+    if not has_files:
+        place.warn(
+            f"{folder.path} has no files on this computer, and `up` does not start the volume "
+            "empty; correct the path, or remove this key if the import is done"
         )
-        if users:
-            draft.data_folders[folder] = place
-            draft.note(COPIED_ONCE, f"{folder.path} into {folder.volume}")
-        if users and not has_files:
-            place.warn(
-                f"{folder.path} has no files on this computer, and `up` does not start the volume "
-                "empty; correct the path, or remove this key if the import is done"
-            )
+
+
+def _has_files(disk: Disk, path: str, place: YamlNode) -> bool:
+    entry = disk.look(path)
+    if entry is None:
+        return False
+    if entry.kind != "folder":
+        place.problem(f"{path} is a file; unpack it, and write the folder's path")
+        return False
+    return any(disk.walk(path, lambda _: False))
+
+
+def _mounts_volume(service: Keys, key: str) -> bool:
+    mounts = (mount.entries() for mount in items(service, "volumes") if mount.is_mapping)
+    return any(text(mount, "source") == key for mount in mounts)
+
+
+def _volume_name(draft: Draft, key: str) -> str:
+    keys = draft.objects["volumes"][key].entries()
+    if name := text(keys, "name"):
+        return name
+    return key if "external" in keys else f"{draft.stack}_{key}"
 
 
 def check_imports(
