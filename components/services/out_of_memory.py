@@ -42,3 +42,14 @@ def advice(limit: int) -> str:
         return "its phone's memory was full, so move or limit some of that phone's services"
     or_in_lab = by_form(lab=", or under the stack's limits in the lab's file", program="")
     return f"write more memory under mem_limit or deploy.resources.limits{or_in_lab}"
+
+
+def with_suspicion(error: str, limit: int) -> str:
+    """Adds the memory limit to the error of a task that was killed for no reported reason.
+
+    Docker may miss the cause, above all in a container's first moment:
+    https://github.com/containerd/containerd/issues/8180
+    """
+    if not limit or not error.endswith("exit (137)"):
+        return error
+    return f"{error}; it was killed, perhaps for its memory limit of {format_exact_size(limit)}"

@@ -40,15 +40,17 @@ def newest(running: SwarmSnapshot) -> list[Task]:
 
 def error_of(task: Task) -> str:
     """Returns why a task has failed."""
-    return out_of_memory.describe(task.memory_limit) if task.ran_out_of_memory else task.error
+    if task.ran_out_of_memory:
+        return out_of_memory.describe(task.memory_limit)
+    return out_of_memory.with_suspicion(task.error, task.memory_limit)
 
 
 def explain(error: str, service: str, running: SwarmSnapshot) -> str:
     """Returns Swarm's last ``error`` of a service, or its cause and remedy if that is memory."""
     failed = running.failed_of(service)
-    if not failed:
+    if not failed or failed[-1].error != error:
         return error
     last = failed[-1]
-    if last.ran_out_of_memory and last.error == error:
+    if last.ran_out_of_memory:
         return f"{error_of(last)}; {out_of_memory.advice(last.memory_limit)}"
-    return error
+    return error_of(last)

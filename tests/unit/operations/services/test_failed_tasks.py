@@ -13,6 +13,7 @@ from components.remote.ssh import PhoneError
 from tests.unit.swarm_answers import NOW, service, swarm, task, time
 
 KILLED = "task: non-zero exit (137)"
+SUSPECTED = f"{KILLED}; it was killed, perhaps for its memory limit of 16M"
 OUT_OF_MEMORY = {"State": {"OOMKilled": True}}
 
 
@@ -48,8 +49,9 @@ def ask(monkeypatch):
     [
         (16, OUT_OF_MEMORY, "out of memory (limit 16M)"),
         (0, OUT_OF_MEMORY, "out of memory (no limit)"),
-        (16, {"State": {"OOMKilled": False}}, KILLED),
-        (16, PhoneError("off"), KILLED),
+        (16, {"State": {"OOMKilled": False}}, SUSPECTED),
+        (0, {"State": {"OOMKilled": False}}, KILLED),
+        (0, PhoneError("off"), KILLED),
     ],
 )
 def test_memory_is_blamed_only_where_docker_reports_it(ask, megabytes, answer, error, logged):
