@@ -51,6 +51,7 @@ def warnings(spec: StackSpec, ingress: Ingress, nodes: Sequence[Node]) -> list[s
         *_concurrent_writers(spec),
         *_unpinned_data(spec, nodes),
         *_duplicate_host_ports(spec),
+        *_jobs_that_may_fill_a_disk(spec),
     ]
 
 
@@ -172,6 +173,18 @@ def _duplicate_host_ports(spec: StackSpec) -> Iterator[str]:
                     f"port {target}, but with mode: host or routing: host Docker opens only one of "
                     "them; remove the others"
                 )
+
+
+def _jobs_that_may_fill_a_disk(spec: StackSpec) -> Iterator[str]:
+    """Yields only a warning, because a changed restart policy would run a completed job again."""
+    for service in spec.services.values():
+        retries_forever = service.restart.condition != "none" and not service.restart.max_attempts
+        if service.mode.endswith("-job") and retries_forever:
+            yield (
+                f"stacks.{spec.name}: services.{service.name}: if this job keeps failing, it fills "
+                "the phone's disk, because Swarm keeps the container of every attempt; write "
+                "deploy.restart_policy.max_attempts"
+            )
 
 
 def _concurrent_writers(spec: StackSpec) -> Iterator[str]:

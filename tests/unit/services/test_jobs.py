@@ -120,6 +120,12 @@ def test_the_task_of_an_earlier_run_hides_no_later_result(tmp_path):
     assert [run.error for run in state.results] == ["it exceeded its timeout"]
 
 
+@pytest.mark.parametrize("policy", ["", "condition: none", "max_attempts: 3"])
+def test_a_swarm_job_that_may_fail_forever_is_a_warning(tmp_path, policy):
+    web = f"deploy: {{mode: replicated-job, restart_policy: {{{policy}}}}}"
+    assert ("fills the phone's disk" in warned(read(tmp_path, web, key="file"))) is (not policy)
+
+
 def test_a_job_with_no_replicas_is_said_to_run_all_the_same(tmp_path):
     assert "does not pause" in warned(read(tmp_path, f"{HOURLY}, deploy: {{replicas: 0}}"))
     assert "does not pause" not in warned(read(tmp_path, HOURLY, stack={"stopped": True}))
