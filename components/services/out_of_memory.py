@@ -47,9 +47,9 @@ def advice(limit: int) -> str:
 def with_suspicion(error: str, limit: int) -> str:
     """Adds the memory limit to the error of a task that was killed for no reported reason.
 
-    Docker may miss the cause, above all in a container's first moment:
+    Some kernels never tell Docker the cause, and it may miss it in a container's first moment:
     https://github.com/containerd/containerd/issues/8180
     """
     if not limit or not error.endswith("exit (137)"):
         return error
-    return f"{error}; it was killed, perhaps for its memory limit of {format_exact_size(limit)}"
+    return f"{error}; it was killed, perhaps because it ran {describe(limit)}"

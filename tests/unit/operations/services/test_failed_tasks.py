@@ -13,7 +13,7 @@ from components.remote.ssh import PhoneError
 from tests.unit.swarm_answers import NOW, service, swarm, task, time
 
 KILLED = "task: non-zero exit (137)"
-SUSPECTED = f"{KILLED}; it was killed, perhaps for its memory limit of 16M"
+SUSPECTED = f"{KILLED}; it was killed, perhaps because it ran out of memory (limit 16M)"
 OUT_OF_MEMORY = {"State": {"OOMKilled": True}}
 
 
