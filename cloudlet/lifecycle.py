@@ -134,7 +134,7 @@ def down(layout: Layout, stack: str, *, verbose: bool = False) -> int:
 
     if not has_state(layout):
         # The first `up` starts simulated phones before Pulumi is installed.
-        if is_simulated(stack) and (layout.generated / "labs" / stack).exists():
+        if _simulator_made(layout, stack):
             simulator.down(SimulatedLab(name=stack), only_own=True)
         else:
             say("There is no lab to remove")
@@ -173,16 +173,32 @@ def clean(layout: Layout) -> int:
             f"a change of the passphrase of {lab} was interrupted; to end it, first run "
             f"`{hint('preview', stack=lab)}` with the same PULUMI_BACKEND_URL"
         )
-    files = used_state_files(layout.state)
-    if others := [it.name for it in files if not is_simulated(it.name.rpartition(".json")[0])]:
+    states = [file.name for file in used_state_files(layout.state)]
+    if real := [
+        name for name in states if not _simulator_made(layout, name.rpartition(".json")[0])
+    ]:
         raise ToolchainError(
-            f"{layout.state} has the state of real labs ({', '.join(others)}), which they need. "
-            f"To remove such a lab, too, first run `{hint('down', stack='<lab>')}`"
+            f"{layout.state} has the state of labs that the simulator does not run "
+            f"({', '.join(real)}), which they need. To remove such a lab, too, first run "
+            f"`{hint('down', stack='<lab>')}`"
         )
-    status = down(layout, DEFAULT_STACK) if is_simulated(DEFAULT_STACK) else 0
+    status = down(layout, DEFAULT_STACK) if _clean_may_run_down(layout) else 0
     if not status:
         shutil.rmtree(layout.generated, ignore_errors=True)
     return status
+
+
+def _clean_may_run_down(layout: Layout) -> bool:
+    if "PULUMI_BACKEND_URL" in os.environ:
+        # That backend may have somebody's real lab of the same name.
+        return _simulator_made(layout, DEFAULT_STACK)
+    # Even without phones, `down` stops a Docker engine that the simulator has started.
+    return is_simulated(DEFAULT_STACK)
+
+
+def _simulator_made(layout: Layout, stack: str) -> bool:
+    """Returns whether the simulator has started this lab here, and has not removed it since."""
+    return is_simulated(stack) and (layout.generated / "labs" / stack).exists()
 
 
 def pulumi(*arguments: str, watch: PulumiRun) -> int:

@@ -12,10 +12,8 @@ from cloudlet.toolchain.project import project_name
 from components.project import atomic_file
 from components.project.dial_file import DIAL, copy_if_changed
 from components.project.folder import PROJECT_FILE, is_clone
-from components.project.own_program import is_own_program
+from components.project.own_program import SCHEMA, is_own_program
 
-# The JSON Schema for editors. The first line of a lab's config file refers to this path.
-SCHEMA: Final = "docs/Pulumi.schema.json"
 WORKFLOW: Final = ".github/workflows/preview.yml"
 
 

@@ -45,6 +45,16 @@ def compare(folder: Path) -> tuple[list[str], list[str]]:
     return outdated, edited
 
 
+def is_edited(folder: Path, name: str) -> bool:
+    """Returns whether the project has this file in a version that cloudlet has never shipped."""
+    try:
+        own = checksum(user_files.read_bytes(folder / name))
+        shipped = checksum((TEMPLATE / name).read_bytes())
+    except OSError:
+        return (folder / name).exists()
+    return own != shipped and own not in _earlier_versions()[name]
+
+
 def warnings(folder: Path) -> list[str]:
     """Returns a warning that names the project's outdated files, if it has any."""
     outdated, _ = compare(folder)

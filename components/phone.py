@@ -29,7 +29,8 @@ from .phones.wifi import Wifi, WifiJoined
 from .placement import host_network
 from .placement.constraints import Node
 from .project.arguments import check_choice, check_one_form, check_plain, check_range, check_type
-from .pulumi_compat import begin_program, pass_on_aliases
+from .project.own_program import Form, record_form
+from .pulumi_compat import begin_program, is_mocked, pass_on_aliases
 from .remote import shell
 from .remote.ssh import Host
 
@@ -157,6 +158,7 @@ class Phone(pulumi.ComponentResource):
         **keywords: Any,
     ) -> None:
         begin_program()
+        record_form(Form.OWN_PROGRAM, on_disk=not is_mocked())
         check_one_form(args, PhoneArgs, keywords)
         args = args or PhoneArgs(**read_keywords(name, keywords))
         super().__init__("cloudlet:index:Phone", name, None, opts)

@@ -12,7 +12,8 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import used_state_files
 from components.project import user_files
-from components.project.folder import PROJECT_FILE
+from components.project.folder import PROJECT_FILE, lab_folder
+from components.project.own_program import has_run
 
 # What to do instead of each command that edits the lab's file or its lock file.
 INSTEAD: Final = {
@@ -31,7 +32,11 @@ INSTEAD: Final = {
 def refuse_edit() -> None:
     """Raises OperationError if the running command would edit the lab's file."""
     context = click.get_current_context(silent=True)
-    if (name := context and context.find_root().invoked_subcommand) and name in INSTEAD:
+    name = context.find_root().invoked_subcommand if context else None
+    # A new project whose program calls deploy() has no lab's settings before this command.
+    if name == "new-lab" and not has_run(lab_folder()):
+        return
+    if name in INSTEAD:
         raise OperationError(
             f"`{name}` edits a file that only deploy() reads, and your program does not call it. "
             f"Instead, {INSTEAD[name]}, and run `pulumi up`"

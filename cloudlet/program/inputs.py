@@ -35,6 +35,8 @@ from components.phones.wifi import Static
 from components.placement import dns_port
 from components.project import run_options
 from components.project.errors import CloudletError
+from components.project.own_program import Form, record_form
+from components.pulumi_compat import is_mocked
 from components.storage import planning
 from components.volumes.copies import CopiesArgs
 
@@ -109,6 +111,7 @@ def read(
     Raises:
         pulumi.RunError: with one line for each mistake; Pulumi shows it without a traceback.
     """
+    record_form(Form.LAB_FILE, on_disk=not is_mocked())
     try:
         lab = _lab(values, encrypted=encrypted, project=project, root=root)
         lock = _lock(lab, root)

@@ -8,6 +8,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from cloudlet import shipped_files
 from components import compose, config
 from components.compose import StackSpec
 from components.compose.service_defaults import as_stopped, with_limits, with_timezone
@@ -22,7 +23,8 @@ from components.moving_in.stack_source import StackSource, text_of
 from components.names.hostnames import Hostnames
 from components.placement import dns_port
 from components.placement.constraints import Node
-from components.project.own_program import has_own_code
+from components.project import stack_settings
+from components.project.folder import PROJECT_FILE
 from components.stacks.loading import LabStacks, Surroundings, WantedStack, load_stacks
 
 from . import sandbox, stack_variables
@@ -70,7 +72,19 @@ def read_stacks(
 
 def hostnames_of(lab: config.LabConfig, root: Path, *, is_inline: bool = False) -> Hostnames | None:
     """Returns the lab's hostnames. An inline program's code is not in the project's folder."""
-    return lab.names and Hostnames(lab, lab.names, has_own_code=is_inline or has_own_code(root))
+    return lab.names and Hostnames(
+        lab, lab.names, has_own_code=is_inline or _may_have_own_code(root)
+    )
+
+
+def _may_have_own_code(root: Path) -> bool:
+    """Returns false for the program that cloudlet ships, which declares no later stack. For any
+    other one, a hostname of an unknown stack is refused only when the program has ended."""
+    match stack_settings.yaml_or_none(root / PROJECT_FILE):
+        case {"main": _}:
+            return True
+        case _:
+            return shipped_files.is_edited(root, "__main__.py")
 
 
 def _check_settings(

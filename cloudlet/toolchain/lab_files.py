@@ -62,8 +62,10 @@ def check(stack: str) -> None:
             raise ToolchainError(mistake)
         if not is_lab_file(file):
             raise ToolchainError(
-                f"{file} is not a lab's file, because none of its keys begins with `cloudlet:`. Go "
-                f"to the folder of your labs, or make one with `{hint('init')}` in an empty folder"
+                f"{file} is not a lab's file, because none of its keys begins with `cloudlet:`. "
+                f"Go to the folder of your labs, or make one with `{hint('init')}` in an empty "
+                "folder. If this is your own program with cloudlet's components, first run "
+                "`pulumi preview`"
             )
     elif "PULUMI_BACKEND_URL" not in os.environ and stack not in _with_state():
         raise ToolchainError(missing_file(file, stack))

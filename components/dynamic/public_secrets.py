@@ -21,11 +21,11 @@ class _Checked(set[str]):
 def warn() -> None:
     """Warns once in a run. A preview does not, because a pull request may publish it."""
     lab = pulumi.get_stack()
-    if lab in shared(_Checked) or is_simulated(lab) or pulumi.runtime.is_dry_run():
+    if lab in shared(_Checked) or pulumi.runtime.is_dry_run():
         return
     shared(_Checked).add(lab)
     # Pulumi has verified the passphrase before it started the program.
-    if not public_passphrase.is_in(os.environ):
+    if not public_passphrase.is_in(os.environ) or is_simulated(lab):
         return
     file = Path(os.environ.get(CONFIG_FILE) or lab_folder() / f"Pulumi.{lab}.yaml")
     if (key := lab_key.read(file)).provider == "passphrase":

@@ -11,10 +11,8 @@ from .folder import is_checkout, lab_folder
 from .own_program import is_own_program
 from .selection import DEFAULT_STACK as DEFAULT_STACK  # noqa: PLC0414  most modules take it here
 from .selection import default_lab, selected_lab
+from .stack_settings import LAB as LAB  # noqa: PLC0414  most modules take it here
 
-# The environment variable with the lab of the user's command, so that hints from child processes
-# name the same lab.
-LAB: Final = "CLOUDLET_LAB"
 # These commands need no existing lab.
 _WITHOUT_LAB: Final = ("init", "new-lab", "ready", "clean", "use")
 # Make variables that are positional arguments of `cloudlet`, except in the listed commands. All

@@ -17,13 +17,13 @@ from typing import Any, Final
 
 from components.run import shared
 
-from . import run_options, user_files
+from . import run_options, stack_settings, user_files
 from .folder import lab_folder
 from .hints import hint, option_hint
 from .redaction import SECRET_NAME, Redactor
 
 DEBUG: Final = "CLOUDLET_DEBUG"
-CONFIG_FILE: Final = "PULUMI_OPTION_CONFIG_FILE"
+CONFIG_FILE: Final = stack_settings.CONFIG_FILE
 WITHHELD: Final = "(left out: without the lab's passphrase, cloudlet cannot take secrets out of it)"
 # A larger log loses its older half.
 MAX_BYTES: Final = 4_000_000
@@ -37,7 +37,7 @@ class Log:
     """A lab's log files, in `.cloudlet/logs`. Decrypts secrets only if a line needs redaction."""
 
     def __init__(self, lab: str, decrypt: Decrypt, file: Path | None = None) -> None:
-        self.file = file or Path(os.environ.get(CONFIG_FILE) or lab_folder() / f"Pulumi.{lab}.yaml")
+        self.file = file or stack_settings.file_of(lab_folder(), lab)
         self.errors = self.file.parent / ".cloudlet" / "logs" / f"{lab}.log"
         self.debug = self.errors.with_suffix(".debug.log")
         # Until a span begins, an error cannot contain a phone's output or a secret.

@@ -4,12 +4,15 @@ import os
 from pathlib import Path
 from typing import Final
 
+from . import stack_settings
 from .folder import lab_folder
 from .own_program import is_own_program
 
 DEFAULT_STACK: Final = "dev"
 # The environment variable that overrides the path of the selection's file, for tests.
 SELECTION_FILE: Final = "CLOUDLET_SELECTION_FILE"
+# The simulator's network for the lab dev, and the one that its replaced router has.
+_SIMULATED_NETWORKS: Final = ("10.213.1.", "10.214.1.")
 
 
 def selection_file() -> Path:
@@ -32,13 +35,19 @@ def default_lab() -> str:
 
 def _only_stack() -> str:
     """Returns the Pulumi stack of an own program that has just one."""
-    files = [*lab_folder().glob("Pulumi.*.yaml")]
+    files = stack_settings.files_in(lab_folder())
     return files[0].stem.removeprefix("Pulumi.") if len(files) == 1 and is_own_program() else ""
 
 
 def is_simulated(lab: str) -> bool:
-    """Returns whether the lab has simulated phones. To an own program, `dev` is just a name."""
-    return lab == DEFAULT_STACK and not is_own_program()
+    """Returns whether the simulator makes the lab's phones. The name `dev` alone does not say so,
+    because it is also Pulumi's usual name for a first stack."""
+    if lab != DEFAULT_STACK or is_own_program():
+        return False
+    if addresses := stack_settings.phone_addresses(stack_settings.file_of(lab_folder(), lab)):
+        return any(address.startswith(_SIMULATED_NETWORKS) for address in addresses)
+    # The file is missing or has a mistake. The simulator keeps this folder while the lab exists.
+    return (lab_folder() / ".cloudlet" / "labs" / lab).is_dir()
 
 
 def default_lab_if_selected() -> str:

@@ -5,11 +5,12 @@ import click
 
 from cloudlet import project, requirement, shipped_files
 from cloudlet.cli.root import Section, command
+from cloudlet.toolchain import lab_files
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.terminal import say
+from components.project import stack_settings
 from components.project.folder import project_folder
 from components.project.hints import hint
-from components.project.own_program import uses_cloudlet
 
 
 @command(Section.LAB)
@@ -34,8 +35,8 @@ def _upgrade() -> None:
     for name in edited:
         diff = shlex.join(("diff", name, str(shipped_files.TEMPLATE / name)))
         say(f"kept your {name}; it may need changes that `{diff}` shows")
-    if not uses_cloudlet():
-        say(f"warning: found no program that uses cloudlet in {Path.cwd()}; check its __main__.py")
+    if not any(map(lab_files.is_lab_file, stack_settings.files_in(Path.cwd()))):
+        say(f"warning: found no lab in {Path.cwd()}; check that this is the folder of your labs")
     if requirement.is_kept(Path.cwd()):
         say(
             f"warning: kept cloudlet's line in {requirement.FILE}, because CI cannot install from "

@@ -9,6 +9,7 @@ from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command, echo
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
+from components.project import dial_file
 from components.project.folder import PROJECT_FILE, lab_folder
 from components.project.hints import hint, option_hint
 from components.project.own_program import forget_form, is_own_program
@@ -111,6 +112,9 @@ def _from_file(file: Path, stack: str, volumes: str, *, images: bool, yes: bool)
     if selects:
         stack = options.enter_lab(opened.backup.stack)
     restore.restore_folder(PulumiStack.named(stack), opened, echo, yes=yes, wanted=volumes)
+    if is_blank:
+        # This file marks the restored project as cloudlet's, and a backup may lack it.
+        dial_file.update(root)
     forget_form()
     if images and is_own_program():
         raise OperationError(

@@ -6,10 +6,22 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from components.config.fields import compose_files
-from components.project.folder import SOURCE
+from components.project.folder import PROJECT_FILE, SOURCE, is_checkout
 
 # In cloudlet's checkout, these are beside the program.
 _OWN_PACKAGES = ("cloudlet", "components", "lab", "operations", "toolchain")
+_DEPTH = 3
+
+
+def python_files(folder: Path) -> Iterator[Path]:
+    """Yields the project's own modules, without virtual environments and other projects."""
+    deepest = 0 if is_checkout(folder) else _DEPTH
+    for path, folders, files in os.walk(folder):
+        depth = len(Path(path).relative_to(folder).parts)
+        is_foreign = depth and {"pyvenv.cfg", "conda-meta", PROJECT_FILE} & {*files, *folders}
+        folders[:] = [] if is_foreign or depth == deepest else filter(str.isidentifier, folders)
+        if not is_foreign:
+            yield from (Path(path, it) for it in sorted(files) if it.endswith(".py"))
 
 
 def named_by_program(root: Path) -> list[Path]:

@@ -16,12 +16,11 @@ from components.images import build_context
 from components.moving_in.last_deployment import LastDeployment
 from components.project.errors import CloudletError
 from components.project.folder import PROJECT_FILE, is_checkout
-from components.project.own_program import python_files
 from components.project.relative_paths import parents
 from components.project.sizes import format_size
 
 from .archive import ProjectFile, ProjectFiles
-from .program_files import named_by_program
+from .program_files import named_by_program, python_files
 
 # For each mirrored folder and build context, because `restore` holds these files in memory.
 MAX_BYTES = 20 * 1024**2

@@ -128,6 +128,7 @@ def test_clean_keeps_the_state_of_other_labs(
     stacks = layout.state / ".pulumi" / "stacks" / project
     stacks.mkdir(parents=True)
     (stacks / "dev.json").touch()
+    (layout.generated / "labs/dev").mkdir(parents=True)
     state = stacks / f"school{end}"
     state.touch()
     with pytest.raises(ToolchainError, match=f"school{end}"):
@@ -178,8 +179,11 @@ def test_down_is_enough_to_let_clean_remove_a_labs_state(commands, tmp_path, nam
     assert lifecycle.clean(with_state(tmp_path, name, [])) == 0
 
 
-def test_clean_never_destroys_an_own_programs_real_lab_named_dev(commands, tmp_path, monkeypatch):
-    monkeypatch.setattr("components.project.selection.is_own_program", lambda: True)
+@pytest.mark.parametrize("is_own", [True, False])
+def test_clean_destroys_no_dev_that_the_simulator_did_not_make(
+    commands, tmp_path, monkeypatch, is_own
+):
+    monkeypatch.setattr("components.project.selection.is_own_program", lambda: is_own)
     monkeypatch.setenv("PULUMI_BACKEND_URL", (tmp_path / "shared").as_uri())
     assert (lifecycle.clean(Layout(root=tmp_path)), commands.run) == (0, [])
     with pytest.raises(ToolchainError, match=r"dev\.json"):

@@ -68,10 +68,10 @@ def test_a_new_project_gets_no_warning(folder, capsys):
     assert "warning" not in capsys.readouterr().out
 
 
-def test_an_upgrade_warns_of_a_program_without_cloudlet(folder, capsys):
-    (folder / "__main__.py").write_text("import pulumi_aws\n")
+def test_an_upgrade_warns_of_a_project_without_a_lab(folder, capsys):
+    (folder / "Pulumi.dev.yaml").unlink()
     assert cli.main(["init", "--upgrade"]) == 0
-    assert "no program that uses cloudlet" in capsys.readouterr().out
+    assert "found no lab" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("text", ["", "name: ["])

@@ -19,8 +19,7 @@ from cloudlet.operations.monitoring import service_problems
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.volumes import running_images
 from components import dynamic
-from components.project import selection
-from components.project.own_program import is_own_program
+from components.project import dial_file, selection
 from components.remote import scripts
 from components.remote.ssh import PhoneError
 from components.run import begin_run
@@ -40,6 +39,7 @@ def project(tmp_path, monkeypatch):
     library_example.write(tmp_path)
     Path("Pulumi.yaml").write_text("name: shop\nruntime: python\n")
     Path("Pulumi.prod.yaml").write_text("config:\n  shop:devices: {}\n")
+    dial_file.update(tmp_path)
 
 
 def program(*, with_worker=True, **more):
@@ -116,14 +116,6 @@ def test_the_only_pulumi_stack_is_the_default_and_dev_is_no_simulated_lab():
     assert not selection.is_simulated("dev")
 
 
-@pytest.mark.parametrize(
-    "text", ["import pulumi_aws", "from cloudlet.program import deploy\nSwarm("]
-)
-def test_a_foreign_project_and_a_lab_are_no_own_programs(text):
-    Path("__main__.py").write_text(text)
-    assert not is_own_program()
-
-
 def test_commands_use_the_backend_that_pulumi_would_use():
     def backend():
         return own_program.backend_variables().get("PULUMI_BACKEND_URL")
@@ -177,7 +169,7 @@ def in_code(request, saved):
     """A command has read the state of a program that declares the stack shop."""
     begin_run()
     if request.param == "beside a lab":
-        Path("__main__.py").write_text("from cloudlet import deploy")
+        Path("Pulumi.prod.yaml").write_text("config:\n  cloudlet:ssh: {}\n")
         labs._with_program_stacks(program_lab.settings("prod", saved, Path()), saved)
 
 

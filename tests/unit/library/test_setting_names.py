@@ -15,7 +15,7 @@ OF_A_LAB = re.compile(
 FOLDERS = ("components", "cloudlet/operations/monitoring", "cloudlet/operations/volumes")
 # Only deploy() has these features.
 ONLY_WITH_DEPLOY = re.compile(
-    r"config/|names/(acme|proxy|public)|https_status|placement/protection|program_terms|own_program"
+    r"config/|names/(acme|proxy|public)|https_status|protection|program_terms|stack_settings"
 )
 
 
