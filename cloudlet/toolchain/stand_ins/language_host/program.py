@@ -97,6 +97,10 @@ def _leave_only_packages_on_path() -> None:
     source = Path(__file__).resolve().parents[4]
     # pip installs cloudlet beside the packages that the program needs.
     checkout = source if (source / "Makefile").is_file() else None
+    # The official host keeps what the user has put into PYTHONPATH.
+    wanted = os.environ.get("PYTHONPATH", "").split(os.pathsep)
+    if any(Path(entry).resolve() == checkout for entry in wanted if entry):
+        checkout = None
     sys.path[:] = [entry for entry in sys.path if entry and Path(entry).resolve() != checkout]
     # The program must import cloudlet on its own, as under the official host.
     sys.modules.pop("cloudlet", None)
