@@ -79,21 +79,15 @@ def prune(stack: PulumiStack, volumes: str) -> None:
     one that belongs to no mounted folder."""
     if not volumes:
         return
-    from cloudlet.operations import labs
-    from cloudlet.program import stack_files
     from components.compose.data_folders import RELEASE_SUFFIX
     from components.moving_in.receipts import Receipts
 
     os.environ[run_options.PRUNE] = volumes
     receipts = Receipts(lab_folder(), stack.name)
-    # Only the receipts know the folders of an own program, and a fresh clone has none.
-    for volume in (it for it in run_options.pruned() if not receipts.phones(it)):
-        specs, _ = stack_files.stacks(labs.configured(stack), lab_folder())
-        known = {
-            it.volume.removesuffix(RELEASE_SUFFIX)
-            for spec in specs.values()
-            for it in spec.data_folders
-        }
+    for volume in run_options.pruned():
+        if receipts.phones(volume):
+            continue
+        known = {name.removesuffix(RELEASE_SUFFIX) for name in _volumes_of_folders(stack)}
         if volume.removesuffix(RELEASE_SUFFIX) not in known:
             raise OperationError(
                 f"{option_hint('prune', volumes)}: no mounted folder has the volume {volume!r}; "
@@ -101,17 +95,40 @@ def prune(stack: PulumiStack, volumes: str) -> None:
             )
 
 
+def _volumes_of_folders(stack: PulumiStack) -> list[str]:
+    from cloudlet.operations import labs, last_deployed
+    from cloudlet.program import stack_files
+
+    lab = labs.configured(stack)
+    deployed = last_deployed.read(lab)
+    specs, _ = stack_files.stacks(lab, lab_folder(), deployed)
+    in_file = [folder.volume for spec in specs.values() for folder in spec.data_folders]
+    # Only the state knows the folders of a stack in code.
+    return [*in_file, *deployed.folders]
+
+
+def _stacks_and_services(stack: PulumiStack) -> list[str]:
+    from cloudlet.operations import labs, recorded
+    from cloudlet.operations.configuration import lock
+    from components.compose.model import services_by_name
+
+    lab = labs.configured(stack)
+    specs = lock.stacks_of(lab)
+    names = [*specs, *services_by_name(specs)]
+    if lab.program_stacks:
+        deployed = recorded.read(stack).stacks
+        names += lab.program_stacks
+        names += (service for service, owner in deployed.items() if owner in lab.program_stacks)
+    return names
+
+
 def renew(stack: PulumiStack, names: str) -> None:
     """Lets `up` renew the anonymous volumes of the Docker stacks and services in the
     comma-separated list ``names``. Raises OperationError if one of them is not configured."""
     if not (renewed := names.replace(",", " ").split()):
         return
-    from cloudlet.operations import labs
-    from cloudlet.operations.configuration import lock
-    from components.compose.model import services_by_name
-
-    specs = lock.stacks_of(labs.configured(stack))
-    if unknown := sorted({*renewed} - {*specs, *services_by_name(specs)}):
+    known = _stacks_and_services(stack)
+    if unknown := [name for name in renewed if name not in known]:
         raise OperationError(
             f"{option_hint('renew', names)}: the lab has no stack or service {unknown[0]!r}; write "
             f"STACK or STACK_SERVICE, as `{hint('ps')}` lists it"
