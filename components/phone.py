@@ -219,7 +219,9 @@ class Phone(pulumi.ComponentResource):
         self._condition([network, programs, facts])
         self.facts = facts.facts
         self.address = pulumi.Output.from_input(args.address)
-        self.register_outputs({"address": self.address, "facts": self.facts})
+        self.register_outputs(
+            {"address": self.address, "facts": self.facts, "routing": args.routing}
+        )
 
     def serve(self, stacks: Collection[StackSpec], node: Node) -> None:
         """Opens the ports and installs the scheduler that the stacks need. The swarm calls this."""

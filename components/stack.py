@@ -75,7 +75,7 @@ class StackArgs:
     placeholders: Placeholders = field(default_factory=Placeholders)
     """The Outputs for which ``spec`` has placeholders."""
     source: Mapping[str, Any] | None = None
-    """The files and variables from which ``spec`` was read. `backup` finds them in the state."""
+    """The files and folders from which ``spec`` was read. `backup` finds them in the state."""
 
     def __post_init__(self) -> None:
         check_plain("StackArgs", vars(self), "volume_labels")

@@ -1,7 +1,7 @@
 """Reads from Pulumi's state the phones and stacks that a program declares in code. Does no I/O."""
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, cast
@@ -12,9 +12,10 @@ from components.compose.identifiers import ARCHITECTURE_LABEL, PHONE_LABEL
 from components.config import LabConfig, StackConfig
 from components.config.fields import from_root
 from components.config.lab import RegistryConfig
-from components.config.model import Battery, Configuration, WrittenSwarm
+from components.config.model import Battery, Configuration, Routing, WrittenSwarm
 from components.config.model.phones import PhoneSsh, WrittenPhone, WrittenSsh
 from components.config.resolving import resolve
+from components.moving_in.stack_paths import StackPaths
 from components.placement.constraints import Node
 from components.project.saved_state import SavedResource, of_type, plain
 from components.remote.ssh import Host
@@ -82,14 +83,12 @@ def settings(name: str, saved: Saved, root: Path) -> LabConfig:
         for key, host in logins.items()
     }
     passwords = {it["phone"]["name"]: it["password"] for it in _inputs(saved, "Contact")}
-    commands = (it["inputs"]["create"] for it in saved if it["type"] == "command:remote:Command")
-    is_host = any("/preflight-" in it and it.endswith(" host") for it in map(str, commands))
     written = Configuration.model_construct(
         phones=phones,
         ssh=WrittenSsh.model_construct(user=first.user, private_key_file=first.key_file),
         phone_passwords={key: SecretStr(it) for key, it in passwords.items() if type(it) is str},
         battery=_battery(saved),
-        routing="host" if is_host else "mesh",
+        routing=_routing(saved),
         swarm=_swarm(swarms[0]["settings"] if swarms else {}),
     )
     registries = (
@@ -105,24 +104,44 @@ def settings(name: str, saved: Saved, root: Path) -> LabConfig:
 
 
 def stacks(saved: Saved, root: Path, *, every: bool) -> dict[str, StackConfig]:
-    """Returns the stacks that have keyword arguments; secret variables have a placeholder. With
-    ``every``, it also returns all other stacks, without their files."""
-    outputs = {it.get("urn"): it.get("outputs") or dict[str, Any]() for it in _living(saved)}
+    """Returns the stacks that have keyword arguments. With ``every``, it also returns all other
+    stacks, without their files."""
     rollouts = of_type(saved, "Rollout")
     composed = {it.get("parent") for it in rollouts if "image" in it["inputs"].get("storage", ())}
     found: dict[str, StackConfig] = {}
-    for check in of_type(_living(saved), "Compatibility"):
-        name, parent = check["inputs"]["stack"], check.get("parent")
-        if (source := outputs.get(parent, {}).get("source", {})) or every:
+    for name, urn, source in _sources(saved):
+        if source or every:
             found[name] = StackConfig(
                 name=name,
-                files=tuple(from_root(root, it) for it in source.get("files", ())),
-                compose=source.get("compose", parent in composed),
-                variables=source.get("variables", {})
-                | dict.fromkeys(source.get("secrets", ()), HIDDEN),
+                files=tuple(from_root(root, file) for file in source.get("files", ())),
+                compose=source.get("compose", urn in composed),
+                variables=_older_variables(source),
                 lab_secrets=(),
             )
     return found
+
+
+def stack_paths(decrypted: Saved) -> dict[str, StackPaths]:
+    """Returns the paths from which the last `up` loaded each stack that has recorded them."""
+    return {
+        name: StackPaths.from_json(plain(source["paths"]))
+        for name, _, source in _sources(decrypted)
+        if "paths" in source
+    }
+
+
+def _sources(saved: Saved) -> Iterator[tuple[str, str, Mapping[str, Any]]]:
+    """Yields each Stack's name in Docker, its URN, and its output ``source``."""
+    outputs = {resource.get("urn"): _outputs(resource) for resource in _living(saved)}
+    for check in of_type(_living(saved), "Compatibility"):
+        urn = check.get("parent", "")
+        yield check["inputs"]["stack"], urn, outputs.get(urn, {}).get("source", {})
+
+
+def _older_variables(source: Mapping[str, Any]) -> dict[str, str]:
+    """Returns the variables that an older release stored in the place of ``paths``. Of most, it
+    stored only the name."""
+    return source.get("variables", {}) | dict.fromkeys(source.get("secrets", ()), HIDDEN)
 
 
 def with_members(lab: LabConfig, nodes: Sequence[Node]) -> LabConfig:
@@ -136,6 +155,28 @@ def with_members(lab: LabConfig, nodes: Sequence[Node]) -> LabConfig:
     }
     changed = replace(lab, phones=phones)
     return changed if changed.managers else lab
+
+
+def _routing(saved: Saved) -> Routing:
+    """Returns ``host`` if any phone has it, as the Swarm does."""
+    phones = (it for it in _living(saved) if it["type"] == "cloudlet:index:Phone")
+    stored = [_outputs(phone).get("routing") or _older_routing(phone, saved) for phone in phones]
+    return "host" if "host" in stored else "mesh"
+
+
+def _older_routing(phone: SavedResource, saved: Saved) -> Routing:
+    """Returns the routing of a Phone from an older release, which has no such output. Its state
+    has the routing only as the argument of the preflight script."""
+    for resource in saved:
+        if resource["type"] == "command:remote:Command" and resource["parent"] == phone["urn"]:
+            command = str(resource["inputs"]["create"])
+            if "/preflight-" in command and command.endswith(" host"):
+                return "host"
+    return "mesh"
+
+
+def _outputs(resource: SavedResource) -> dict[str, Any]:
+    return resource.get("outputs") or {}
 
 
 def _swarm(stored: Mapping[str, Any]) -> WrittenSwarm:

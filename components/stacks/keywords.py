@@ -1,7 +1,5 @@
 """The keyword arguments of ``Stack``: reads the files, and fits them to the swarm as a lab does."""
 
-import os
-import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -19,13 +17,13 @@ from components.images import lab_images, registry_login
 from components.images.registry import Registry
 from components.moving_in.app_folder import AppFolder
 from components.moving_in.image_mounts import ImageMounts
+from components.moving_in.stack_paths import StackPaths
 from components.moving_in.stack_source import StackSource
 from components.names import name_variables
 from components.project.arguments import check_keywords, check_plain, check_type, is_output
 from components.project.own_program import record_in_code
 from components.project.program_terms import reading_keywords
 from components.project.saved_state import of_type
-from components.project.typed_passwords import is_password
 from components.storage import planning
 from components.storage.swarm_storage import StorageArgs
 from components.swarm import Swarm
@@ -35,7 +33,6 @@ from .loading import Surroundings, WantedStack, load_stacks
 from .placeholders import Placeholders, as_text
 
 Paths = str | Path | Sequence[str | Path]
-_NO_TEXT = re.compile(r"\d{1,5}([.:/-]\d{1,5})*[a-z]{0,2}|true|false", re.IGNORECASE)
 
 
 class StackKeywords(TypedDict, total=False):
@@ -128,7 +125,7 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
         "swarm": swarm,
         "links": lab.links,
         "guard_data": True,
-        "source": _for_state(source, secrets),
+        "source": _for_state(source, spec),
         "placeholders": placeholders,
         "secret_values": secrets,
         "registry": registry,
@@ -137,25 +134,13 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
     }
 
 
-def _for_state(source: StackSource, secrets: frozenset[str]) -> dict[str, Any]:
-    """Returns what `backup` needs to find the stack's files. Any text may be a password, so only
-    paths, numbers and switches keep their values."""
-
-    def is_needed(key: str, value: str) -> bool:
-        is_path = os.path.lexists(source.files[0].parent / value)
-        return is_path or key.startswith("COMPOSE_") or bool(_NO_TEXT.fullmatch(value))
-
-    plain = {
-        key: value
-        for key, value in source.variables.items()
-        if source.origins[key].plain and not any(it in value for it in secrets if it)
-        if is_needed(key, value) and not is_password(key, value)
-    }
+def _for_state(source: StackSource, spec: StackSpec) -> dict[str, Any]:
+    """Returns what `backup` needs to find the stack's files."""
     return {
-        "files": [portable(it, source.root) for it in source.files],
+        "files": [portable(file, source.root) for file in source.files],
         "compose": source.as_compose,
-        "variables": plain,
-        "secrets": sorted(source.variables.keys() - plain),
+        # Encrypted, because a path in a compose file may contain any variable's value.
+        "paths": pulumi.Output.secret(StackPaths.of(source, spec).to_json()),
     }
 
 

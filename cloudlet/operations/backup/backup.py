@@ -5,6 +5,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
+from cloudlet.operations import program_lab
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import SwarmNode, list_nodes
@@ -14,6 +15,8 @@ from cloudlet.operations.swarm import swarm_folder
 from cloudlet.operations.volumes import homes, mounted, volume_files
 from cloudlet.operations.volumes.mounted import PhoneVolume
 from components.moving_in import last_deployment
+from components.moving_in.stack_paths import StackPaths
+from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.project.sizes import format_size
 from components.remote.engine_api import engine
@@ -56,7 +59,7 @@ def back_up(
             echo(f"saved the swarm's data of {host.name}")
             state = lab.stack.read_state()
             last = last_deployment.parse(state.get("deployment", {}).get("resources") or ())
-            project = project_files.collect(lab.configured, ROOT, last)
+            project = project_files.collect(lab.configured, ROOT, last, _recorded_paths(lab, echo))
             with engine(host) as client:
                 omitted = left_out.report(lab, client, saved, project.left_out)
             writer.add_lab(
@@ -76,6 +79,17 @@ def back_up(
     for line in omitted:
         echo(line)
     return file
+
+
+def _recorded_paths(lab: DeployedLab, echo: Callable[[str], None]) -> dict[str, StackPaths]:
+    if not lab.configured.program_stacks:
+        return {}
+    try:
+        return program_lab.stack_paths(lab.stack.decrypted_resources())
+    except CloudletError as error:
+        # The volumes matter more than these files, which the backup then lists as left out.
+        echo(f"warning: the paths of your program's stacks cannot be decrypted: {error}")
+        return {}
 
 
 def _chosen(lab: DeployedLab, wanted: str, *, yes: bool) -> list[PhoneVolume]:

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from components.config.fields import compose_files
+from components.project import user_files
 from components.project.folder import PROJECT_FILE, SOURCE, is_checkout
 
 # In cloudlet's checkout, these are beside the program.
@@ -37,7 +38,7 @@ def named_by_program(root: Path) -> list[Path]:
 
 def _named_in(file: Path, root: Path) -> Iterator[Path]:
     try:
-        nodes = [*ast.walk(ast.parse(file.read_bytes()))]
+        nodes = [*ast.walk(ast.parse(user_files.read_bytes(file)))]
     except (OSError, RecursionError, SyntaxError, ValueError):
         return
     modules = [it.name for node in nodes if isinstance(node, ast.Import) for it in node.names]

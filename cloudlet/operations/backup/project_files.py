@@ -2,20 +2,27 @@
 
 import os
 import stat
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Mapping
+from itertools import filterfalse
 from pathlib import Path
 
 from cloudlet.program import stack_files
 from components import config
-from components.compose import StackSpec
-from components.compose.data_folders import RELEASE_SUFFIX, DataFolder, FolderRole
+from components.compose import Build
+from components.compose.data_folders import KEEP_FILE, RELEASE_SUFFIX, FolderRole
 from components.compose.report import one_line
+from components.compose.translation import packing
 from components.compose.translation.folder_volumes import key_of
+from components.config.fields import from_root
 from components.config.paths import portable
 from components.images import build_context
+from components.moving_in.app_folder import AppFolder
 from components.moving_in.last_deployment import LastDeployment
+from components.moving_in.stack_paths import BuildPaths, MountedPath, StackPaths
+from components.moving_in.stack_source import StackSource
 from components.project.errors import CloudletError
 from components.project.folder import PROJECT_FILE, is_checkout
+from components.project.hints import hint
 from components.project.relative_paths import parents
 from components.project.sizes import format_size
 
@@ -28,8 +35,14 @@ MAX_BYTES = 20 * 1024**2
 NEVER_SAVED = frozenset({".git", ".venv", ".cloudlet"})
 
 
-def collect(lab: config.LabConfig, root: Path, last: LastDeployment) -> ProjectFiles:
-    """Reads the lab's files. A mistake in one must not prevent a backup, so it is only listed."""
+def collect(
+    lab: config.LabConfig,
+    root: Path,
+    last: LastDeployment,
+    recorded: Mapping[str, StackPaths] | None = None,
+) -> ProjectFiles:
+    """Reads the lab's files. A mistake in one must not prevent a backup, so it is only listed.
+    ``recorded`` has the paths of the stacks in code, whose variables only the program knows."""
     found = _Collection(root, lab.ssh.private_key_file)
     modules = python_files(root) if lab.program_stacks else root.glob("*.py")
     found.add([*sorted(modules), *filter(None, [lab.lock])])
@@ -42,22 +55,19 @@ def collect(lab: config.LabConfig, root: Path, last: LastDeployment) -> ProjectF
         if not stack.files:
             found.left_out.append(f"the files of {stack.name}, which only your program knows")
             continue
-        source, folder = stack_files.source_of(lab, stack, root, last), stack.files[0].parent
-        try:
-            found.add_folders(source.load(builds=True), folder)
-        except (CloudletError, OSError) as error:
-            first = str(error).partition("\n")[0]
-            found.left_out.append(f"the folders of {stack.name}, which does not load: {first}")
-            # A saved file may be in a mounted folder, whose other files `up` must not delete.
-            saved = (*stack.files, *source.folder.opened)
-            for above in sorted({it for file in saved for it in file.parents}):
-                volume = f"{stack.name}_{key_of(os.path.relpath(above, folder))}"
-                if last.folders.keys() & {volume, volume + RELEASE_SUFFIX}:
-                    found.skip(above)
-        found.add([*stack.files, *sorted(source.folder.opened)])
+        if recorded and stack.name in recorded:
+            found.add_stack(stack, recorded[stack.name])
+        else:
+            if stack.name in lab.program_stacks:
+                found.left_out.append(
+                    f"any files of {stack.name} whose paths have a variable; `{hint('up')}` "
+                    "records these paths for later backups"
+                )
+            found.load_stack(stack, stack_files.source_of(lab, stack, root, last))
+        folder = stack.files[0].parent
         if stack.compose and folder != root:
             found.add(folder / it for it in (".env", ".gitignore"))
-    found.add_program()
+    found.add_program([file for stack in lab.program_stacks.values() for file in stack.files])
     return found.result()
 
 
@@ -98,7 +108,7 @@ class _Collection:
     def skip(self, folder: Path) -> None:
         self._skipped.append(self._name(folder))
 
-    def add_program(self) -> None:
+    def add_program(self, compose_files: Iterable[Path]) -> None:
         """Adds what an own program names. What else it reads is unknown, so the rest is listed."""
         for top in (named := named_by_program(self._root)):
             inside = (it for it in top.rglob("*") if "__pycache__" not in it.parts)
@@ -106,39 +116,73 @@ class _Collection:
             if self._name(top) not in {*self._files, *self._lists}:
                 self._add_whole(top, sorted(own), "the lab's program names it")
         known = {*self._files, *(above for it in self._files for above in parents(it)), "backups"}
-        beside = (it for folder in {it.parent for it in named} for it in folder.iterdir())
+        folders = {path.parent for path in (*named, *compose_files)}
+        beside = (path for folder in folders for path in folder.glob("*"))
         own = (it for it in beside if it.name not in {*NEVER_SAVED, "__pycache__"})
         if others := {self._name(it) for it in own if not it.match("Pulumi.*")} - known:
             self.left_out.append(f"{', '.join(sorted(others))}, which the lab's program may read")
 
-    def add_folders(self, spec: StackSpec, beside: Path) -> None:
-        for folder in spec.data_folders:
-            if folder.is_required or folder.path.startswith("."):
-                self._add_mounted(folder)
-        for key, service in spec.services.items():
-            if service.build is None:
-                continue
-            try:
-                context = build_context.find(service.build, beside)
-            except build_context.ContextError as error:
-                self.left_out.append(f"the build context of {spec.name}_{key}: {error}")
-                continue
-            why = f"`up` needs this build context of {spec.name}_{key}"
-            if self._add_whole(context.folder, build_context.paths(context), why):
-                self.add(filter(None, [context.dockerfile, context.ignore]))
+    def load_stack(self, stack: config.StackConfig, source: StackSource) -> None:
+        """Loads the stack to learn its paths, and adds them."""
+        try:
+            spec = source.load(builds=True)
+        except (CloudletError, OSError) as error:
+            first = str(error).partition("\n")[0]
+            self.left_out.append(f"the folders of {stack.name}, which does not load: {first}")
+            self._add_opened(source)
+        else:
+            self.add_stack(stack, StackPaths.of(source, spec))
 
-    def _add_mounted(self, folder: DataFolder) -> None:
-        top, why = Path(folder.source or folder.place), f"the volume {folder.volume} has its data"
-        if folder.role is None:
-            self.add([top])
-        elif folder.role is not FolderRole.IMPORT and folder.list_files:
-            if not self._add_whole(top, [*_inside(folder, folder.list_files())], why):
+    def _add_opened(self, source: StackSource) -> None:
+        """Adds the files that the loader has read before it failed."""
+        files = [*source.files, *sorted(source.folder.opened)]
+        self.add(files)
+        # A saved file may be in a mounted folder, whose other files `up` must not delete.
+        for above in sorted({folder for file in files for folder in file.parents}):
+            volume = f"{source.name}_{key_of(source.folder.path_of(above))}"
+            if volume in source.last.folders or volume + RELEASE_SUFFIX in source.last.folders:
+                self.skip(above)
+
+    def add_stack(self, stack: config.StackConfig, paths: StackPaths) -> None:
+        for mounted in paths.mounted:
+            top = from_root(self._root, mounted.path)
+            try:
+                self._add_mounted(top, mounted)
+            except (CloudletError, OSError) as error:
                 self.skip(top)
-        elif folder.place or folder.source:
+                self.left_out.append(f"{self._name(top)}, which cannot be read: {error}")
+        for build in paths.builds:
+            service = f"{stack.name}_{build.service}"
+            try:
+                self._add_context(service, build, stack.files[0].parent)
+            except (CloudletError, OSError) as error:
+                self.left_out.append(f"the build context of {service}: {error}")
+        files = [*stack.files, *(from_root(self._root, path) for path in paths.opened)]
+        self.add(files)
+        for file in filterfalse(os.path.exists, files):
+            self.left_out.append(f"{self._name(file)}, which is missing on this computer")
+
+    def _add_context(self, service: str, paths: BuildPaths, beside: Path) -> None:
+        build = Build(context=paths.context, dockerfile=paths.dockerfile)
+        context = build_context.find(build, beside)
+        why = f"`up` needs this build context of {service}"
+        if self._add_whole(context.folder, build_context.paths(context), why):
+            self.add(filter(None, [context.dockerfile, context.ignore]))
+
+    def _add_mounted(self, top: Path, mounted: MountedPath) -> None:
+        if mounted.role is None:
+            self.add([top])
+            return
+        why = f"the volume {mounted.volume} has its data"
+        is_import = mounted.role == FolderRole.IMPORT
+        inside = None if is_import else _sent_paths(top, mounted)
+        if inside is None:
             self.skip(top)
             self.left_out.append(f"{self._name(top)} of this computer; {why}")
-            if folder.is_file and folder.role is FolderRole.IMPORT:
-                self._files[self._name(top)] = ProjectFile(mode=stat.S_IFREG | 0o644)
+        elif not self._add_whole(top, inside, why):
+            self.skip(top)
+        if is_import and mounted.is_file:
+            self._files[self._name(top)] = ProjectFile(mode=stat.S_IFREG | 0o644)
 
     def _add_whole(self, top: Path, inside: list[Path], why: str) -> bool:
         """Adds all of a folder or, if it is too large, only the list of its files."""
@@ -160,9 +204,14 @@ class _Collection:
         return path.relative_to(self._root).as_posix() if is_inside else portable(path, self._root)
 
 
-def _inside(folder: DataFolder, names: Iterable[str]) -> Iterator[Path]:
-    # A mount point exists only on the phone.
-    return filter(os.path.lexists, (Path(folder.place, name) for name in names if name))
+def _sent_paths(top: Path, mounted: MountedPath) -> list[Path] | None:
+    """Returns the paths below ``top`` that `up` sends; ``None`` if this computer lacks them."""
+    if mounted.is_file:
+        return [] if top.is_file() else None
+    if not top.is_dir() or (top / KEEP_FILE).exists():
+        return None
+    entries = packing.content(AppFolder(top, top), ".", mounted.left_out)
+    return [top / name for name, _ in entries] or None
 
 
 def _read(path: Path, *, follows_links: bool) -> ProjectFile:

@@ -15,6 +15,8 @@ SECRET = "it's {{ a }} $ecret-Zq81"
 class Project:
     """A Pulumi project with a state of its own. The checkout only lends Pulumi and its plugins."""
 
+    stack = "own"
+
     def __init__(self, lab, environment, folder):
         self.lab, self.environment, self.folder = lab, environment, folder
         self.output = ""
@@ -24,8 +26,8 @@ class Project:
         runtime = {"name": "python", "options": {"virtualenv": str(self.environment)}}
         (self.folder / "Pulumi.yaml").write_text(yaml.safe_dump({"name": name, "runtime": runtime}))
         config = {f"{name}:{key}": value for key, value in config.items()}
-        (self.folder / "Pulumi.own.yaml").write_text(yaml.safe_dump({"config": config}))
-        self.pulumi("stack init own")
+        (self.folder / f"Pulumi.{self.stack}.yaml").write_text(yaml.safe_dump({"config": config}))
+        self.pulumi(f"stack init {self.stack}")
         self.set_secrets(password=PASSWORD, **secrets)
 
     def set_secrets(self, **secrets):

@@ -54,7 +54,11 @@ def program(*, with_worker=True, **more):
 def saved(monkeypatch):
     """The resources of the state after an `up` of the program."""
     outputs = {}
-    monkeypatch.setattr(Stack, "register_outputs", lambda _, it: outputs.update(it))
+    monkeypatch.setattr(
+        Stack,
+        "register_outputs",
+        lambda _, it: outputs.update(source=it["source"] | {"paths": "encrypted"}),
+    )
     made, _ = run(lambda: program(labels={"two": {"disk": "big"}}))
     found = [
         {
@@ -82,7 +86,7 @@ def test_the_state_has_the_phones_and_the_stacks_whatever_the_program_exports(sa
     assert lab.swarm_id == lab.recorded.outputs["swarmId"] == "swarm-init-id"
     assert state_edits.host_keys(STACK.read_state()) == {"one": HOST_KEY, "two": HOST_KEY}
     shop = settings.all_stacks["shop"]
-    assert (shop.files, shop.variables["SIZE"]) == ((tmp_path / "shop.yml",), "3")
+    assert shop.files == (tmp_path / "shop.yml",)
     assert "s3cret" not in repr(shop)
 
 
