@@ -168,35 +168,57 @@ _IN_NAME: dict[Path, str] = {
 
 
 def _unknown_key_advice(path: Path, value: object, model: type[BaseModel]) -> str:
-    if str(path[0]).startswith("secrets."):
-        return "remove it from the lab's file, and run `pulumi config set` again with --path"
-    if path[0] == "stacks" and path[2:] == ("secrets",):
-        return f"for a secret of this stack, run {set_secret(f'{path[1]}.NAME')}"
-    if path[0] == "phones" and path[2:] in (("password",), ("ssh", "password")):
-        return f"for this phone's own password, run {set_secret(f'phonePasswords.{path[1]}')}"
-    if path[0] == "acme" and str(path[-1]).lower().endswith("token"):
-        return f"the token is a secret, so run {set_secret('dnsToken')}"
-    if path == ("acme", "email"):
-        return "write environment: {LEGO_EMAIL: …}"
-    if path[0] == "names" and path[2:] in _IN_NAME:
-        return _IN_NAME[path[2:]]
-    if value is None and ":" in str(path[-1]):
+    """Returns what to write instead of the unknown key at ``path``; the surest advice wins."""
+    key = str(path[-1])
+    if advice := _advice_for_common_mistake(path):
+        return advice
+    # YAML reads {port:22} as the key "port:22" without a value.
+    if value is None and ":" in key:
         return "in YAML, a space must follow the colon after a key"
     if meant := _suggest_key(path, model):
         return f"did you mean {meant}?"
     if place := _suggest_path(path, model):
         return f"did you mean {_as_yaml(place)}?"
-    owner, key = _owner(path, model), str(path[-1])
-    keys = f"the keys here are {_list(_known(owner))}"
-    for name, field in _known(owner).items() if owner is not model else ():
-        if get_origin(field.annotation) is not dict or isinstance(value, dict | list):
+    owner = _owner(path, model)
+    valid_keys = f"the keys here are {_list(_known(owner))}"
+    # Only a single value below the top level may be a misplaced label or variable.
+    if owner is model or isinstance(value, dict | list):
+        return valid_keys
+    if map_name := _map_that_accepts(key, owner):
+        return f"{valid_keys}; for a name of your own, write {map_name}: {{{key}: …}}"
+    return valid_keys
+
+
+def _advice_for_common_mistake(path: Path) -> str | None:
+    """Returns the advice for a key that users expect, but whose setting is somewhere else."""
+    match path:
+        case (str(key), *_) if key.startswith("secrets."):
+            return "remove it from the lab's file, and run `pulumi config set` again with --path"
+        case ("stacks", stack, "secrets"):
+            return f"for a secret of this stack, run {set_secret(f'{stack}.NAME')}"
+        case ("phones", phone, "password") | ("phones", phone, "ssh", "password"):
+            return f"for this phone's own password, run {set_secret(f'phonePasswords.{phone}')}"
+        case ("acme", *_, str(key)) if key.lower().endswith("token"):
+            return f"the token is a secret, so run {set_secret('dnsToken')}"
+        case ("acme", "email"):
+            return "write environment: {LEGO_EMAIL: …}"
+        case ("names", _, *inside_name):
+            return _IN_NAME.get(tuple(inside_name))
+        case _:
+            return None
+
+
+def _map_that_accepts(key: str, owner: type[BaseModel]) -> str | None:
+    """Returns the first setting of ``owner`` that is a map of texts, and may have this key."""
+    for name, field in _known(owner).items():
+        if get_origin(field.annotation) is not dict:
             continue
         try:
             TypeAdapter[object](cast(Any, field.annotation)).validate_python({key: "x"})
         except ValidationError:
             continue
-        return f"{keys}; for a name of your own, write {name}: {{{key}: …}}"
-    return keys
+        return name
+    return None
 
 
 def _accepts(path: Path, value: object, model: type[BaseModel]) -> bool:

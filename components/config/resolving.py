@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 from types import MappingProxyType
-from urllib.parse import urlsplit
 
 from components.compose.model import Resources
 from components.compose.units import parse_cpus, parse_size
-from components.members import quorum
 
 from .fields import compose_files, from_root, megabytes, seconds
 from .lab import (
@@ -34,6 +32,7 @@ from .model import (
     WrittenStatic,
 )
 from .names import Names, Target
+from .setting_warnings import warnings_for
 
 
 def resolve(written: Configuration, root: Path, *, plain: dict[str, frozenset[str]]) -> LabConfig:
@@ -99,7 +98,7 @@ def resolve(written: Configuration, root: Path, *, plain: dict[str, frozenset[st
         swarm=written.swarm,
         token_epoch=written.token_epoch,
         cleanup=frozenset(written.cleanup),
-        warnings=_warnings(written, managers),
+        warnings=warnings_for(written, managers),
         names=_names(written),
         acme=written.acme,
         dns_token=written.dns_token,
@@ -210,99 +209,6 @@ def _phone(name: str, lab: Configuration, wifi: WifiConfig | None) -> PhoneConfi
         availability=written.availability,
         graphical_interface=written.graphical_interface,
     )
-
-
-def _warnings(written: Configuration, managers: Sequence[PhoneConfig]) -> tuple[str, ...]:
-    cost = quorum.even_count_warning(len(managers))
-    warnings = [] if cost is None else [f"phones: {cost}"]
-    users = [phone.user for phone in managers]
-    if 2 * max(map(users.count, users)) < len(users):
-        warnings.append(
-            "phones: fewer than half of the managers have the same SSH user, so `up` may fail "
-            "while one of them is off; give more managers the same user"
-        )
-    if "caddy" not in written.proxy_image:
-        warnings.append(
-            "proxyImage: must be Caddy, because cloudlet configures no other proxy; unless it "
-            "is your own build of Caddy, remove this key"
-        )
-    warnings += [
-        f"phonePasswords.{name}: is not used, because phones has no {name}"
-        for name in sorted(written.phone_passwords.keys() - written.phones.keys())
-    ]
-    warnings += [
-        f"namePasswords.{name}: has no effect alone; write login: true under names.{name}"
-        for name, entry in written.names.items()
-        if name in written.name_passwords and entry.login is None
-    ]
-    warnings += [
-        f"stacks.{name}.labSecrets: the lab has no secret {each}; correct the name, or remove it"
-        for name, stack in written.stacks.items()
-        for each in stack.lab_secrets or ()
-        if each not in written.secrets
-    ]
-    warnings += [
-        f"stacks.{name}.failoverSize has no effect alone; write failover: true beside it"
-        for name, stack in written.stacks.items()
-        if "failover_size" in stack.model_fields_set and "failover" not in stack.model_fields_set
-    ]
-    ready = [phone for phone in written.phones.values() if phone.availability != "drain"]
-    if written.floating_address and len([each for each in ready if each.role == "manager"]) < 2:
-        warnings.append(
-            "floatingAddress: needs two managers that are not drained; with fewer, no phone can "
-            "take the address over"
-        )
-    if written.floating_address and written.entry_address not in (None, written.floating_address):
-        warnings.append(
-            f"entryAddress: browsers use {written.entry_address}, which may die with its phone; to "
-            "use floatingAddress instead, remove entryAddress"
-        )
-    if seconds(written.swarm.heartbeat) > seconds("1m"):
-        warnings.append(
-            f"swarm.heartbeat: Swarm notices a dead phone only after three times "
-            f"{written.swarm.heartbeat}; 30s is enough for a bad wifi"
-        )
-    mirror = urlsplit(written.engine.registry_mirror or "").hostname or ""
-    if mirror == "localhost" or mirror.startswith("127."):
-        warnings.append(
-            f"engine.registryMirror: to a phone, {mirror} is the phone itself; write the mirror's "
-            "address on the phones' network"
-        )
-    warnings += _backup_warnings(written)
-    unused = {
-        ("wifiPassword", "wifi"): written.wifi_password and not written.wifi,
-        ("backupPassword", "backup"): written.backup_password and not written.backup,
-        ("domain", "names"): written.domain and not written.names,
-        ("acme", "names"): written.acme and not written.names,
-        ("dnsToken", "acme"): written.dns_token and not written.acme,
-    }
-    warnings += [
-        f"{key}: is not used, because {needed} is missing"
-        for (key, needed), is_unused in unused.items()
-        if is_unused
-    ]
-    return tuple(warnings)
-
-
-def _backup_warnings(written: Configuration) -> Iterator[str]:
-    """Yields no errors: other destinations may work, and a lab's last phone needs these settings to
-    restore a lost phone's data."""
-    places = written.backup.to if written.backup else []
-    missing = [
-        it for it in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY") if it not in written.secrets
-    ]
-    if missing and any(place.startswith("s3:") for place in places):
-        yield f"backup.to: the bucket needs a login; write {' and '.join(missing)} under secrets"
-    for place in places:
-        if re.fullmatch("s3:https?://[^/]*", place):
-            yield f"backup.to: {place} names no bucket; write {place}/BUCKET"
-        if server := re.match("(sftp://[^/]*)/~", place):
-            yield f"backup.to: SFTP expands no ~ in {place}; write {server[1]}//ABSOLUTE/PATH"
-    if written.backup and len(written.phones) == 1 and {*places} <= {*written.phones}:
-        yield (
-            "backup.to: the lab has no second phone, so it makes no new backups; add a phone, or "
-            "write an address such as sftp://user@host/folder"
-        )
 
 
 def _natural(name: str) -> tuple[tuple[int, str], ...]:
