@@ -38,15 +38,37 @@ def named_by_program(root: Path) -> list[Path]:
 
 def _named_in(file: Path, root: Path) -> Iterator[Path]:
     try:
-        nodes = [*ast.walk(ast.parse(user_files.read_bytes(file)))]
+        tree = ast.parse(user_files.read_bytes(file))
     except (OSError, RecursionError, SyntaxError, ValueError):
         return
-    modules = [it.name for node in nodes if isinstance(node, ast.Import) for it in node.names]
-    modules += (it.module for it in nodes if isinstance(it, ast.ImportFrom) and it.module)
-    for name in {it.partition(".")[0] for it in modules}:
-        if (root / name).is_dir() and not (root == SOURCE and name in _OWN_PACKAGES):
-            yield root / name
-    for text in (it.value for it in nodes if isinstance(it, ast.Constant)):
-        path = Path(os.path.normpath(root / text)) if isinstance(text, str) else root
-        if root in path.parents and os.path.lexists(path) and compose_files(path):
-            yield path
+    for node in ast.walk(tree):
+        match node:
+            case ast.Import(names=modules):
+                for module in modules:
+                    yield from _local_package(module.name, root)
+            case ast.ImportFrom(module=str(name)):
+                yield from _local_package(name, root)
+            case ast.Constant(value=str(text)):
+                yield from _local_path(text, root)
+            case _:
+                pass
+
+
+def _local_package(module: str, root: Path) -> Iterator[Path]:
+    """Yields the folder of the module's top package, if that is one of the user's in ``root``."""
+    package = module.partition(".")[0]
+    if root == SOURCE and package in _OWN_PACKAGES:
+        return
+    if (root / package).is_dir():
+        yield root / package
+
+
+def _local_path(text: str, root: Path) -> Iterator[Path]:
+    """Yields the file, or the folder with a compose file, that ``text`` names below ``root``. A
+    program may read such a path itself, as for ``StackArgs``, so that no Stack records it."""
+    path = Path(os.path.normpath(root / text))
+    if root not in path.parents or not os.path.lexists(path):
+        return
+    # For any file, this returns the file itself.
+    if compose_files(path):
+        yield path
