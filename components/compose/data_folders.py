@@ -129,7 +129,7 @@ class DataFolder:
     """The absolute path that `up` copies into the volume once; empty if nothing is to import."""
     is_file: bool = False
     left_out: frozenset[str] = frozenset()
-    """The subpaths that an import does not copy."""
+    """The subpaths that belong to other mounts, so that no import or backup copies them."""
     user: str = ""
     """The numeric user of the services that mount it."""
     is_required: bool = False

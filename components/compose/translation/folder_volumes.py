@@ -268,6 +268,7 @@ class FolderVolumes:
             facts=facts,
             uses=uses,
             top=top,
+            left_out=self._left_out(path),
             files=self._mount_points(replace(it, read_only=True) for it in uses) | files,
             is_writable=any(it.writable for it in uses) or not all(it.read_only for it in above),
         )
@@ -346,6 +347,12 @@ class FolderVolumes:
         first, *others = map(self._inside, self._uses[path])
         return {normalize_path(path, inner) for inner in first.intersection(*others)}
 
+    def _left_out(self, path: str) -> frozenset[str]:
+        """Returns the subpaths that belong to other mounts, relative to ``path``."""
+        hidden = (*self._done, *self._covered(path))
+        inside = (PurePosixPath(other) for other in hidden if _is_in(other, path))
+        return frozenset(str(inner.relative_to(path)) for inner in inside)
+
     def _volume(
         self,
         path: str,
@@ -392,7 +399,6 @@ class FolderVolumes:
     def _describe(self, path: str, key: str, uses: list[PathUse], *, is_file: bool) -> DataFolder:
         facts, volume = self._facts[path], f"{self._draft.stack}_{key}"
         absolute = self._disk.absolute(path) if is_local(path) else path
-        hidden = [other for other in (*self._done, *self._covered(path)) if _is_in(other, path)]
         is_local_folder = is_local(path) and not is_file
         return DataFolder(
             volume=volume,
@@ -401,7 +407,7 @@ class FolderVolumes:
             is_written=not all(use.read_only for use in uses),
             source=absolute if path in self._imported and facts.has_files else "",
             is_file=is_file,
-            left_out=frozenset(str(PurePosixPath(other).relative_to(path)) for other in hidden),
+            left_out=self._left_out(path),
             user=numeric_user([use.service for use in uses]),
             role=self._roles[path],
             is_chosen=facts.chosen is not None,

@@ -54,6 +54,7 @@ class Release:
     facts: FolderFacts
     uses: Sequence[PathUse]
     top: DiskEntry | None
+    left_out: frozenset[str]
     files: Files
     is_writable: bool
 
@@ -111,6 +112,7 @@ class Release:
             place=self.disk.absolute(self.path),
             is_written=self.facts.is_written,
             user=filler.numeric_user(self._users),
+            left_out=self.left_out,
             role=FolderRole.RELEASE,
             is_chosen=self.facts.chosen is not None,
             has_default_role=self.facts.is_new,
