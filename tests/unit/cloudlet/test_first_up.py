@@ -43,6 +43,7 @@ prepare.authority = lambda _: print("file checked", flush=True)
 lifecycle.pulumi = lambda *_, **__: print("pulumi up") or 130
 sys.exit(cli.main(sys.argv[1:]))
 """
+LAB_FILE = "config:\n  cloudlet:phones: {phone-1: {address: 10.213.1.11}}\n"
 INSTALLS = "mkdir -p .cloudlet; touch .cloudlet/toolchain"
 # As Go, it has a process of its own.
 BUILDS = "sleep 300 & touch building; wait"
@@ -65,7 +66,7 @@ def up(tmp_path):
 
     def start(lab="dev", *, pulumi=INSTALLS, phones="true", **variables):
         if not (file := tmp_path / f"Pulumi.{lab}.yaml").exists():
-            file.write_text("config:\n  cloudlet:phones: {}\n")
+            file.write_text(LAB_FILE)
         path = {"PATH": f"{tmp_path}:/usr/bin:/bin", "PYTHONPATH": str(ROOT)}
         return subprocess.Popen(
             [sys.executable, "-c", CLOUDLET, "up", "--stack", lab],
@@ -126,7 +127,7 @@ def test_a_real_lab_needs_neither_docker_nor_sudo(up, tmp_path) -> None:
 
 
 def test_a_file_with_new_names_is_checked_before_phones_start(up, tmp_path) -> None:
-    (tmp_path / "Pulumi.dev.yaml").write_text("config:\n  cloudlet:names: {}\n")
+    (tmp_path / "Pulumi.dev.yaml").write_text(LAB_FILE + "  cloudlet:names: {}\n")
     lines = printed(up())
     assert lines[0] == "Docker checked"
     assert lines[3:] == ["file checked", "phones start", "pulumi up"]

@@ -14,7 +14,7 @@ from cloudlet.operations.configuration import lab_secrets
 from components.project import folder
 from components.project.hints import LAB, hint
 
-LAB_FILE = "config:\n  cloudlet:phones: {}\n"
+LAB_FILE = "config:\n  cloudlet:phones: {phone-1: {address: 10.213.1.11}}\n"
 
 
 @pytest.fixture(autouse=True)

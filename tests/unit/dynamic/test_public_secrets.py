@@ -11,7 +11,7 @@ SECRETS = """
 config:
   cloudlet:wifiPassword: {secure: a}
   cloudlet:stackSecrets: {wiki: {ADMIN: {secure: b}}}
-  cloudlet:routing: host
+  cloudlet:phones: {phone-1: {address: 10.213.1.11}}
 """
 
 

@@ -24,7 +24,7 @@ from tests.unit.home_lab import read, spec_of
 def lab(tmp_path, monkeypatch):
     made = read(tmp_path, "volumes: [/modules, 'of-mine:/data']", "volumes: {of-mine: {}}")
     monkeypatch.setenv(RENEW, "")
-    monkeypatch.setattr(labs, "configured", lambda _: None)
+    monkeypatch.setattr(labs, "configured", lambda _: Mock(program_stacks={}))
     monkeypatch.setattr(lock, "stacks_of", lambda _: made.stacks)
     return made
 
