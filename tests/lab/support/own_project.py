@@ -5,6 +5,7 @@ import shutil
 
 import yaml
 
+from cloudlet.toolchain.launchers import is_launcher
 from tests.lab.support.access import PASSWORD
 from tests.lab.support.harness import ROOT, cloudlet
 
@@ -38,10 +39,21 @@ class Project:
     def use(self, program):
         shutil.copy(PROGRAMS / program, self.folder / "__main__.py")
 
+    @property
+    def finds_wheel(self):
+        """A line of shell for the checkout's stand-in of Pulumi's language host, which runs each
+        program with the checkout's Python instead of the project's."""
+        host = ROOT / ".cloudlet/bin/pulumi-language-python"
+        if not (host.is_file() and is_launcher(host)):
+            return ""
+        (packages,) = self.environment.glob("lib/*/site-packages")
+        return f"export PYTHONPATH={shlex.quote(str(packages))}"
+
     def run(self, line):
         script = f"""
             eval "$({shlex.join(cloudlet("env"))})"
             export PULUMI_BACKEND_URL={self.folder.parent.as_uri()}
+            {self.finds_wheel}
             cd {shlex.quote(str(self.folder))}
             {line}
         """

@@ -42,6 +42,7 @@ class LocalProject(Project):
             export PULUMI_CONFIG_PASSPHRASE=of-the-owner CLOUDLET_BACKUP_PASSPHRASE=of-the-backup
             export PULUMI_BACKEND_URL={(self.folder / ".cloudlet/state").as_uri()}
             export PULUMI_CREDENTIALS_PATH={self.folder.parent}
+            {self.finds_wheel}
             cd {shlex.quote(str(self.folder))}
             {line}
         """
@@ -50,7 +51,8 @@ class LocalProject(Project):
         return done.ok().output
 
     def cloudlet(self, words):
-        return self.run(f"unset PULUMI_BACKEND_URL; {self.environment}/bin/cloudlet {words}")
+        of_pulumi = "PULUMI_BACKEND_URL PULUMI_HOME PYTHONPATH"
+        return self.run(f"unset {of_pulumi}; {self.environment}/bin/cloudlet {words}")
 
     def empty_folder(self):
         shutil.rmtree(self.folder)

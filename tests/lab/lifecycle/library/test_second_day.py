@@ -50,6 +50,7 @@ class Team(Project):
             unset STACK PULUMI_BACKEND_URL PULUMI_CONFIG_PASSPHRASE_FILE
             export PULUMI_CREDENTIALS_PATH={self.folder.parent} PATH={self.environment}/bin:$PATH
             export PULUMI_CONFIG_PASSPHRASE=of-the-team CLOUDLET_BACKUP_PASSPHRASE=of-the-backup
+            {self.finds_wheel}
             cd {shlex.quote(str(self.folder))}
             {line}
         """
