@@ -1,15 +1,19 @@
 """Finds what `status` must say about released folders. Reads only this computer's files."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from cloudlet.operations.recorded import RecordedState
-from components.compose import secret_places
+from components.compose import StackSpec, secret_places
 from components.compose.data_folders import DataFolder, is_release
 from components.compose.report import one_line
 from components.compose.translation import role_advice
+from components.compose.translation.folder_kinds import is_cache
 from components.config import LabConfig
-from components.moving_in import last_deployment
+from components.moving_in import git_files, last_deployment
+from components.moving_in.last_deployment import LastDeployment
+from components.moving_in.receipts import Receipts
 from components.project.errors import CloudletError
 
 
@@ -19,23 +23,30 @@ def collect(lab: LabConfig, recorded: RecordedState, root: Path) -> list[str]:
     releases = [volume for volume in last.folders if is_release(volume)]
     if not releases:
         return []
+    specs = _load(lab, releases, last, root)
+    folders = {folder.volume: (spec, folder) for spec in specs for folder in spec.data_folders}
+    notes: list[str] = []
+    for volume in releases:
+        if volume in folders:
+            spec, folder = folders[volume]
+            notes += secret_places.masked((f"{spec.name}: {it}" for it in _notes(folder)), [spec])
+        else:
+            notes += _notes_by_receipt(volume, Receipts(root, lab.name))
+    return [*map(one_line, notes)]
+
+
+def _load(
+    lab: LabConfig, releases: Sequence[str], last: LastDeployment, root: Path
+) -> list[StackSpec]:
     # The loader is slow to import, and `status` needs it for nothing else.
     from cloudlet.program import stack_files  # noqa: PLC0415
 
-    notes: list[str] = []
+    specs: list[StackSpec] = []
     for name, stack in lab.all_stacks.items():
-        if not stack.files or not any(it.startswith(f"{name}_dir") for it in releases):
-            continue
-        try:
-            spec = stack_files.source_of(lab, stack, root, last).load(builds=True)
-        except (CloudletError, OSError):
-            notes.append(f"{name}: its files do not load, so its folders are not compared with git")
-            continue
-        for folder in spec.data_folders:
-            if folder.volume in releases:
-                lines = [one_line(f"{name}: {line}") for line in _notes(folder)]
-                notes += secret_places.masked(lines, [spec])
-    return notes
+        if stack.files and any(volume.startswith(f"{name}_dir") for volume in releases):
+            with suppress(CloudletError, OSError):
+                specs.append(stack_files.source_of(lab, stack, root, last).load(builds=True))
+    return specs
 
 
 def _notes(folder: DataFolder) -> Iterator[str]:
@@ -43,3 +54,17 @@ def _notes(folder: DataFolder) -> Iterator[str]:
         yield role_advice.made_read_only(folder)
     if folder.outside_git:
         yield role_advice.without_backup(folder)
+
+
+def _notes_by_receipt(volume: str, receipts: Receipts) -> Iterator[str]:
+    """Compares the last `up`'s files with git, for a stack that does not load: it has a mistake,
+    or needs variables that only the owner's program knows."""
+    receipt = receipts.of_own(volume)
+    if not receipt.origin:
+        return
+    folder = Path(receipt.origin.partition(" ")[2])
+    tracked = git_files.tracked(folder)
+    # A receipt also lists deleted files and mount points.
+    present = [name for name in sorted(receipt.had) if (folder / name).exists()]
+    if outside := [name for name in present if name not in tracked and not is_cache(name)]:
+        yield role_advice.outside_git(volume, outside)

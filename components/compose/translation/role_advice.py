@@ -1,5 +1,7 @@
 """Words what an owner must know about a folder's role. Does no I/O."""
 
+from collections.abc import Sequence
+
 from components.compose.data_folders import DataFolder, FolderRole
 
 
@@ -12,10 +14,15 @@ def made_read_only(folder: DataFolder) -> str:
     )
 
 
-def without_backup(folder: DataFolder) -> str:
+def outside_git(release: str, files: Sequence[str]) -> str:
     """Returns the advice for a release with files that git lacks."""
     return (
-        f"{folder.path} has files that neither git nor a scheduled backup has, such as "
-        f"{folder.outside_git[0]} ({len(folder.outside_git)} in all). Commit them, or mount the "
-        f"folder as a mirror, which backups cover: {folder.mount_line(FolderRole.MIRROR)}"
+        f"{release} has files that neither git nor a scheduled backup has, such as {files[0]} "
+        f"({len(files)} in all). Commit them, or give the folder the role mirror, which backups "
+        "cover"
     )
+
+
+def without_backup(folder: DataFolder) -> str:
+    """Returns the advice of :func:`outside_git`, with the mount to write."""
+    return f"{outside_git(folder.path, folder.outside_git)}: {folder.mount_line(FolderRole.MIRROR)}"

@@ -16,7 +16,7 @@ from cloudlet.operations.labs import configured
 from cloudlet.operations.monitoring import folder_notes
 from cloudlet.operations.recorded import RecordedState
 from components.compose import ComposeError, load_compose
-from components.moving_in import deployed_folders, last_deployment
+from components.moving_in import deployed_folders, last_deployment, releases
 from components.moving_in.app_folder import AppFolder
 from components.moving_in.receipts import Receipts
 from components.placement.diagnostics import with_notes
@@ -233,6 +233,16 @@ class TestADeployedFolder:
             assert "neither git nor a scheduled backup has, such as a.jpg (1 in all)" in line
         commit(app, "")
         assert (app.plan().warnings, status()) == ((), [])
+
+    def test_status_names_such_files_even_if_it_lacks_the_stacks_variables(self, app, tmp_path):
+        app.describe("./d:/d:ro")
+        fill(app, "a.jpg")
+        spec = app.plan()
+        lab = configured(FileLab.at(tmp_path, stacks={"app": {"compose": str(app.folder)}}))
+        releases.record(spec.data_folders[0], Receipts(tmp_path, lab.name))
+        app.describe("./${FOLDER:?}:/d:ro")
+        (line,) = folder_notes.collect(lab, RecordedState(resources=state_of(spec)), tmp_path)
+        assert "such as a.jpg (1 in all)" in line
 
 
 @pytest.mark.integration
