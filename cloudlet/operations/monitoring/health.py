@@ -209,6 +209,7 @@ def notes(seen: HealthReport) -> list[str]:
         *foreign.note(service.name for service in unmanaged),
         *phone_problems.batteries(limits.ceiling, seen.cluster, untried=limits.untried_switches),
         *(it.message() for it in seen.compared if not it.newer),
+        *foreign.old_fillers(seen.running or running.NOTHING, seen.recorded),
         *seen.folder_notes,
         *copies.shrink_warnings(seen.copied, time.time()),
         *(f"{time.ctime(at)}: {it} restarted Docker, as {why}" for at, it, why in seen.repairs),

@@ -13,6 +13,23 @@ from .running import SwarmService, SwarmSnapshot
 
 def is_foreign(service: SwarmService, recorded: RecordedState) -> bool:
     """Returns whether the service was deployed outside cloudlet; False until one `up` completes."""
+    return _is_unrecorded(service, recorded) and not service.filled_version
+
+
+def old_fillers(running: SwarmSnapshot, recorded: RecordedState) -> Iterator[str]:
+    """Yields a note for each unused filler of a release that an earlier state has deployed."""
+    mounted = {path for service in running.services for path in service.subpaths}
+    for service in running.services:
+        is_unused = service.filled_version and service.filled_version not in mounted
+        if is_unused and _is_unrecorded(service, recorded):
+            yield (
+                f"{service.name} keeps an old version of a folder, which no service mounts, and "
+                f"this computer's state lacks it; on a manager, `docker service rm {service.name}` "
+                "removes it"
+            )
+
+
+def _is_unrecorded(service: SwarmService, recorded: RecordedState) -> bool:
     is_known = service.name in recorded.stacks or service.name in recorded.services
     return bool(recorded.outputs) and not is_known
 

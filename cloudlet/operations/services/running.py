@@ -6,6 +6,7 @@ from datetime import datetime
 
 from cloudlet.operations import nodes
 from cloudlet.operations.nodes import LIST_TIMEOUT_SECONDS, SwarmNode, first_answer
+from components.compose.data_folders import RELEASE_LABEL
 from components.compose.identifiers import (
     GUARD_PORTS,
     NAMESPACE_LABEL,
@@ -107,6 +108,9 @@ class SwarmService:
     """How many of the running tasks only wait for their long restart delay."""
     is_stopped: bool = False
     """Whether its stack has ``stopped: true``."""
+    filled_version: str = ""
+    """For a release's filler: its version, which other services mount as one of ``subpaths``."""
+    subpaths: Sequence[str] = ()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -268,6 +272,8 @@ def _service(
         scheduled=state_of(spec, tasks, down),
         resting=progress.resting,
         is_stopped=OWNER_STOPPED_LABEL in labels,
+        filled_version=labels.get(RELEASE_LABEL, ""),
+        subpaths=[path for it in mounts if (path := it.get("VolumeOptions", {}).get("Subpath"))],
         changed=seconds_of(service["UpdatedAt"]),
         waiting=progress.waiting,
         error=_present_error(tasks, progress.failed),

@@ -13,6 +13,7 @@ from cloudlet.operations.lifecycle import take_over, unfinished_down, unreachabl
 from cloudlet.operations.monitoring.service_problems import of_services
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import foreign, foreign_lookup, ps
+from cloudlet.operations.services.running import SwarmService, SwarmSnapshot
 from components.images.image_lock import Locked
 from tests.unit.swarm_answers import service, swarm, task
 
@@ -151,3 +152,15 @@ def test_down_with_yes_names_those_stacks_before_it_removes_anything(monkeypatch
     assert "Save their compose files first" in printed
     assert "- the stack mine: mine_db\n" in printed
     assert printed.endswith("removed\n")
+
+
+def test_a_filler_of_a_lost_state_is_cloudlets_own_and_may_go_if_unused():
+    def service(name, **keys):
+        return SwarmService(name=name, stack="a", image="busybox:1", running=1, wanted=1, **keys)
+
+    fillers = [service(f"a_dir-src-{it}", filled_version=it) for it in ("old", "new")]
+    swarm = SwarmSnapshot(services=[service("a_web", subpaths=["new"]), *fillers], tasks=[])
+    state = RecordedState(outputs={"swarmId": "1"}, stacks={"a_web": "a"})
+    (note,) = foreign.old_fillers(swarm, state)
+    assert "`docker service rm a_dir-src-old`" in note
+    assert foreign.services(swarm, state) == []
