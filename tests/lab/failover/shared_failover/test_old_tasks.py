@@ -1,0 +1,26 @@
+"""The stopped containers of old tasks keep no stack from leaving a phone, or from returning."""
+
+import pytest
+
+from tests.lab.support import marker_stack
+from tests.lab.support.failover_lab import make_primary
+from tests.lab.support.marker_stack import VOLUME, WORKER, containers, markers, serving, until
+
+pytestmark = pytest.mark.slow
+
+
+def test_a_stack_fails_over_and_returns_beside_its_stopped_containers(lab):
+    stopped = f"docker ps -aq -f status=exited -f volume={VOLUME}"
+    old = make_primary(lab, WORKER)
+    (killed,) = containers(lab)[WORKER]
+    lab.on(WORKER, f"docker kill {killed}")
+    until(lab, lambda: containers(lab).get(WORKER, [killed]) != [killed])
+    assert killed in lab.on(WORKER, stopped)
+    before = marker_stack.write_to_both(lab, "before")
+    with marker_stack.switched_off(lab, WORKER):
+        until(lab, lambda: serving(lab) == [old.standby])
+        after = marker_stack.write(lab, "after")
+    until(lab, lambda: marker_stack.is_whole(lab))
+    make_primary(lab, WORKER)
+    assert serving(lab) == [WORKER]
+    assert {before, after} <= markers(lab)
