@@ -81,14 +81,14 @@ def _task(task: Task, running: SwarmSnapshot, memory: Mapping[str, int]) -> dict
 
 
 def memory_notes(running: SwarmSnapshot, now: float) -> Iterator[str]:
-    """Yields a line for each service that last failed for lack of memory, with today's limit."""
+    """Yields a line for each service whose last failure points to memory, with today's limit."""
     for failed in failed_tasks.newest(running):
+        error = failed_tasks.error_of(failed)
+        points_to_memory = error != failed.error
         limits = [task.memory_limit for task in running.of(failed.service)]
-        if failed.ran_out_of_memory and all(limit == failed.memory_limit for limit in limits):
-            yield (
-                f"{failed.service} ran {failed_tasks.error_of(failed)} on "
-                f"{running.phone_of(failed)}, {format_duration(int(now - failed.since))} ago"
-            )
+        if points_to_memory and all(limit == failed.memory_limit for limit in limits):
+            age = format_duration(int(now - failed.since))
+            yield f"{failed.service} failed on {running.phone_of(failed)}, {age} ago: {error}"
 
 
 def services_table(services: Sequence[dict[str, Any]], *, wide: bool = False) -> str:

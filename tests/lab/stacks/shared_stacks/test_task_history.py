@@ -78,8 +78,7 @@ class TestCrashLoops:
         newest = containers(lab, WORKER, f"{own_stack.name}_hog", "exited")[0]
         is_reported = '"OOMKilled": true' in lab.on(WORKER, f"docker inspect {newest}")
         print(f"Docker reports the lack of memory: {is_reported}")
-        overview = words(lab.operations("ps").ok())
-        assert (f"_hog ran {OUT_OF_MEMORY} on {WORKER}" in overview) is is_reported
+        assert words(lab.operations("ps").ok()).count(OUT_OF_MEMORY) == 1
         assert OUT_OF_MEMORY in words(lab.operations("ps", "hog").ok())
         assert "non-zero exit (137)" in words(lab.operations("ps", "typo").ok())
         problems = json.loads(lab.operations("status", "--json").output)["problems"]
