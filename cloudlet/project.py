@@ -1,10 +1,9 @@
 """Creates the files of a Pulumi project, for labs outside a git checkout of cloudlet."""
 
-import shutil
 from pathlib import Path
 from typing import Final
 
-from cloudlet import requirement, shipped_files
+from cloudlet import requirement, shipped_files, shipped_programs
 from cloudlet.shipped_files import TEMPLATE
 from cloudlet.toolchain import lab_files
 from cloudlet.toolchain.errors import ToolchainError
@@ -55,9 +54,9 @@ def _copy_missing(folder: Path, files: list[str]) -> list[str]:
         target = folder / name
         if not target.exists():
             target.parent.mkdir(parents=True, exist_ok=True)
-            shutil.copyfile(TEMPLATE / name, target)
+            target.write_bytes(_shipped_content(name))
             # Keeps the executable bit, because images run some of the scripts.
-            target.chmod(target.stat().st_mode | (TEMPLATE / name).stat().st_mode & 0o111)
+            target.chmod(target.stat().st_mode | _shipped_mode(name) & 0o111)
             written.append("/".join(name.split("/")[:2]))
     return list(dict.fromkeys(written))
 
@@ -84,7 +83,7 @@ def upgrade(folder: Path) -> tuple[list[str], list[str]]:
     renewed = tuple(f"stacks/{it}/" for it in stacks)
     written = _copy_missing(folder, sorted(it for it in _files() if it.startswith(renewed)))
     for name in outdated:
-        atomic_file.edit(folder / name, (TEMPLATE / name).read_bytes())
+        atomic_file.edit(folder / name, _shipped_content(name))
     return [*written, *outdated, *requirement.renew(folder)], edited
 
 
@@ -120,5 +119,20 @@ def _files() -> list[str]:
     return [
         path.relative_to(TEMPLATE).as_posix()
         for path in TEMPLATE.rglob("*")
-        if path.is_file() and path.parent.name != "__pycache__"
+        if not path.is_dir() and path.parent.name != "__pycache__"
     ]
+
+
+def _shipped_content(name: str) -> bytes:
+    program = shipped_programs.listed().get(name)
+    if program is None:
+        return (TEMPLATE / name).read_bytes()
+    try:
+        return program.read(TEMPLATE)
+    except FileNotFoundError as error:
+        raise ToolchainError(str(error)) from None
+
+
+def _shipped_mode(name: str) -> int:
+    program = shipped_programs.listed().get(name)
+    return int(program.mode, 8) if program else (TEMPLATE / name).stat().st_mode

@@ -6,11 +6,13 @@ import sys
 
 from cloudlet.simulator.images.compiling import environment, go_command
 from tests.clone.clean_copy import SOURCE
-from tests.clone.examples import ROOT
+from tests.clone.examples import ROOT, TEMPLATE
 
 
 def main():
-    folders = [file.parent for name in SOURCE for file in (ROOT / name).rglob("go.mod")]
+    # The template has only links to the programs in stacks/.
+    tops = ["stacks" if name == TEMPLATE else name for name in SOURCE]
+    folders = [file.parent for name in tops for file in (ROOT / name).rglob("go.mod")]
     modules = [folder for folder in folders if any(folder.rglob("*_test.go"))]
     assert modules, "found no Go tests"
     # Empty values select this computer's system and processor.

@@ -28,14 +28,16 @@ bench: check-arguments ready-load #@ measure a lab's life beside Ansible, with m
 	@$(if $(PHONES),,$(PYTHON) -m bench compare --uplink 20 --wifi 30 $(BENCH_RUNS))
 	@$(PYTHON) -m bench report
 
-# Users keep their own programs beside these. lab_template has copies of the examples.
-OUR_PYTHON = bench cloudlet components docs lab lab_template load_test operations tests toolchain
+# Users keep their own programs beside these. They may also edit or delete those in stacks/.
+OUR_PYTHON = bench cloudlet components docs lab lab_template/__main__.py load_test operations tests toolchain
 
 ruff: ready-packages
 	@.venv/bin/ruff format --check $(OUR_PYTHON)
 	@.venv/bin/ruff check $(OUR_PYTHON)
 
 lint: ruff #@ formatting, lint, types and the shell scripts
+	@.venv/bin/ruff format --check stacks/database
+	@.venv/bin/ruff check stacks/database
 	@.venv/bin/lint-imports --no-cache --no-logo
 	@.venv/bin/pyright -p .
 	@PATH="$$PWD/.venv/bin:$$PATH" shellcheck components/scripts/*.sh components/scripts/*/*.sh bench/*.sh load_test/*.sh load_test/*/*.sh cloudlet/toolchain/*.sh \

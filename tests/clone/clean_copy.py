@@ -81,6 +81,8 @@ def write_source(root, copy):
     for name, file in examples.copies(root).items():
         (copy / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy2(file, copy / name)
+    for program in examples.programs(root).values():
+        program.copy(root, copy)
 
 
 def _share_tools(root, copy):

@@ -1,7 +1,8 @@
-"""Keeps a second copy of the examples at the top of a clone, because users edit those.
+"""Records the examples at the top of a clone as cloudlet ships them, because users edit those.
 
-`cloudlet init`, the wheel and the tests of a used clone take the copies. Git cannot serve as the
-source, because users commit their labs. Run this module after you change an example.
+`cloudlet init`, the wheel and the tests of a used clone take the recorded versions. Settings get a
+second copy. A program in stacks/ gets only a link and a line in cloudlet/shipped_programs.txt.
+Run this module after you change an example.
 """
 
 import argparse
@@ -10,6 +11,7 @@ import shutil
 import stat
 import subprocess
 import sys
+from contextlib import suppress
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -26,49 +28,97 @@ PLACES = {
     "__main__.py": TEMPLATE,
     "stacks": TEMPLATE,
 }
+PROGRAM_LIST = "cloudlet/shipped_programs.txt"
+# The files of stacks/ that users and commands ordinarily edit.
+SETTINGS = (".cfg", ".json", ".yaml", ".yml")
+
+
+def programs(root):
+    """Maps the relative path of each shipped program's file to its record."""
+    from cloudlet import shipped_programs  # noqa: PLC0415  conftest.py loads without cloudlet
+
+    listed = shipped_programs.listed(root / PROGRAM_LIST)
+    return {Path(name): program for name, program in listed.items()}
 
 
 def copies(root):
-    """Maps the relative path of each example to its copy."""
-    return {
+    """Maps the relative path of each other example to its copy."""
+    found = {
         file.relative_to(root / folder): file
         for name, folder in PLACES.items()
         for file in _files(root / folder / name)
     }
+    return {name: file for name, file in found.items() if not _is_program(name)}
 
 
 def differences(root):
-    """Lists the examples that were edited, added or removed since they were copied."""
-    copied = copies(root)
+    """Lists the examples that were edited, added or removed since they were recorded."""
+    copied, listed = copies(root), programs(root)
     present = {file.relative_to(root) for name in PLACES for file in _files(root / name)}
-    edited = {it for it in present & copied.keys() if _content(root / it) != _content(copied[it])}
-    return sorted(edited | present ^ copied.keys())
+
+    def is_as_recorded(name):
+        if name not in present:
+            return False
+        if name in listed:
+            return listed[name].is_intact(root) and listed[name].mode == _mode(root / name)
+        return name in copied and _content(root / name) == _content(copied[name])
+
+    return sorted(name for name in {*present, *copied, *listed} if not is_as_recorded(name))
 
 
 def update(root):
-    """Copies the examples that git tracks, so a lock file or a private stack stays out."""
+    """Records the examples that git tracks, so a lock file or a private stack stays out."""
+    from cloudlet.shipped_programs import git_id  # noqa: PLC0415
+
     tracked = subprocess.check_output(["git", "ls-files", "-z", *PLACES], cwd=root)
     _record_earlier_versions(root)
-    for file in copies(root).values():
-        file.unlink()
+    for name in (*copies(root), *programs(root)):
+        (root / _place(name) / name).unlink(missing_ok=True)
+    lines = []
     for name in map(Path, os.fsdecode(tracked).split("\0")):
-        if (root / name).is_file():
-            copy = root / PLACES[next(filter(name.is_relative_to, PLACES))] / name
-            copy.parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy(root / name, copy)
+        example = root / name
+        if not example.is_file():
+            continue
+        twin = root / _place(name) / name
+        twin.parent.mkdir(parents=True, exist_ok=True)
+        if _is_program(name):
+            # One link for each file, because `pulumi new` fails on a link to a folder.
+            twin.unlink(missing_ok=True)
+            twin.symlink_to(os.path.relpath(example, twin.parent))
+            lines.append(f"{name} {_mode(example)} {git_id(example.read_bytes())}\n")
+        else:
+            shutil.copy(example, twin)
+    (root / PROGRAM_LIST).write_text("".join(lines))
 
 
 def _record_earlier_versions(root):
-    """Lets `init --upgrade` recognise the copies that are about to be replaced."""
-    from cloudlet import shipped_files  # noqa: PLC0415  conftest.py loads without cloudlet
+    """Lets `init --upgrade` recognise the versions that are about to be replaced."""
+    from cloudlet import shipped_files  # noqa: PLC0415
 
     record = root / "cloudlet" / shipped_files.EARLIER.name
     lines = set(record.read_text().splitlines())
+    listed = programs(root)
     for name in differences(root):
         copy = root / TEMPLATE / name
-        if copy.is_file() and not name.match("Pulumi.*.yaml"):
+        if name in listed:
+            # A version that git lacks was never released.
+            with suppress(FileNotFoundError):
+                lines.add(f"{name} {shipped_files.checksum(listed[name].read(root))}")
+        elif copy.is_file() and not name.match("Pulumi.*.yaml"):
             lines.add(f"{name} {shipped_files.checksum(copy.read_bytes())}")
     record.write_text("".join(f"{line}\n" for line in sorted(lines)))
+
+
+def _place(name):
+    return PLACES[next(filter(name.is_relative_to, PLACES))]
+
+
+def _is_program(name):
+    return name.parts[0] == "stacks" and _place(name) == TEMPLATE and name.suffix not in SETTINGS
+
+
+def _mode(file):
+    return "755" if file.stat().st_mode & stat.S_IXUSR else "644"
 
 
 def _files(path):
@@ -78,7 +128,7 @@ def _files(path):
 
 
 def _content(file):
-    return file.read_bytes(), file.stat().st_mode & stat.S_IXUSR
+    return file.read_bytes(), _mode(file)
 
 
 if __name__ == "__main__":
@@ -88,6 +138,6 @@ if __name__ == "__main__":
         update(ROOT)
     if different := differences(ROOT):
         sys.exit(
-            f"These examples differ from their copies: {', '.join(map(str, different))}\n"
+            f"These examples differ from the shipped ones: {', '.join(map(str, different))}\n"
             "To ship them, `git add` them, and run `.venv/bin/python -m tests.clone.examples`."
         )

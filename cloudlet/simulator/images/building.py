@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+import tempfile
+from collections.abc import Generator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import nullcontext
+from contextlib import contextmanager, nullcontext
 from itertools import groupby
 from pathlib import Path
 
+from cloudlet import shipped_programs
+from cloudlet.shipped_files import TEMPLATE
 from cloudlet.simulator.base import ensure_base
 from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.engine import LocalDaemon
@@ -151,9 +154,23 @@ def _program(
 ) -> None:
     log(f"{folder.name}: building it with Go (the first time about half a minute)")
     # The build of Pulumi uses this cache for Go's standard library.
-    with exclusive(STATE / "cache" / "go-build.lock", lambda: None):
-        program = compile_module(folder, architecture, docker.system)
+    with exclusive(STATE / "cache" / "go-build.lock", lambda: None), _go_source(folder) as source:
+        program = compile_module(source, architecture, docker.system)
     loaded = docker.try_run("load", "--quiet", stdin=archive(images, program, architecture))
     if not loaded.ok:
         raise LabError(f"cannot load the images of {folder.name}: {loaded.last_line}")
     log(f"{folder.name}: built, {len(images)} images")
+
+
+@contextmanager
+def _go_source(module: Path) -> Generator[Path]:
+    """Yields the folder in which to compile a module. Go cannot embed the template's links."""
+    if not module.is_relative_to(TEMPLATE):
+        yield module
+        return
+    with tempfile.TemporaryDirectory(prefix="cloudlet-go-") as scratch:
+        try:
+            shipped_programs.export_template(TEMPLATE, Path(scratch))
+        except OSError as error:
+            raise LabError(f"cannot build the Go program in {module.name}: {error}") from None
+        yield Path(scratch) / module.relative_to(TEMPLATE)

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from cloudlet import shipped_files, shipped_programs
 from tests.clone import clean_copy, examples
 from tests.lab.support.installing import wheel
 
@@ -20,6 +21,8 @@ ADDED = (
     "apps/notes/app.py",
     "my_resources.py",
     "stacks/dev.lock.yml",
+    "stacks/shop/.env",
+    "stacks/shop/mine.go",
     ".cloudlet/selected-lab",
     ".cloudlet/logs/dev.log",
 )
@@ -32,15 +35,18 @@ def clone(tmp_path):
     folder.mkdir()
     clean_copy.write_source(examples.ROOT, folder)
     (folder / ".venv").symlink_to(sys.prefix)
+    for words in (["init", "--quiet"], ["add", *examples.PLACES]):
+        subprocess.run(["git", *words], cwd=folder, check=True)
     return folder
 
 
 @pytest.fixture
 def used(clone):
-    for name in (*examples.copies(clone), *ADDED):
+    for name in (*examples.copies(clone), "stacks/shop/main.go", *ADDED):
         (clone / name).parent.mkdir(parents=True, exist_ok=True)
         (clone / name).write_bytes(PRIVATE + b": [")
     shutil.rmtree(clone / "stacks/grafana")
+    shutil.rmtree(clone / "stacks/database")
     return clone
 
 
@@ -81,6 +87,7 @@ def test_init_writes_the_shipped_examples(used, tmp_path):
     project.mkdir()
     assert python(project, "cloudlet", "init", PYTHONPATH=str(used)).returncode == 0
     assert (project / "stacks/grafana/phones.json").is_file()
+    assert os.access(project / "stacks/database/fetch.sh", os.X_OK)
     assert [it for it in project.rglob("*") if it.is_file() and PRIVATE in it.read_bytes()] == []
 
 
@@ -89,6 +96,7 @@ def test_init_writes_the_shipped_examples(used, tmp_path):
 def test_a_wheel_has_none_of_the_users_files(used, tmp_path):
     with zipfile.ZipFile(wheel(tmp_path, used)) as built:
         assert "cloudlet/lab_template/stacks/grafana/phones.json" in built.namelist()
+        assert "cloudlet/lab_template/stacks/database/run.py" in built.namelist()
         assert [name for name in built.namelist() if PRIVATE in built.read(name)] == []
 
 
@@ -100,8 +108,25 @@ def test_a_changed_example_fails_the_check_until_it_is_copied(clone):
     checked = python(clone, "tests.clone.examples", "--check")
     assert checked.returncode == 1
     assert "stacks/grafana.yml, stacks/hello/Dockerfile, stacks/new.yml" in checked.stderr
-    for words in (["init", "--quiet"], ["add", *examples.PLACES]):
-        subprocess.run(["git", *words], cwd=clone, check=True)
+    subprocess.run(["git", "add", *examples.PLACES], cwd=clone, check=True)
     (clone / "stacks/dev.lock.yml").touch()
     examples.update(clone)
     assert examples.differences(clone) == [Path("stacks/dev.lock.yml")]
+
+
+def test_a_changed_program_fails_the_check_until_its_earlier_version_is_on_record(clone):
+    name = "stacks/shop/main.go"
+    earlier = f"{name} {shipped_files.checksum((clone / name).read_bytes())}"
+    (clone / name).write_text("package main")
+    assert examples.differences(clone) == [Path(name)]
+    examples.update(clone)
+    assert examples.differences(clone) == []
+    assert earlier in (clone / "cloudlet/shipped_files.txt").read_text()
+    assert (clone / "lab_template" / name).samefile(clone / name)
+
+
+def test_without_git_an_edited_program_is_refused_and_not_shipped(clone, tmp_path):
+    shutil.rmtree(clone / ".git")
+    (clone / "stacks/shop/main.go").write_bytes(PRIVATE)
+    with pytest.raises(FileNotFoundError, match=r"stacks/shop/main.go was edited or deleted"):
+        shipped_programs.export_template(clone / "lab_template", tmp_path / "export")
