@@ -16,7 +16,7 @@ from typing import Final
 from cloudlet.toolchain.environment import PASSPHRASES, pulumi_environment
 from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import file_backend
-from components.project import lab_key, public_passphrase
+from components.project import ignored_folders, lab_key, public_passphrase
 from components.project.hints import DEFAULT_STACK, hint
 from components.project.saved_state import UnreadableStateError
 from components.project.selection import is_simulated
@@ -265,7 +265,7 @@ def _offer(stack: PulumiStack, salt: str, passphrase: str) -> None:
                 print(f"Kept; `{hint('passphrase', forget=True, stack=stack.name)}` removes it.")
             return
         with suppress(OSError):
-            _declined(stack).parent.mkdir(exist_ok=True)
+            ignored_folders.make_generated(_declined(stack).parent)
             _declined(stack).touch()
         print(f"If you change your mind, run `{hint('passphrase', stack=stack.name)}`.")
 

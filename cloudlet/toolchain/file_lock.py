@@ -5,11 +5,13 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from components.project import ignored_folders
+
 
 @contextmanager
 def exclusive(path: Path, waiting: Callable[[], object] = lambda: None) -> Iterator[None]:
     """Locks `path` exclusively during the block. Calls `waiting` if the lock is already taken."""
-    path.parent.mkdir(parents=True, exist_ok=True)
+    ignored_folders.make_generated(path.parent)
     with path.open("w", encoding="utf-8") as lock:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)

@@ -8,7 +8,7 @@ from pathlib import Path
 from threading import Lock
 
 from components.compose.image_references import familiar, registry_of, untagged
-from components.project import atomic_file
+from components.project import atomic_file, ignored_folders
 
 from .image_facts import configuration
 from .upstream import HUB, NoResponseError, RefusedError, Upstream, endpoints
@@ -68,7 +68,7 @@ class DeclaredVolumes:
 
     def _store(self, image: str, paths: list[str]) -> list[str]:
         with self._mutex, suppress(OSError):
-            self._cache.mkdir(parents=True, exist_ok=True)
+            ignored_folders.make_generated(self._cache)
             atomic_file.write(self._file(image), json.dumps(paths))
         return paths
 

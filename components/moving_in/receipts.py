@@ -9,7 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from components.compose.data_folders import DataFolder
-from components.project import atomic_file
+from components.project import atomic_file, ignored_folders
 
 from .kept_files import KeptBecause, Receipt
 
@@ -46,7 +46,7 @@ class Receipts:
 
     def write(self, folder: DataFolder, receipt: Receipt, phone: str = "") -> None:
         """Raises OSError."""
-        self._folder.mkdir(parents=True, exist_ok=True)
+        ignored_folders.make_generated(self._folder)
         self._save(folder.volume, phone, replace(receipt, origin=self._origin(folder)))
 
     def note_upload(self, volume: str, phone: str, source: Path, target: str) -> None:

@@ -15,7 +15,7 @@ from typing import Final
 
 from components.run import shared
 
-from . import atomic_file, stack_settings
+from . import atomic_file, ignored_folders, stack_settings
 from .dial_file import DIAL
 from .folder import PROJECT_FILE, is_clone, lab_folder
 from .stack_settings import LAB, text_or_empty
@@ -137,7 +137,7 @@ def record_form(form: Form, *, on_disk: bool) -> None:
         return
     # In a read-only folder, the configuration decides.
     with suppress(OSError):
-        (folder / _RECORD).parent.mkdir(exist_ok=True)
+        ignored_folders.make_generated((folder / _RECORD).parent)
         atomic_file.write(folder / _RECORD, f"{form}\n")
 
 

@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from components.run import shared
 
-from . import run_options, stack_settings, user_files
+from . import ignored_folders, run_options, stack_settings, user_files
 from .folder import lab_folder
 from .hints import hint, option_hint
 from .redaction import SECRET_NAME, Redactor
@@ -217,7 +217,7 @@ def advice() -> str:
 
 
 def _append(file: Path, line: bytes) -> None:
-    file.parent.mkdir(parents=True, exist_ok=True)
+    ignored_folders.make_generated(file.parent)
     file.touch(0o600)
     if file.stat().st_size > MAX_BYTES:
         file.write_bytes(file.read_bytes()[-MAX_BYTES // 2 :].partition(b"\n")[2])

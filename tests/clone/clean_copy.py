@@ -22,7 +22,7 @@ SOURCE = (
     *(".gitattributes", ".gitignore", ".shellcheckrc", "CONTRIBUTING.md", "LICENSE", "Makefile"),
     *("README.md", "pyproject.toml", "requirements.txt"),
 )
-_OF_LABS = ("Pulumi.*.yaml", "apps/*", "backups/*", ".cloudlet/state/.pulumi/stacks/*/*")
+_OF_LABS = ("Pulumi.*.yaml", "apps/*", "backups/[!.]*", ".cloudlet/state/.pulumi/stacks/*/*")
 # The simulator stays one: make starts Docker and removes the tests' labs from the clone itself.
 _SHARED_FOLDERS = (".cloudlet/cache", ".cloudlet/labs", ".cloudlet/shared-labs")
 _SHARED_WHILE_RUNNING = (".cloudlet/engine", ".cloudlet/lab.lock")

@@ -25,7 +25,8 @@ from pathlib import Path
 from typing import Any
 
 from cloudlet.operations.errors import OperationError
-from components.project import atomic_file
+from components.project import atomic_file, ignored_folders
+from components.project.folder import lab_folder
 
 from . import age_file
 
@@ -134,6 +135,8 @@ def reserve_file(file: Path) -> Generator[None]:
     already exists or cannot be written.
     """
     try:
+        if file.resolve().is_relative_to(lab_folder() / ignored_folders.BACKUPS):
+            ignored_folders.make_backups(lab_folder())
         file.parent.mkdir(parents=True, exist_ok=True)
         file.touch(mode=0o600, exist_ok=False)
     except FileExistsError as error:

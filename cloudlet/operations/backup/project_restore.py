@@ -12,7 +12,7 @@ from cloudlet.operations.plural import count_of
 from cloudlet.operations.prompts import agrees, confirm
 from components.compose.data_folders import KEEP_FILE
 from components.moving_in import git_files
-from components.project import atomic_file
+from components.project import atomic_file, ignored_folders
 from components.project.hints import hint
 from components.transfer.entries import listed, shown
 
@@ -47,6 +47,8 @@ def restore_files(
             different |= {name: it for name, it in missing.items() if it is not _INCOMPLETE}
             missing = {}
         _write_all(root, missing)
+        if different:
+            ignored_folders.make_backups(root)
         _write_all(root, {f"{spare}/{_below(name)}": it for name, it in different.items()})
     except OSError as error:
         raise OperationError(f"{error.filename} cannot be restored: {error.strerror}") from None

@@ -19,7 +19,7 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.toolchain import web
 from cloudlet.toolchain.layout import Layout
 from components.config.fields import from_root
-from components.project import atomic_file
+from components.project import atomic_file, ignored_folders
 from components.remote.reasons import logged_download_reason
 
 COMMIT = "285e667c68668c7774cb0dc9d11216563210f254"
@@ -106,7 +106,7 @@ def _read(place: str, root: Path) -> Catalogue:
         ) from None
     with suppress(OSError):
         if cache:
-            cache.parent.mkdir(parents=True, exist_ok=True)
+            ignored_folders.make_generated(cache.parent)
             atomic_file.write(cache, json.dumps(templates))
     return Catalogue(templates=templates)
 

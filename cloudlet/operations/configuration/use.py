@@ -7,6 +7,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.toolchain import lab_files
 from cloudlet.toolchain.environment import PASSPHRASES
 from cloudlet.toolchain.layout import current_layout
+from components.project import ignored_folders
 from components.project.folder import lab_folder
 from components.project.hints import hint
 from components.project.selection import DEFAULT_STACK, selected_lab, selection_file
@@ -42,7 +43,7 @@ def select(name: str) -> str:
         if name == DEFAULT_STACK:
             file.unlink(missing_ok=True)
         else:
-            file.parent.mkdir(parents=True, exist_ok=True)
+            ignored_folders.make_generated(file.parent)
             file.write_text(f"{name}\n", "utf-8")
     except OSError as error:
         raise OperationError(f"cannot write {file}: {error.strerror}") from None
