@@ -29,6 +29,9 @@ _ARGUMENTS: Final = {
     "volume": (),
     "word": (),
 }
+_PLACEHOLDER: Final = re.compile(r"<(file|folder|lab|name|phone|service|stack|volume)>|…")
+# As in `shlex.quote`, but with the letters of all alphabets.
+_SAFE_IN_SHELL: Final = re.compile(r"[\w@%+=:,./-]*")
 # The settings that `cloudlet secret` sets by name. Any other name is a key under `secrets`.
 SECRET_SETTINGS = (
     *("password", "wifiPassword", "backupPassword", "certificate", "authority", "dnsToken"),
@@ -96,8 +99,10 @@ def set_secret(key: str) -> str:
 
 
 def _quoted(value: str) -> str:
-    """Quotes a value for the shell if necessary, but not the placeholders ``<lab>`` and ``…``."""
-    return shlex.quote(value) if re.search(r"[\s'\"$`\\;&|]", value) else value
+    """Quotes a value for the shell if necessary. A placeholder needs no quotes, because the reader
+    replaces it, and a leading ``~/`` is meant for the shell."""
+    literal = _PLACEHOLDER.sub("", value.removeprefix("~/"))
+    return value if _SAFE_IN_SHELL.fullmatch(literal) else shlex.quote(value)
 
 
 def simulator_hint(words: str, *, name: str = DEFAULT_STACK) -> str:

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from components.project.folder import lab_folder
-from components.project.hints import LAB, hint, set_secret, simulator_hint
+from components.project.hints import LAB, copy_hint, hint, set_secret, simulator_hint
 
 CHECKOUT = Path(__file__).parents[3]
 
@@ -52,6 +52,18 @@ def test_elsewhere_it_is_cloudlet(elsewhere: Path) -> None:
 def test_what_a_person_fills_in_is_not_quoted_and_a_file_with_a_space_is() -> None:
     assert hint("recover", phone="…", stack="<lab>") == "make recover PHONE=… STACK=<lab>"
     assert hint("restore", file="my lab.age") == "make restore FILE='my lab.age'"
+
+
+@pytest.mark.parametrize(
+    "name",
+    ["Photos(2024)", "a>b", "a<b>c", "<b>", "{a,b}", "*.jpg", "a?", "[ab]", "#a", "a!b", "~a"],
+)
+def test_a_name_that_a_shell_would_interpret_is_quoted(elsewhere, name):
+    assert copy_hint(name, f"site:/{name}") == f"cloudlet cp '{name}' 'site:/{name}'"
+
+
+def test_the_home_folder_and_a_placeholder_in_a_path_stay_unquoted(elsewhere):
+    assert copy_hint("~/Music", "site:/<file>") == "cloudlet cp ~/Music site:/<file>"
 
 
 def test_a_message_names_the_lab_of_the_command_that_the_reader_used(
