@@ -38,7 +38,8 @@ _settings: Any = settings
 # program raises an error, and prints a traceback if the SDK lacks it:
 # https://github.com/pulumi/pulumi/blob/v3.281.0/sdk/python/cmd/pulumi-language-python-exec
 # It is set on import, because a program may fail before its first resource.
-vars(settings).setdefault("_ErrorAlreadyReported", type("NeverRaised", (Exception,), {}))
+if not hasattr(settings, "_ErrorAlreadyReported"):
+    _settings._ErrorAlreadyReported = type("NeverRaised", (Exception,), {})
 
 
 def speed_up_program() -> None:
