@@ -29,7 +29,7 @@ _ARGUMENTS: Final = {
     "volume": (),
     "word": (),
 }
-_PLACEHOLDER: Final = re.compile(r"<(file|folder|lab|name|phone|service|stack|volume)>|…")
+_PLACEHOLDER: Final = re.compile(r"<(database|file|folder|lab|phone)>|…")
 # As in `shlex.quote`, but with the letters of all alphabets.
 _SAFE_IN_SHELL: Final = re.compile(r"[\w@%+=:,./-]*")
 # The settings that `cloudlet secret` sets by name. Any other name is a key under `secrets`.
