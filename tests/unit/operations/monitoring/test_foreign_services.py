@@ -139,7 +139,7 @@ def test_down_names_the_stacks_that_up_will_not_bring_back(monkeypatch, capsys, 
 
 def test_down_with_yes_names_those_stacks_before_it_removes_anything(monkeypatch, capsys):
     state = {"deployment": {"resources": [{"type": "cloudlet:index:Phone", "urn": "urn::p1"}]}}
-    stack = SimpleNamespace(name="school", read_state=lambda: state)
+    stack = SimpleNamespace(name="school", resources=list, read_state=lambda: state)
     monkeypatch.setattr(foreign_lookup, "_query", lambda _: (running(mine()), UP))
     monkeypatch.setattr(take_over, "refuse_old", lambda _: None)
     monkeypatch.setattr(prepare, "stack", lambda *_, **__: stack)
