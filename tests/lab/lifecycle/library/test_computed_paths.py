@@ -35,24 +35,29 @@ class LocalProject(Project):
 
     stack = "dev"
 
-    def run(self, line):
-        script = f"""
+    def pulumi(self, words):
+        setup = f"""
             eval "$({shlex.join(cloudlet("env"))})"
+            export PULUMI_BACKEND_URL={(self.folder / ".cloudlet/state").as_uri()}
+            {self.finds_wheel}
+        """
+        return self.run(f"pulumi {words}", setup)
+
+    def cloudlet(self, words):
+        return self.run(f"{self.environment}/bin/cloudlet {words}", "unset PULUMI_BACKEND_URL")
+
+    def run(self, line, setup=""):
+        script = f"""
+            {setup}
             unset STACK PULUMI_CONFIG_PASSPHRASE_FILE
             export PULUMI_CONFIG_PASSPHRASE=of-the-owner CLOUDLET_BACKUP_PASSPHRASE=of-the-backup
-            export PULUMI_BACKEND_URL={(self.folder / ".cloudlet/state").as_uri()}
             export PULUMI_CREDENTIALS_PATH={self.folder.parent}
-            {self.finds_wheel}
             cd {shlex.quote(str(self.folder))}
             {line}
         """
         done = self.lab._run(["sh", "-ec", script])
         print(f"$ {line} ({done.seconds:.0f} s)\n{done.output}", flush=True)
         return done.ok().output
-
-    def cloudlet(self, words):
-        of_pulumi = "PULUMI_BACKEND_URL PULUMI_HOME PYTHONPATH"
-        return self.run(f"unset {of_pulumi}; {self.environment}/bin/cloudlet {words}")
 
     def empty_folder(self):
         shutil.rmtree(self.folder)
@@ -90,7 +95,7 @@ class TestComputedPaths:
 
     def test_a_backup_restores_every_file_into_an_empty_folder(self, lab, project):
         in_service(lab, "echo from-the-volume >/data/row")
-        assert "does not contain" not in project.cloudlet("backup --file ../saved.age")
+        assert "apps/site" not in project.cloudlet("backup --file ../saved.age")
         lab.lab("replace", "phone-1").ok()
         project.empty_folder()
 
