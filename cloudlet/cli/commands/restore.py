@@ -1,3 +1,4 @@
+from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -14,6 +15,20 @@ from components.project.folder import PROJECT_FILE, lab_folder
 from components.project.hints import hint, option_hint
 from components.project.own_program import forget_form, is_own_program
 from components.project.selection import DEFAULT_STACK
+
+
+@dataclass(frozen=True, kw_only=True)
+class _Request:
+    """The command's arguments."""
+
+    file: str
+    volumes: str
+    phone: str
+    at: str
+    show: bool
+    images: bool
+    yes: bool
+    stack: str
 
 
 @command(Section.DATA)
@@ -45,57 +60,107 @@ def run(  # noqa: PLR0913  one for each option
     kept in the same way. A name such as notes_dir-data.files-20261201-080000 restores the files
     that `up` replaced in a folder's volume.
     """
-    from cloudlet.operations.files import unpacking
-    from cloudlet.operations.volumes import copy_restore, put_back, set_aside_files
-    from components.volumes.locating import MOVED
-
+    request = _Request(
+        file=file,
+        volumes=volumes,
+        phone=phone,
+        at=at,
+        show=show,
+        images=images,
+        yes=yes,
+        stack=stack,
+    )
     if keep:
-        if not volumes or any((file, at, show, images)):
-            raise OperationError(
-                f"{option_hint('keep')} needs volumes, and at most a phone; write "
-                f"`{hint('restore', volumes=volumes or '…', phone=phone, keep=True)}`"
-            )
-        copy_restore.keep(prepare.lab(stack, phone=phone), volumes, phone, echo, yes=yes)
-        return
-    if (MOVED in file or set_aside_files.is_name(file)) and not Path(file).exists():
+        _keep_present_data(request)
+    elif _names_set_aside_copy(file) and not Path(file).exists():
         raise OperationError(
             f"{file} is a set-aside copy, not the file of a backup; write "
             f"`{hint('restore', volumes=file)}`"
         )
-    if MOVED in volumes or set_aside_files.is_name(volumes):
-        if file or at or show or images:
-            raise OperationError(
-                "a set-aside copy needs no file and no other option; write "
-                f"`{hint('restore', volumes=volumes)}`"
-            )
-        act = put_back.put_back if MOVED in volumes else unpacking.put_back
-        act(prepare.lab(stack, phone=phone), volumes, phone, echo, yes=yes)
-        return
-    if file and (at or phone or show):
-        given = [option_hint(name, it) for name, it in (("at", at), ("phone", phone)) if it]
+    elif _names_set_aside_copy(volumes):
+        _from_set_aside_copy(request)
+    elif file:
+        _refuse_options_of_scheduled_backups(request)
+        _from_file(Path(file), stack, volumes, images=images, yes=yes)
+    else:
+        _from_scheduled_backups(request)
+
+
+def _keep_present_data(request: _Request) -> None:
+    from cloudlet.operations.volumes import copy_restore
+
+    volumes, phone = request.volumes, request.phone
+    if not volumes or any((request.file, request.at, request.show, request.images)):
         raise OperationError(
-            f"{given[0] if given else option_hint('list')} is for scheduled backups, but "
-            "a file has only one backup; leave out one of the two"
+            f"{option_hint('keep')} needs volumes, and at most a phone; write "
+            f"`{hint('restore', volumes=volumes or '…', phone=phone, keep=True)}`"
         )
-    if images and not file:
+    lab = prepare.lab(request.stack, phone=phone)
+    copy_restore.keep(lab, volumes, phone, echo, yes=request.yes)
+
+
+def _names_set_aside_copy(text: str) -> bool:
+    from cloudlet.operations.volumes import set_aside_files
+    from components.volumes.locating import MOVED
+
+    return MOVED in text or set_aside_files.is_name(text)
+
+
+def _from_set_aside_copy(request: _Request) -> None:
+    from cloudlet.operations.files import unpacking
+    from cloudlet.operations.volumes import put_back
+    from components.volumes.locating import MOVED
+
+    if any((request.file, request.at, request.show, request.images)):
+        raise OperationError(
+            "a set-aside copy needs no file and no other option; write "
+            f"`{hint('restore', volumes=request.volumes)}`"
+        )
+    lab = prepare.lab(request.stack, phone=request.phone)
+    is_whole_volume = MOVED in request.volumes
+    if is_whole_volume:
+        put_back.put_back(lab, request.volumes, request.phone, echo, yes=request.yes)
+    else:
+        unpacking.put_back(lab, request.volumes, request.phone, echo, yes=request.yes)
+
+
+def _from_scheduled_backups(request: _Request) -> None:
+    from cloudlet.operations.volumes import copy_restore
+
+    volumes, phone = request.volumes, request.phone
+    if request.images:
         raise OperationError(
             f"{option_hint('images')} needs a backup file, because a scheduled backup does "
             "not know its images"
         )
-    if at:
+    if request.at:
         # Validates --at first, so that an unreachable lab does not hide the mistake.
-        copy_restore.parse_at(at, datetime.now(UTC))
-    if show:
-        copy_restore.show(prepare.lab(stack, phone=phone), volumes, phone, echo)
-    elif file:
-        _from_file(Path(file), stack, volumes, images=images, yes=yes)
-    elif volumes:
-        copy_restore.restore(prepare.lab(stack, phone=phone), volumes, phone, echo, yes=yes, at=at)
-    else:
+        copy_restore.parse_at(request.at, datetime.now(UTC))
+    if not volumes and not request.show:
         raise OperationError(
             f"name the file of a backup, as in `{hint('restore', file='backups/<file>')}`; or name "
             f"volumes with scheduled backups, as in `{hint('restore', volumes='go_coffee')}`"
         )
+    lab = prepare.lab(request.stack, phone=phone)
+    if request.show:
+        copy_restore.show(lab, volumes, phone, echo)
+    else:
+        copy_restore.restore(lab, volumes, phone, echo, yes=request.yes, at=request.at)
+
+
+def _refuse_options_of_scheduled_backups(request: _Request) -> None:
+    if request.at:
+        option = option_hint("at", request.at)
+    elif request.phone:
+        option = option_hint("phone", request.phone)
+    elif request.show:
+        option = option_hint("list")
+    else:
+        return
+    raise OperationError(
+        f"{option} is for scheduled backups, but a file has only one backup; leave out one of "
+        "the two"
+    )
 
 
 def _from_file(file: Path, stack: str, volumes: str, *, images: bool, yes: bool) -> None:
