@@ -13,6 +13,7 @@ from components import compose, config
 from components.compose import StackSpec
 from components.compose.service_defaults import as_stopped, with_limits, with_timezone
 from components.images import lab_images
+from components.images.lab_images import private_files
 from components.images.lock_file import LockFile
 from components.members.layout import Endpoint, SwarmLayout
 from components.moving_in.app_folder import AppFolder
@@ -63,6 +64,7 @@ def read_stacks(
         mounts=mounts,
         lock=lock or LockFile(),
         secrets=lab.secret_values,
+        key_files=private_files(root, [lab.ssh.private_key_file]).keys,
         stores=lab.stores,
         hostnames=hostnames or hostnames_of(lab, root),
         shares_dns_port=True,

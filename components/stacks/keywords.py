@@ -100,19 +100,20 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
         load=partial(_load, replace(source, last=mounts.last), given, placeholders),
     )
     secrets = frozenset(source.variables[key] for key in given.get("secrets", ()))
+    keys = (phone.args.host.key_file for phone in swarm.phones.values())
+    private = lab_images.private_files(source.root, (it for it in keys if not is_output(it)))
     around = Surroundings(
         root=source.root,
         layout=layout,
         mounts=mounts,
         earlier=swarm.stacks.specs,
         secrets=secrets,
+        key_files=private.keys,
         hostnames=lab.hostnames,
     )
     try:
         found = load_stacks([wanted], around)
         spec = found.specs[name]
-        keys = (phone.args.host.key_file for phone in swarm.phones.values())
-        private = lab_images.private_files(source.root, (it for it in keys if not is_output(it)))
         contexts = lab_images.contexts({name: source.files[0]}, {name: spec}, source.root, private)
     except ComposeError as error:
         raise pulumi.RunError("\n".join(placeholders.explain(error.problems))) from None

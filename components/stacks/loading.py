@@ -8,6 +8,7 @@ from components.compose import ComposeError, StackSpec, secret_places
 from components.compose.model import services_by_name
 from components.images.lock_file import LockFile
 from components.members.layout import SwarmLayout
+from components.moving_in import lab_keys
 from components.moving_in.image_mounts import ImageMounts
 from components.moving_in.review import Review, review
 from components.moving_in.stack_source import StackSource
@@ -39,6 +40,8 @@ class Surroundings:
     """The swarm's stacks that are placed already."""
     lock: LockFile = field(default_factory=LockFile)
     secrets: frozenset[str] = frozenset()
+    key_files: Collection[Path] = ()
+    """The files with the lab's SSH keys and passphrase."""
     stores: Mapping[str, int] = field(default_factory=dict[str, int])
     """The size in MB of each failover stack's store."""
     hostnames: Hostnames | None = None
@@ -88,6 +91,7 @@ def load_stacks(
         *protection.errors(placed, around.stores, layout.nodes),
         *(dns_port.problems(placed) if around.shares_dns_port else ()),
         *imports.problems,
+        *lab_keys.problems(loaded, around.key_files),
     ]
     if errors:
         # A variable may have no value because its name is misspelt.
