@@ -126,10 +126,11 @@ class FailureRecord:
         task = self._last_failed
         if task is None:
             return {}
-        error = self.errors[task["ID"]]
+        limit = out_of_memory.limit_of(task)
         if self._ran_out_of_memory(task):
-            limit = out_of_memory.limit_of(task)
             error = f"{out_of_memory.describe(limit)}; {out_of_memory.advice(limit)}"
+        else:
+            error = out_of_memory.with_suspicion(self.errors[task["ID"]], limit)
         return {task["ID"]: error}
 
     def _ran_out_of_memory(self, task: TaskObject) -> bool:

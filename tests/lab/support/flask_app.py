@@ -51,7 +51,8 @@ class FlaskApp:
 
     def failed_up(self):
         """Runs an `up` that must fail and roll back."""
-        run = self.lab.up()
+        # As `make up` does, whose last screen would otherwise have only the outputs.
+        run = self.lab.pulumi("up", "--yes", "--skip-preview", "--suppress-outputs")
         assert run.status != 0, run.output
         error = report(run, f"{self.name}_web")
         print(f"\n`up` took {run.seconds:.0f} s\n{error}")

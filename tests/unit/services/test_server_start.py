@@ -51,7 +51,7 @@ class Server(Manager):
         return {"ID": "s", "Version": {"Index": 1}, "UpdateStatus": status, **specs}
 
     def task(self, key, state, desired="shutdown"):
-        status = {"State": state, "Err": "exit (1)", "ContainerStatus": {"ContainerID": key}}
+        status = {"State": state, "Err": "exit (137)", "ContainerStatus": {"ContainerID": key}}
         task = {"ID": key, "CreatedAt": key, "Slot": 1, "NodeID": "n", "Status": status}
         return task | {"Spec": self.spec["TaskTemplate"], "DesiredState": desired}
 
@@ -130,6 +130,12 @@ def test_a_task_that_ran_out_of_memory_is_reported_with_its_limit(server):
     server.lives = [2]
     server.answers["/containers/t0/json"] = {"State": {"OOMKilled": True}}
     with pytest.raises(PhoneError, match=r"failed: out of memory \(limit 16M\); write more"):
+        server.up()
+
+
+def test_a_killed_task_is_reported_with_its_limit_even_if_docker_knows_no_reason(server):
+    server.lives = [2]
+    with pytest.raises(PhoneError, match=r"\(137\); .* perhaps .* out of memory \(limit 16M\)"):
         server.up()
 
 

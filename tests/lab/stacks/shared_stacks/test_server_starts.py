@@ -51,6 +51,19 @@ class TestServerStarts:
 
     def test_a_late_crash_is_rolled_back(self, stack):
         stack.edit("late", "httpd", "htpd")
-        error = report(stack.up(), f"{stack.name}_late")
+        failed = stack.up()
+        stack.edit("late", "htpd", "httpd")
+        error = report(failed, f"{stack.name}_late")
         assert "htpd: not found" in error
         assert "the old version runs again" in error
+
+    def test_a_health_check_without_its_program_fails_before_its_retries_end(self, stack):
+        check = 'healthcheck: {test: "curl -f localhost || exit 1", interval: 2s, retries: 9999}'
+        stack.edit("late", "ports:", f"{check}\n    ports:")
+        error = report(stack.up(), f"{stack.name}_late")
+        assert "curl: not found" in error
+        assert "the old version runs again" in error
+
+    def test_the_corrected_health_check_passes(self, stack):
+        stack.edit("late", "curl -f localhost", "pidof httpd")
+        stack.up().ok()
