@@ -1,7 +1,7 @@
 """Counts a service's running and desired tasks, to tell whether it has converged. Does no I/O."""
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from components.compose.model import ENDLESS
 from components.compose.units import SECOND
@@ -23,6 +23,7 @@ from .task_records import (
     last_of_replicas,
     same_spec,
     starts_again,
+    unrecovered,
 )
 
 # States of a task that is assigned to a node and has not ended.
@@ -177,6 +178,12 @@ def assess(
         waiting=_scheduling_error(spec, tasks),
         stop_message=_stop_message(state, service),
     )
+
+
+def without_recovered_failures(progress: Progress) -> Progress:
+    """Keeps only the failures that explain why a replica is down now."""
+    tasks = sorted(unrecovered(progress.tasks.values(), progress.failed), key=created_at)
+    return replace(progress, failed={task["ID"]: progress.failed[task["ID"]] for task in tasks})
 
 
 def update_state(service: ServiceObject) -> str:

@@ -116,10 +116,14 @@ class FailureRecord:
         return f"{text}\n{_MISSING_PROGRAM_ADVICE if check.lacks_its_program else _HEALTH_ADVICE}"
 
     def _check_to_blame(self, progress: Progress) -> FailedCheck | None:
-        if progress.starting and (check := self._prober.failure(self.manager) or self._check):
-            return check
-        if self._last_failed and UNHEALTHY in self.errors[self._last_failed["ID"]]:
-            return last_failed_check(self.manager, [self._last_failed])
+        task = self._last_failed
+        if task and UNHEALTHY in self.errors[task["ID"]]:
+            return last_failed_check(self.manager, [task]) or self._check
+        if task and (self._is_failing or progress.stop_message):
+            # A crash has ended the rollout, even if other replicas are not healthy yet.
+            return None
+        if progress.starting:
+            return self._prober.failure(self.manager) or self._check
         return None
 
     def _last_error(self) -> dict[str, str]:

@@ -1,7 +1,7 @@
 """Interprets the task objects that ``GET /tasks`` returns. Does no I/O."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Container, Iterable, Sequence
 
 from components.compose.units import SECOND
 from components.remote.swarm_objects import (
@@ -33,6 +33,19 @@ def is_wanted(task: TaskObject) -> bool:
 def is_serving(task: TaskObject) -> bool:
     """Returns whether the task is running and Swarm is not shutting it down."""
     return task["Status"]["State"] == task["DesiredState"] == "running"
+
+
+def has_ended(task: TaskObject) -> bool:
+    """Returns whether the task has exited or was stopped, and so is part of Swarm's history."""
+    return not is_wanted(task) and task["Status"]["State"] in (COMPLETED, "shutdown", *FAILED)
+
+
+def unrecovered(tasks: Iterable[TaskObject], failed: Container[str]) -> list[TaskObject]:
+    """Returns the tasks with an id in ``failed`` whose replica has not run since."""
+    have_run = [
+        task for task in tasks if is_serving(task) or has_ended(task) or task["ID"] in failed
+    ]
+    return [task for task in last_of_each(have_run) if task["ID"] in failed]
 
 
 def iteration(holder: JobStatus | TaskObject | None) -> int:

@@ -31,6 +31,7 @@ from components.remote.swarm_api import Access, inspect_service, manager_of
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.services import filled_folders, one_time, spec_secrets, stopping
 from components.services.adoption import keep_equivalent_parts, keep_unchanged_parts
+from components.services.convergence import without_recovered_failures
 from components.services.drift import (
     changed_keys,
     changed_since_first_release,
@@ -187,7 +188,7 @@ class RolloutProvider(Provider):
         try:
             with manager_of(props) as manager:
                 service = inspect_service(manager, id_)
-                progress = progress_of(manager, id_)
+                progress = without_recovered_failures(progress_of(manager, id_))
         except PhoneError as error:
             if isinstance(error, EngineError) and error.status == 404:
                 return ReadResult(None, {})

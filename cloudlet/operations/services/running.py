@@ -28,12 +28,11 @@ from components.services.convergence import assess
 from components.services.docker_spec import constraints_of, is_remote_mount
 from components.services.jobs import JobState, state_of
 from components.services.task_records import (
-    COMPLETED,
     FAILED,
-    is_serving,
+    has_ended,
     is_wanted,
-    last_of_each,
     tasks_by_service,
+    unrecovered,
 )
 
 
@@ -186,7 +185,7 @@ def parse(
         _task(service["Spec"]["Name"], task)
         for service in containers
         for task in own[service["ID"]]
-        if _has_ended(task)
+        if has_ended(task)
     ]
     return SwarmSnapshot(
         services=sorted(found, key=lambda service: service.name),
@@ -210,17 +209,10 @@ def _is_working(task: TaskObject) -> bool:
     return task["DesiredState"] == "complete" and task["Status"]["State"] == "running"
 
 
-def _has_ended(task: TaskObject) -> bool:
-    return not is_wanted(task) and task["Status"]["State"] in (COMPLETED, "shutdown", *FAILED)
-
-
 def _present_error(tasks: Sequence[TaskObject], errors: Mapping[str, str]) -> str:
     """Returns why a replica is down; empty if no failure is the reason. ``errors`` are by task id,
     and include those from which the service has long recovered."""
-    have_run = [
-        task for task in tasks if is_serving(task) or _has_ended(task) or task["ID"] in errors
-    ]
-    failed = [task for task in last_of_each(have_run) if task["ID"] in errors]
+    failed = unrecovered(tasks, errors)
     failed.sort(key=lambda task: seconds_of(task["Status"]["Timestamp"]))
     return errors[failed[-1]["ID"]] if failed else ""
 

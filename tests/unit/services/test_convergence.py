@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from components.services.convergence import assess
+from components.services.convergence import assess, has_started
 from components.services.explanation import explain
 from components.services.log_stream import log_lines
 
@@ -234,3 +234,29 @@ def test_a_replica_that_ended_with_its_phone_and_is_not_replaced_counts_as_given
     ended = task("a", "shutdown", desired="shutdown") | {"Spec": once}
     assert assess(found, [ended | {"Slot": 1}]).given_up
     assert not assess(found, [ended | {"NodeID": "drained"}]).given_up
+
+
+EARLIER = task("earlier", "failed", desired="shutdown", made="2026-10-01T00:00:00Z")
+
+
+def test_the_history_of_a_removed_replica_does_not_count_as_given_up() -> None:
+    limited = TEMPLATE | {"RestartPolicy": {"MaxAttempts": 3}}
+    tasks = [task("a", "running") | {"Slot": 1}, EARLIER | {"Slot": 2}]
+    for replicas, is_given_up in ((1, False), (2, True)):
+        found = service(replicas=replicas)
+        found["Spec"]["TaskTemplate"] = limited
+        assert assess(found, [each | {"Spec": limited} for each in tasks]).given_up is is_given_up
+
+
+def test_a_task_of_an_earlier_attempt_is_not_the_start_of_this_one() -> None:
+    tasks = [EARLIER | {"Slot": 1}, task("a", "preparing") | {"Slot": 1}]
+    assert not has_started(service(replicas=1), tasks)
+
+
+def test_a_drained_phone_is_not_counted_because_of_an_old_failure() -> None:
+    spec = {"TaskTemplate": TEMPLATE, "Mode": {"Global": {}}}
+    drained = [
+        each | {"NodeID": "b"} for each in (EARLIER, task("b", "shutdown", desired="shutdown"))
+    ]
+    tasks = [task("a", "running") | {"NodeID": "a"}, *drained]
+    assert assess({"Spec": spec, "ServiceStatus": {"DesiredTasks": 1}}, tasks).phones == 1

@@ -10,6 +10,7 @@ from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
 from components.services import port_probe
 from components.services.activity import busy
+from components.services.failure_record import HEALTH_POLL_SECONDS
 from components.services.health_checks import FailedCheck
 from components.services.listening import ListeningSocket, SocketReport, parse_reports
 from components.stacks import rollout
@@ -206,6 +207,16 @@ def test_a_health_check_without_its_program_is_rolled_back_at_once(server):
     with pytest.raises(PhoneError, match=r"lacks the health check's program.*\nthe old version"):
         server.up(check_start_period=0)
     assert server.seconds < 1
+
+
+def test_a_crash_is_not_blamed_on_the_health_check_of_a_replica_that_still_starts(server):
+    server.state, server.lives = "starting", [10]
+    server.history = [server.task("other", "starting", "running") | {"Slot": 2}]
+    server.fail_check("other", "connection refused")
+    server.answers["/tasks"] = lambda _: server.clock.sleep(HEALTH_POLL_SECONDS) or server.tasks()
+    with pytest.raises(PhoneError, match="log of t0") as raised:
+        server.up()
+    assert "health check" not in str(raised.value)
 
 
 def test_a_corrected_health_check_is_not_blamed_for_the_one_before(server):

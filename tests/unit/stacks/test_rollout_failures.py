@@ -151,6 +151,15 @@ def test_a_refresh_reports_drift_only_while_it_exists(talk: Any) -> None:
     assert "drift" not in read(manager, **seen)
 
 
+def test_a_refresh_does_not_blame_a_failure_from_which_the_service_had_recovered(talk: Any) -> None:
+    tasks = [FAILURE | {"Slot": 1}]
+    manager = talk(Manager(services__s=service(""), services=[service("")], tasks=tasks))
+    assert "non-zero exit" in read(manager)["drift"]
+    later = {"ID": "later", "CreatedAt": "2026-02-01T00:00:00Z", "Status": {"State": "shutdown"}}
+    tasks.append(tasks[0] | later)
+    assert "non-zero exit" not in read(manager)["drift"]
+
+
 def test_a_service_that_was_rolled_back_to_what_the_state_knows_has_no_drift(talk: Any) -> None:
     back = service("rollback_completed")
     manager = talk(Manager(services__s=back, services=[back], tasks=[TASK]))
