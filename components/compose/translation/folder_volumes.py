@@ -23,8 +23,8 @@ from components.compose.files import LARGEST
 from components.compose.system_paths import looks_like_file
 from components.compose.yaml_text import Value
 
+from . import bytecode, mirrored
 from . import folder_differences as differences
-from . import mirrored
 from .disk import Disk, DiskEntry, is_local, normalize_path
 from .draft import Draft
 from .filler import (
@@ -241,6 +241,8 @@ class FolderVolumes:
         self._warn_of_differences(path, files, uses, is_missing=is_missing)
         if files and entry and entry.sent_mode != entry.usual_mode:
             files["."] = entry
+        if entry and bytecode.among(files) and not self._is_deployed(path, entry, files, uses):
+            files = bytecode.without(files)
         self._note_private(files.values())
         is_owned = False
         if not files and not has_mark:
@@ -252,6 +254,20 @@ class FolderVolumes:
             return inside | ({".": top} if top else {})
 
         self._volume(path, key_of(path), uses, files, everything, is_owned=is_owned)
+
+    def _is_deployed(
+        self, path: str, top: DiskEntry, files: dict[str, DiskEntry], uses: list[PathUse]
+    ) -> bool:
+        """Returns whether the deployed mirror has the mark that :meth:`_volume` gives ``files``."""
+        key, facts = key_of(path), self._facts[path]
+        if not facts.known.mark:
+            return False
+        if facts.fits:
+            return facts.known.mark == mark_of(key, gzip.decompress(pack(self._disk, files)))
+        folder = self._describe(path, key, uses, is_file=False)
+        users = [use.service for use in uses]
+        listed = mirrored.describe(self._disk, folder, lambda: {**files, ".": top}, owner(users))
+        return facts.known.mark == mark_of(key, mirrored.fingerprint(listed))
 
     def _release(
         self, path: str, top: DiskEntry | None, files: dict[str, DiskEntry], uses: list[PathUse]

@@ -4,7 +4,7 @@ import shutil
 import subprocess
 
 import pytest
-from compose_app import chosen
+from compose_app import LARGE, ComposeApp, chosen
 
 from components.compose.translation import bytecode
 from tests.unit.moving_in.test_releases import ReleasedApp, files
@@ -55,3 +55,27 @@ def test_an_older_cloudlets_release_keeps_its_bytecode_until_an_edit(app, monkey
     assert not after.data_folders[0].kept
     app.write({"src/main.py": b"22"})
     assert files(app.up()) == {"main.py": b"22"}
+
+
+@pytest.fixture(params=[b"1", LARGE], ids=["small", "large"])
+def mirror(tmp_path, request):
+    made = ComposeApp(tmp_path / "app")
+    made.describe(chosen("mirror", "./src"))
+    made.write({"src/main.py": b"1", "src/logo.png": request.param})
+    return made
+
+
+def test_running_mirrored_code_restarts_no_service(mirror):
+    before = mirror.remember(mirror.plan())
+    mirror.write(CACHES)
+    assert mirror.plan().services == before.services
+
+
+def test_an_older_cloudlets_mirror_keeps_its_bytecode_until_an_edit(mirror, monkeypatch):
+    mirror.write(CACHES)
+    with monkeypatch.context() as older:
+        older.setattr(bytecode, "is_bytecode", lambda _: False)
+        before = mirror.remember(mirror.plan())
+    assert mirror.plan().services == before.services
+    mirror.write({"src/main.py": b"22"})
+    assert mirror.plan().data_folders[0].list_files().keys() == {"", "main.py", "logo.png"}
