@@ -53,8 +53,10 @@ def _read(key_files: Iterable[Path]) -> set[bytes]:
 
 def _listed_keys(folder: DataFolder, keys: Collection[bytes]) -> list[str]:
     """Searches a mirror or a release, whose checksums are known."""
+    if folder.list_files is None:
+        return []
     try:
-        files = folder.list_files() if folder.list_files else {}
+        files = folder.list_files()
     except (OSError, PackError):
         # The transfer fails with the same error, and reports it.
         return []
