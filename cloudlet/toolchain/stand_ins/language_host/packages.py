@@ -3,6 +3,7 @@
 import json
 import re
 import shutil
+import sys
 from collections.abc import Container, Iterator
 from importlib import metadata, util
 from pathlib import Path
@@ -26,7 +27,7 @@ def required() -> list[Any]:
     A package names its plugin in a ``pulumi-plugin.json`` of its own.
     """
     found: list[Any] = []
-    for distribution in metadata.distributions():
+    for distribution in _pulumi_packages():
         for plugin in _plugins(distribution):
             if not plugin.get("resource"):
                 continue
@@ -53,9 +54,14 @@ def installed(*, transitive: bool) -> list[Any]:
     ]
 
 
+def _pulumi_packages() -> Iterator[metadata.Distribution]:
+    """Finds them by their folders' names, which saves parsing the metadata of every package."""
+    for folder in sys.path:
+        for path in Path(folder).glob("[Pp]ulumi[_.]*-info"):
+            yield metadata.Distribution.at(path)
+
+
 def _plugins(distribution: metadata.Distribution) -> Iterator[dict[str, Any]]:
-    if not _normal(distribution.name).startswith("pulumi-"):
-        return
     for path in distribution.files or ():
         if path.name == "pulumi-plugin.json":
             yield json.loads(path.read_text(encoding="utf-8"))
