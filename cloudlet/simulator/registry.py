@@ -16,6 +16,7 @@ from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.images import build
 from cloudlet.simulator.images.building import pullable
 from cloudlet.simulator.images.catalogue import SHOP, Image
+from cloudlet.simulator.images.naming import source_hash
 from cloudlet.simulator.preflight import SAME_MACHINE_ADVICE
 from cloudlet.simulator.pulling import pull_all, pulled_tag
 from cloudlet.simulator.system import STATE, Log
@@ -83,7 +84,7 @@ def _record(images: Mapping[str, bool]) -> None:
 
 
 def _sources_hash() -> str:
-    return "".join(map(machine_images.fingerprint, (machine_images.HERE / "images", SHOP)))
+    return machine_images.fingerprint(machine_images.HERE / "images") + source_hash(SHOP)[:12]
 
 
 def put(docker: DockerCli, lab: SimulatedLab, images: Mapping[str, str], log: Log) -> None:

@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 import json
-import tempfile
-from collections.abc import Generator, Sequence
+from collections.abc import Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import contextmanager, nullcontext
+from contextlib import nullcontext
 from itertools import groupby
 from pathlib import Path
 
-from cloudlet import shipped_programs
-from cloudlet.shipped_files import TEMPLATE
 from cloudlet.simulator.base import ensure_base
 from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.engine import LocalDaemon
@@ -27,6 +24,7 @@ from cloudlet.simulator.images.catalogue import (
 )
 from cloudlet.simulator.images.compiling import compile_module, context_with_go
 from cloudlet.simulator.images.naming import stand_in_tag
+from cloudlet.simulator.images.source import shipped_source
 from cloudlet.simulator.pulling import pull_all, pulled_tag
 from cloudlet.simulator.system import STATE, Log
 from cloudlet.toolchain.file_lock import exclusive
@@ -154,23 +152,12 @@ def _program(
 ) -> None:
     log(f"{folder.name}: building it with Go (the first time about half a minute)")
     # The build of Pulumi uses this cache for Go's standard library.
-    with exclusive(STATE / "cache" / "go-build.lock", lambda: None), _go_source(folder) as source:
+    with (
+        exclusive(STATE / "cache" / "go-build.lock", lambda: None),
+        shipped_source(folder) as source,
+    ):
         program = compile_module(source, architecture, docker.system)
     loaded = docker.try_run("load", "--quiet", stdin=archive(images, program, architecture))
     if not loaded.ok:
         raise LabError(f"cannot load the images of {folder.name}: {loaded.last_line}")
     log(f"{folder.name}: built, {len(images)} images")
-
-
-@contextmanager
-def _go_source(module: Path) -> Generator[Path]:
-    """Yields the folder in which to compile a module. Go cannot embed the template's links."""
-    if not module.is_relative_to(TEMPLATE):
-        yield module
-        return
-    with tempfile.TemporaryDirectory(prefix="cloudlet-go-") as scratch:
-        try:
-            shipped_programs.export_template(TEMPLATE, Path(scratch))
-        except OSError as error:
-            raise LabError(f"cannot build the Go program in {module.name}: {error}") from None
-        yield Path(scratch) / module.relative_to(TEMPLATE)

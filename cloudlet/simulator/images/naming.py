@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import hashlib
+from functools import cache
 from pathlib import Path
 
+from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.images.catalogue import HERE, BaseImage, GoImage, Image
+from cloudlet.simulator.images.source import shipped_source
 from cloudlet.simulator.pulling import local_name, pulled_tag
 
 _RECIPES = ("catalogue.py", "archive.py", "compiling.py")
@@ -16,11 +19,22 @@ def stand_in_tag(image: Image, architecture: str) -> str:
     if isinstance(image, BaseImage):
         return pulled_tag(image.reference)
     digest = hashlib.sha256(f"{image.reference}\0{architecture}\0".encode())
-    digest.update(content_hash(image.folder).encode())
+    digest.update(source_hash(image.folder).encode())
     if isinstance(image, GoImage):
         for name in _RECIPES:
             digest.update((HERE / name).read_bytes())
     return f"{local_name(image.reference)}:{digest.hexdigest()[:12]}"
+
+
+@cache
+def source_hash(folder: Path) -> str:
+    """Hashes the files that an image is built from, so an edit in ``stacks/`` rebuilds nothing."""
+    try:
+        with shipped_source(folder) as source:
+            return content_hash(source)
+    except LabError:
+        # A deleted file is an error only for a lab that needs this image.
+        return content_hash(folder)
 
 
 def content_hash(folder: Path) -> str:

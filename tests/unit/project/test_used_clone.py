@@ -130,3 +130,31 @@ def test_without_git_an_edited_program_is_refused_and_not_shipped(clone, tmp_pat
     (clone / "stacks/shop/main.go").write_bytes(PRIVATE)
     with pytest.raises(FileNotFoundError, match=r"stacks/shop/main.go was edited or deleted"):
         shipped_programs.export_template(clone / "lab_template", tmp_path / "export")
+
+
+SIMULATORS_SHOP = """
+from cloudlet.simulator import registry
+from cloudlet.simulator.images import catalogue, naming, source
+print(registry._sources_hash(), [naming.stand_in_tag(it, "arm") for it in catalogue.IMAGES])
+with source.shipped_source(catalogue.SHOP) as folder:
+    print((folder / "main.go").read_text())
+"""
+
+
+def simulators_shop(clone):
+    """Returns the tags of the simulator's images, and the main.go that it would compile."""
+    return subprocess.check_output([sys.executable, "-c", SIMULATORS_SHOP], cwd=clone)
+
+
+def test_an_edit_of_the_shop_rebuilds_none_of_the_simulators_images(clone):
+    shipped = simulators_shop(clone)
+    (clone / "stacks/shop/main.go").write_bytes(PRIVATE)
+    shutil.rmtree(clone / "stacks/shop/internal")
+    assert simulators_shop(clone) == shipped
+
+
+def test_without_git_the_simulator_compiles_the_shop_as_the_user_has_it(clone):
+    shutil.rmtree(clone / ".git")
+    shutil.rmtree(clone / "stacks/database")
+    (clone / "stacks/shop/main.go").write_bytes(PRIVATE)
+    assert PRIVATE in simulators_shop(clone)
