@@ -39,7 +39,8 @@ class ShippedProgram(NamedTuple):
             return subprocess.check_output(command, cwd=folder, stderr=subprocess.DEVNULL)
         raise FileNotFoundError(
             f"cloudlet's {self.path} was edited or deleted, and git does not have the original; "
-            "take this file from a new download of cloudlet"
+            "in a shallow clone, run `git fetch --unshallow`; otherwise take this file from a new "
+            "download of cloudlet"
         )
 
     def copy(self, folder: Path, target_folder: Path) -> None:

@@ -50,7 +50,10 @@ def restart_if_used(config):
     copy = _reserve(root / ".cloudlet/tests")
     print(f"Testing in {copy.relative_to(root)}, without your own files, such as {used[0]}")
     sys.stdout.flush()
-    write_source(root, copy)
+    try:
+        write_source(root, copy)
+    except FileNotFoundError as error:
+        sys.exit(f"The tests need the shipped examples: {error}")
     _share_tools(root, copy)
     here = config.invocation_params.dir
 
