@@ -378,3 +378,14 @@ def is_in_blocking_call(program: asyncio.Task[object]) -> bool:
         modules.append(frame.f_globals.get("__name__"))
         frame = frame.f_back
     return modules[-2:] != ["pulumi.runtime.sync_await", "pulumi.runtime.mocks"]
+
+
+def has_raised(program: asyncio.Task[object]) -> bool:
+    """Returns whether the program's own code has ended with an exception. The SDK keeps that in a
+    local variable until all resources are done, and tells nobody before."""
+    coroutine: Any = program.get_coro()
+    while frame := getattr(coroutine, "cr_frame", None):
+        if frame.f_code.co_name == "run_pulumi_func":
+            return frame.f_locals.get("ex") is not None
+        coroutine = coroutine.cr_await
+    return False

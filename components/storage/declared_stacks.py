@@ -11,7 +11,7 @@ import pulumi
 
 from components.compose import StackSpec
 from components.project.polling import Deadline
-from components.pulumi_compat import is_in_blocking_call
+from components.pulumi_compat import has_raised, is_in_blocking_call
 
 # A blocking call of the program may itself wait for the swarm, which waits for the volumes.
 BLOCKED_TIMEOUT_SECONDS = 30.0
@@ -28,6 +28,13 @@ class DeclaredStacks:
         self.has_invalid_stack = False
         self._expected, self._program = expected, _current_task()
         self.complete = asyncio.ensure_future(self._wait())
+
+    @property
+    def may_lack_stacks(self) -> bool:
+        """Whether the program has failed, so that an absent stack is no removed one."""
+        if self.has_invalid_stack:
+            return True
+        return self._program is not None and has_raised(self._program)
 
     def add(self, spec: StackSpec, *, guard_data: bool) -> None:
         """Raises ValueError if the stack comes too late for its volumes."""

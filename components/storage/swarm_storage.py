@@ -75,10 +75,9 @@ class Storage:
 
     async def _create(self) -> Homes | None:
         await self._swarm.stacks.complete
-        # A stack with a mistake is absent, but was not removed.
-        if not self._swarm.stacks.has_invalid_stack:
+        if not self._swarm.stacks.may_lack_stacks:
             name, swarm_id = f"{self._prefix}volumes", self._swarm.access.swarm_id
-            left_volumes.warn(name, self._parent, swarm_id, self._specs.values())
+            left_volumes.warn(name, self._parent, swarm_id, self._swarm.stacks.specs.values())
         with without_source_positions():
             self.gates.backups = copies = self._copies()
             if not (groups := volume_groups(self._specs.values(), protected=self._args.stores)):

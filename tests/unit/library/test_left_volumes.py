@@ -1,11 +1,17 @@
 """A plain `pulumi preview` names each volume that a change leaves behind."""
 
+import asyncio
+from contextlib import suppress
+
 import pulumi
 import pytest
+from pulumi.runtime.stack import run_pulumi_func
 from recorder import run
 
+from components import compose
 from components.dynamic import program_state
 from components.project import run_options
+from components.stack import Stack, StackArgs
 from tests.unit.library.test_keywords import DATABASE, folder, stack, swarm  # noqa: F401
 
 LEFT = ["the volume shop_data is no longer used; its data stays on one"]
@@ -28,7 +34,7 @@ def preview(monkeypatch):
         }
         return lambda: [saved]
 
-    def warnings_of(program):
+    def warnings_of(program, run=run):
         run(program, preview=True)
         return [text for text in warnings if "no longer used" in text]
 
@@ -61,3 +67,28 @@ def test_a_stack_with_a_mistake_does_not_count_as_removed(preview):
 def test_cloudlets_own_plan_gets_no_second_line(preview, monkeypatch):
     monkeypatch.setenv(run_options.VARIABLE, '{"for_plan": true}')
     assert preview(swarm) == []
+
+
+def test_a_stack_that_stops_guarding_its_data_still_uses_its_volume(preview):
+    def program():
+        spec = compose.load(DATABASE, source="shop.yml", stack="shop", variables={}, read=str)
+        Stack("shop", StackArgs(spec=spec, swarm=swarm(), guard_data=False))
+
+    assert preview(program) == []
+
+
+@pytest.mark.parametrize(("statement", "expected"), [(int, LEFT), (lambda: {}["typo"], [])])
+def test_a_program_that_fails_before_its_stack_has_not_removed_it(preview, statement, expected):
+    def program():
+        swarm()
+        statement()
+
+    async def launch():
+        with suppress(KeyError):
+            await run_pulumi_func(program)
+
+    def as_pulumi_runs_it(_program, **options):
+        run(tuple, **options)
+        asyncio.get_event_loop().run_until_complete(launch())
+
+    assert preview(program, as_pulumi_runs_it) == expected

@@ -78,6 +78,13 @@ def test_plain_pulumi_names_a_volume_that_an_edit_leaves_behind(project, edit, w
     assert diagnostics.count("shop_data is no longer used; its data stays on phone-1") == warnings
 
 
+def test_plain_pulumi_names_no_left_volume_if_the_program_fails_before_the_stack(project):
+    project.replace("__main__.py", 'Stack("shop"', 'Stakc("shop"')
+    done = project.cloudlet("pulumi", "preview", "--stack", "dev")
+    assert "NameError" in done.stdout
+    assert "no longer used" not in done.stdout
+
+
 def test_folders_that_git_lacks_count_as_unchanged(project):
     for name in ("../outside", "boxed"):
         (project.folder / name / "data").mkdir(parents=True)
