@@ -148,8 +148,13 @@ def _check_spelling(target: str, make: MakeCall) -> None:
     for name in make.given:
         if name in valid_names:
             continue
-        if right := intended_name(name, _variables_of(target)):
-            raise UsageError(f"`make {target}` has no {name}; write {right}={make.value(name)}")
+        right = intended_name(name, _variables_of(target))
+        if right is None:
+            continue
+        # An outer Makefile may pass on its own variable, as in `$(MAKE) up STACK=$(STACK_NAME)`.
+        if make.is_nested and right in make.given and make.value(right) == make.value(name):
+            continue
+        raise UsageError(f"`make {target}` has no {name}; write {right}={make.value(name)}")
 
 
 def _variables_of(target: str) -> list[str]:

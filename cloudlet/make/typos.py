@@ -10,7 +10,10 @@ from collections.abc import Sequence
 from typing import Final
 
 # Usual variables of other Makefiles, which happen to be one letter away from one of cloudlet's.
-_UNRELATED: Final = ("AR", "AS", "CAT", "CPP", "CWD", "GIT", "SED", "SHOW", "SLACK")
+_UNRELATED: Final = (
+    *("APK", "APT", "AR", "AS", "BASH", "CAT", "CPP", "GIT", "LINT", "SED", "SORT", "WGET"),
+    *("API", "CWD", "DIST", "MAIL", "NET", "SHOW", "SLACK"),
+)
 
 
 def intended_name(written: str, names: Sequence[str]) -> str | None:

@@ -39,6 +39,7 @@ def test_every_target_refuses_typos_of_each_of_its_variables(target):
     [
         ("delete-volume VOLUME=v PHOEN=p", "PHONE=p"),
         ("delete-volume VOLUME=v PHONE_NAME=p", "PHONE=p"),
+        ("down STACK=dev stack=school", "STACK=school"),
         ("upgrade phoens=p", "PHONE=p"),
         ("upgrade PHONES=p", "PHONE=p"),
         ("move no-copy=1", "NO_COPY=1"),
@@ -63,3 +64,15 @@ def test_unrelated_variables_keep_working(target):
 def test_a_variable_of_another_target_in_the_same_run_is_no_typo():
     assert not refusal("new-lab adopt NAME=a PHONES=3 PHONE=phone-1")
     assert not refusal("forward SERVICE=db PORT=1 PART=manual", level="2")
+
+
+@pytest.mark.parametrize("line", ["up STACK=dev STACK_NAME=dev", "stop APP=wiki app=wiki"])
+def test_a_users_makefile_may_have_a_similar_variable_whose_value_it_passes_on(line):
+    assert not refusal(line, level="2")
+
+
+@pytest.mark.parametrize(
+    "line", ["preview BASH=a", "logs MAIL=a", "add API=a APT=a", "secret GET=a WGET=a NET=a"]
+)
+def test_a_common_variable_is_no_typo(line):
+    assert not refusal(line)
