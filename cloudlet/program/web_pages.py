@@ -1,11 +1,15 @@
 """Finds the web pages that services declare with the label ``cloudlet.page.PORT``. Does no I/O."""
 
+import re
 from collections.abc import Collection, Iterable, Iterator
 from urllib.parse import urlsplit
 
 from components.compose import Service, StackSpec
 from components.compose.identifiers import PAGE_LABEL
 from components.project import localhost
+
+# A path after the port stays out of the link, because it may contain a secret.
+_PAGE = re.compile(re.escape(PAGE_LABEL) + r"([0-9]+)(?:[/?#].*)?")
 
 
 def labelled(
@@ -19,10 +23,10 @@ def labelled(
     for stack in stacks:
         for service in (it for it in stack.services.values() if not it.stopped):
             for label, title in service.labels.items():
-                port = label.removeprefix(PAGE_LABEL)
-                # Any other text could put a different host, or a secret, into the link.
-                if port == label or not port.isdecimal():
+                page = _PAGE.fullmatch(label)
+                if page is None:
                     continue
+                port = page[1]
                 address = f"http://{entry_address}:{port}"
                 if not is_valid(address):
                     continue

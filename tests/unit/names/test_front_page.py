@@ -70,20 +70,16 @@ def test_a_title_with_a_secret_is_replaced(tmp_path):
     assert "not-for-visitors" not in lab.names.site.page
 
 
+@pytest.mark.parametrize("key", ["81/hidden", "81?hidden", "81#hidden"])
+def test_a_label_with_a_path_keeps_its_page_but_links_only_to_the_port(tmp_path, key):
+    lab = read(tmp_path, more=with_page("a", 81, "Admin", key))
+    assert any("write cloudlet.page.81" in it for it in lab.warnings)
+    assert outputs.pages(lab.stacks.values(), "10.0.0.1") == {"Admin": "http://10.0.0.1:81"}
+    assert ("http://10.0.0.1:81/", "Admin") in links(lab)
+
+
 @pytest.mark.parametrize(
-    "key",
-    [
-        "${PORT}",
-        "http",
-        "99999",
-        "0",
-        "",
-        "81: Admin",
-        "81@127.0.0.1:9",
-        "81/key",
-        "81?key",
-        "81#key",
-    ],
+    "key", ["${PORT}", "http", "99999", "0", "", "81: Admin", "81@127.0.0.1:9"]
 )
 def test_a_label_without_a_valid_port_gives_a_warning_and_no_page(tmp_path, key):
     lab = read(tmp_path, more=with_page("a", 81, "Admin", key))
