@@ -182,13 +182,14 @@ def clean(layout: Layout) -> int:
             f"({', '.join(real)}), which they need. To remove such a lab, too, first run "
             f"`{hint('down', stack='<lab>')}`"
         )
-    status = down(layout, DEFAULT_STACK) if _clean_may_run_down(layout) else 0
+    status = down(layout, DEFAULT_STACK) if clean_may_run_down(layout) else 0
     if not status:
         shutil.rmtree(layout.generated, ignore_errors=True)
     return status
 
 
-def _clean_may_run_down(layout: Layout) -> bool:
+def clean_may_run_down(layout: Layout) -> bool:
+    """Returns whether `clean` removes the lab ``dev``, and not only files."""
     if "PULUMI_BACKEND_URL" in os.environ:
         # That backend may have somebody's real lab of the same name.
         return _simulator_made(layout, DEFAULT_STACK)

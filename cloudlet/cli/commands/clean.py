@@ -3,7 +3,6 @@ from cloudlet.cli import prepare
 from cloudlet.cli.root import Section, command
 from cloudlet.toolchain.layout import current_layout
 from components.project.hints import DEFAULT_STACK
-from components.project.selection import is_simulated
 
 
 @command(Section.TOOLS)
@@ -11,7 +10,7 @@ def run() -> int:
     """Remove the lab `dev` and all that cloudlet installed here."""
     has_state = lifecycle.has_state(current_layout())
     prepared = prepare.stack(DEFAULT_STACK, check=False, install=has_state)
-    if has_state and is_simulated(DEFAULT_STACK):
+    if has_state and lifecycle.clean_may_run_down(current_layout()):
         from cloudlet.operations.lifecycle import protection
 
         protection.refuse_removal(prepared)

@@ -18,6 +18,7 @@ PHONE = {"urn": "urn::kitchen", "type": "cloudlet:index:Phone"}
 def steps(monkeypatch):
     """Records each step of `down` that asks, writes or removes something."""
     steps = Mock(**{"down.return_value": 0})
+    monkeypatch.delenv("PULUMI_BACKEND_URL", raising=False)
     monkeypatch.setattr(prepare, "folder", lambda: None)
     monkeypatch.setattr(prepare, "stack", lambda name, **_: PulumiStack(name=name))
     monkeypatch.setattr(lifecycle, "has_state", lambda _: True)
@@ -43,3 +44,11 @@ def test_a_lab_without_protection_is_removed(steps, monkeypatch):
     monkeypatch.setattr(PulumiStack, "resources", lambda _: [PHONE])
     assert cli.main(["down", "--yes"]) == 0
     steps.down.assert_called_once()
+
+
+def test_clean_does_not_read_the_state_of_a_lab_that_it_leaves_alone(steps, monkeypatch):
+    monkeypatch.setenv("PULUMI_BACKEND_URL", "file:///shared")
+    monkeypatch.setattr(lifecycle, "_simulator_made", lambda *_: False)
+    monkeypatch.setattr(PulumiStack, "resources", steps.read)
+    assert cli.main(["clean"]) == 0
+    steps.read.assert_not_called()
