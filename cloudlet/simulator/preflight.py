@@ -56,7 +56,7 @@ def capabilities(docker: DockerCli) -> Sequence[str]:
     Raises UnsupportedError if none work, or if this process could not reach the phone.
     """
     with _empty_image(docker) as image:
-        if _is_on_other_network(docker, image):
+        if _is_on_other_network(docker, image) and not _may_forward_ports(docker):
             raise UnsupportedError(
                 "Docker runs on a different network, so cloudlet could not reach the ports of "
                 f"simulated phones: {SAME_MACHINE_ADVICE}"
@@ -93,11 +93,21 @@ def _cannot_run_phone(refusal: Completed) -> UnsupportedError:
 def _is_on_other_network(docker: DockerCli, image: str) -> bool:
     """Returns whether the engine can publish a loopback port on which this process listens. It then
     has a loopback interface of its own."""
-    # There, Docker may run in a virtual machine, from which a different program forwards the ports.
-    if platform.system() != "Linux" or docker.system.environment("WSL_DISTRO_NAME"):
-        return False
     with socket.create_server(("127.0.0.1", 0)) as listener:
         address, port = listener.getsockname()
         is_published = docker.try_run(*arguments.port_probe(image, address, port)).ok
     # Without its default bridge, Docker ignores the probe's port.
     return is_published and "bridge" in docker.networks()
+
+
+def _may_forward_ports(docker: DockerCli) -> bool:
+    """Returns whether Docker may run in a virtual machine of this computer. A separate program then
+    forwards its ports, and ignores a busy one: https://github.com/lima-vm/lima/issues/3604"""
+    # WSL's distributions share one kernel. Its variables would be missing under sudo or SSH.
+    if platform.system() != "Linux" or docker.system.exists("/run/WSL"):
+        return True
+    kernel = docker.try_run("info", "--format={{.KernelVersion}}").out.strip()
+    if kernel == platform.release():
+        return False
+    endpoint = docker.try_run("context", "inspect", "--format={{.Endpoints.docker.Host}}").out
+    return endpoint.startswith("unix://")

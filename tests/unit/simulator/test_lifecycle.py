@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import platform
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -26,7 +27,7 @@ from cloudlet.simulator.topology import SimulatedLab
 from tests.unit.lab_machine import Machine
 
 LAB = SimulatedLab(name="unit")
-READS = {"version", "ps", "ls", "inspect"}
+READS = {"version", "ps", "ls", "inspect", "info"}
 
 
 class Host(Machine):
@@ -38,6 +39,8 @@ class Host(Machine):
         self.networks = networks
         self.refused = ""
         self.shares_loopback = True
+        self.kernel = platform.release()
+        self.endpoint = "unix:///var/run/docker.sock"
         self.boots = 1
         self.engine_runs = True
         # As the label holds it, by container.
@@ -74,7 +77,11 @@ class Host(Machine):
             return Completed(code=0, error="init: no space left")
         if words[0] == "rm":
             del self.containers[words[-1]]
-        return self._run_container(words) if words[0] == "run" else None
+        return self._run_container(words) if words[0] == "run" else self._describe(words[0])
+
+    def _describe(self, command: str) -> Completed | None:
+        answers = {"info": self.kernel, "context": self.endpoint}
+        return Completed(code=0, out=f"{answers[command]}\n") if command in answers else None
 
     def _run_container(self, words: Sequence[str]) -> Completed | None:
         if "/sbin/docker-init" in words and self.shares_loopback:
@@ -470,7 +477,13 @@ def remote_host(monkeypatch):
     return host
 
 
-def test_a_docker_on_a_different_network_is_refused_and_keeps_nothing(remote_host, tmp_path):
+@pytest.mark.parametrize(
+    "facts",
+    [{}, {"kernel": "6.1.0-other", "endpoint": "ssh://server.example"}],
+    ids=["mounted socket", "remote"],
+)
+def test_a_docker_on_a_different_network_is_refused_and_keeps_nothing(remote_host, tmp_path, facts):
+    vars(remote_host).update(facts)
     with pytest.raises(LabError, match=r"(?s)different network.*machine that runs.*`make preview`"):
         lab(remote_host, tmp_path).up(1)
     assert [command[0] for command in remote_host.changes] == ["import", "run", "rmi"]
@@ -479,7 +492,13 @@ def test_a_docker_on_a_different_network_is_refused_and_keeps_nothing(remote_hos
 
 @pytest.mark.parametrize(
     "facts",
-    [{"shares_loopback": True}, {"networks": {}}, {"variables": {"WSL_DISTRO_NAME": "Ubuntu"}}],
+    [
+        {"shares_loopback": True},
+        {"networks": {}},
+        {"files": {"/run/WSL": ""}},
+        {"kernel": "6.1.0-other"},
+    ],
+    ids=["same loopback", "no default bridge", "WSL", "virtual machine"],
 )
 def test_a_docker_whose_ports_may_be_in_reach_is_used(remote_host, tmp_path, facts):
     vars(remote_host).update(facts)
