@@ -234,7 +234,7 @@ may_have_engine() {
 
 # Only simulated phones use the simulator's SSH key.
 uses_simulated_phones() {
-	[ "${STACK:-dev}" = dev ] && grep -qs '\.cloudlet/labs/dev/' "${PULUMI_OPTION_CONFIG_FILE:-Pulumi.dev.yaml}"
+	[ "${STACK:-dev}" = dev ] && grep -qs '^[^#]*\.cloudlet/labs/dev/' "${PULUMI_OPTION_CONFIG_FILE:-Pulumi.dev.yaml}"
 }
 
 # The simulator could say this only after the installation of Python and its packages.
@@ -303,7 +303,7 @@ case $later in
 up | preview | refresh | 'refresh up' | packages) exit 0 ;;
 esac
 # Pulumi may take minutes to build, which is wasted if the simulated phones cannot start.
-if [ "${1-}" = up ] && [ "${STACK:-dev}" = dev ] && [ ! -e .cloudlet/toolchain ]; then
+if [ "${1-}" = up ] && uses_simulated_phones && [ ! -e .cloudlet/toolchain ]; then
 	.venv/bin/python -m cloudlet lab check 9>&-
 fi
 status=0

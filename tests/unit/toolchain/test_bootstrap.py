@@ -204,3 +204,18 @@ def test_a_container_without_privileges_installs_nothing_for_simulated_phones(
     )
     assert (done.returncode, "--privileged" in done.stderr) == (int(is_refused), is_refused)
     assert (tmp_path / ".venv").exists() != is_refused
+
+
+@pytest.mark.parametrize(
+    ("key", "needs_docker"),
+    [(".cloudlet/labs/dev/key", True), ("~/.ssh/key # was .cloudlet/labs/dev/key", False)],
+)
+def test_without_ssh_a_lab_named_dev_needs_docker_only_if_it_is_simulated(
+    bootstrap, tmp_path, key, needs_docker
+):
+    bootstrap("packages")
+    script = tmp_path / "cloudlet/toolchain/bootstrap.sh"
+    script.write_text(script.read_text().replace("command -v ssh", "false"))
+    (tmp_path / ".venv/bin/python").write_text('#!/bin/sh\necho "$*"\n')
+    (tmp_path / "Pulumi.dev.yaml").write_text(f"    privateKeyFile: {key}\n")
+    assert ("lab check" in bootstrap("up")) == needs_docker
