@@ -11,7 +11,7 @@ from subprocess import PIPE, STDOUT, Popen
 from threading import Thread
 from typing import Any
 
-from cloudlet.simulator import engine, preflight, system, topology
+from cloudlet.simulator import commands, engine, preflight, system, topology
 from cloudlet.toolchain import build, download, progress
 from cloudlet.toolchain.layout import Layout
 from components.project import folder, hints
@@ -27,8 +27,6 @@ def install(layout: Layout, simulated: Path | None) -> bool:
 
     `simulated` is a lab's configuration file. If given, its simulated phones start meanwhile.
     """
-    from cloudlet.simulator import commands  # noqa: PLC0415  would delay each later `up`
-
     if simulated:
         preflight.check_without_installing(engine.LocalDaemon(log=print))
     may_sudo = simulated and os.geteuid() and shutil.which("sudo")

@@ -1,6 +1,6 @@
 import click
 
-from cloudlet import first_up, lifecycle
+from cloudlet import lifecycle
 from cloudlet.cli import daily_options, options, prepare, questions
 from cloudlet.cli.root import Section, command
 from cloudlet.simulator.topology import SimulatedLab
@@ -40,8 +40,11 @@ def run(
         from cloudlet.simulator import commands as simulator
 
         simulator.check(SimulatedLab(name=stack))
-    if is_first and not first_up.install(current_layout(), prepared.file if early else None):
-        return 1
+    if is_first:
+        from cloudlet import first_up
+
+        if not first_up.install(current_layout(), prepared.file if early else None):
+            return 1
     prepare.pulumi()
     prepare.authority(prepared)
     questions.force(prepared, force)

@@ -115,7 +115,7 @@ def test_pulumi_reads_a_file_that_is_unusual_or_wrong(stack: PulumiStack, change
 def test_up_starts_pulumi_before_it_loads_ssh_or_the_simulator():
     code = "import sys, cloudlet.cli.commands.up; print(*sys.modules)"
     printed = subprocess.check_output([sys.executable, "-c", code], cwd=ROOT, text=True)
-    assert not {"paramiko", "pydantic", "cloudlet.simulator.commands"} & set(printed.split())
+    assert not {"paramiko", "pydantic", "cloudlet.simulator.docker"} & set(printed.split())
 
 
 @pytest.mark.parametrize(
@@ -126,7 +126,7 @@ def test_up_starts_pulumi_before_it_loads_ssh_or_the_simulator():
             "lifecycle.after_up",
             {"pulumi", "jsonschema", "jinja2"},
         ),
-        ("lifecycle.after_up", {"pydantic"}),
+        ("lifecycle.after_up", {"pydantic", "cloudlet.simulator.docker"}),
         ("monitoring.health_report", {"pulumi", "jsonschema", "jinja2"}),
     ],
 )
