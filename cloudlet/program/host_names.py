@@ -16,10 +16,10 @@ from components.compose import StackSpec
 from components.compose.model import services_by_name
 from components.compose.secret_marks import marked_values
 from components.config.names import Names
-from components.names import acme, certificates, login, port_handover, proxy, public, site
-from components.names.certificates import CertificateError, ServerCertificate
+from components.names import acme, login, port_handover, proxy, public, site
 from components.names.proxy import Route
 from components.names.proxy_site import ProxySite, ProxySiteArgs
+from components.names.server_certificate import CertificateError, ServerCertificate, expiry
 from components.project import localhost
 from components.project.hints import hint, set_secret
 
@@ -173,8 +173,8 @@ def _output(
 
 def _expiry_warnings(names: Names, certificate: ServerCertificate, now: datetime) -> list[str]:
     """Warns only of a certificate that the user has supplied, because cloudlet cannot renew it."""
-    if names.certificate and (expiry := certificates.expiry(certificate.expires, now)):
-        return [f"certificate: {expiry}; {_certificate_hint(names)}"]
+    if names.certificate and (ending := expiry(certificate.expires, now)):
+        return [f"certificate: {ending}; {_certificate_hint(names)}"]
     return []
 
 
@@ -245,6 +245,8 @@ def _pages_at_ports(
 
 
 def _certificate(names: Names, hosts: Sequence[str], now: datetime) -> ServerCertificate:
+    from components.names import certificates  # noqa: PLC0415  loads slowly
+
     if names.certificate is not None:
         if not names.domain:
             raise config.ConfigError(

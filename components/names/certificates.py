@@ -6,7 +6,6 @@ from __future__ import annotations
 import hmac
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from ipaddress import ip_network
 
@@ -17,35 +16,15 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.asymmetric.types import PrivateKeyTypes
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
-from components.project.errors import CloudletError
+from .server_certificate import CertificateError, ServerCertificate
 
 YEAR = timedelta(days=365)
 ROOT_LIFE = 20 * YEAR
 # Visitors' clocks may be slow. With the two years, this stays below Apple's limit of 825 days.
 BACKDATED = timedelta(days=30)
-# The rule CertificateExpires of stacks/monitoring/rules.yml has the same number.
-WARNING = timedelta(days=30)
 _PEM = serialization.Encoding.PEM
 _KEY = re.compile(r"-----BEGIN ([A-Z ]*PRIVATE KEY)-----.*?-----END \1-----", re.DOTALL)
 _FOR_SERVERS = x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH])
-
-
-class CertificateError(CloudletError):
-    """An invalid certificate or authority. The message has no subject ("has no private key"), so
-    the caller puts the config key before it. It contains no secret."""
-
-
-@dataclass(frozen=True, kw_only=True)
-class ServerCertificate:
-    """The proxy's certificate chain and key, as PEM. ``root`` is the root certificate that visitors
-    install, and ``fingerprint`` its SHA-256; both are empty if the user supplies the
-    certificate."""
-
-    chain: str
-    key: str = field(repr=False)
-    expires: datetime
-    root: str = ""
-    fingerprint: str = ""
 
 
 def new_authority(lab: str, suffix: str, now: datetime) -> str:
@@ -143,13 +122,6 @@ def load_chain(text: str, hosts: Sequence[str]) -> ServerCertificate:
         key=_key_text(key),
         expires=chain[0].not_valid_after_utc,
     )
-
-
-def expiry(expires: datetime, now: datetime) -> str:
-    """Returns text like ``expires on 2030-01-31`` if ``expires`` is near or past; else empty."""
-    if expires - now > WARNING:
-        return ""
-    return f"{'expires' if expires > now else 'expired'} on {expires:%Y-%m-%d}"
 
 
 def _parse_pem(text: str) -> tuple[list[x509.Certificate], PrivateKeyTypes]:

@@ -9,7 +9,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from components.config.lab import LabConfig
-from components.names.certificates import expiry
+from components.names.server_certificate import expiry
 from components.project.hints import hint
 
 

@@ -11,7 +11,8 @@ import pytest
 from cryptography import x509
 
 from components.names import certificates
-from components.names.certificates import YEAR, CertificateError, ServerCertificate
+from components.names.certificates import YEAR
+from components.names.server_certificate import CertificateError, ServerCertificate
 
 NOW = datetime.now(UTC)
 HOSTS = ["school.local", "wiki-school.local"]
