@@ -21,6 +21,22 @@ RELEASE_SUFFIX = ".release"
 RELEASE_LABEL = "cloudlet-release"
 # The checksums that each file has had, by its path.
 Versions = Mapping[str, Sequence[str]]
+_LONGEST_KEY = 32
+
+
+def key_of(path: str, kind: str = "") -> str:
+    """Names the volume or config that replaces a bind mount: ``dir-data`` for ``./data``.
+
+    Running labs find their data by this name, so it may never change. It depends on the path alone,
+    and a hash separates paths that would have the same name, such as ``a/b`` and ``a-b``.
+    """
+    kind = kind or {"/": "root", "~": "home"}.get(path[0], "dir")
+    key = "-".join([kind, *re.findall(r"[a-z0-9]+", path.lower())])
+    if len(key) <= _LONGEST_KEY and re.fullmatch(r"(~?/)?[a-z0-9]+(/[a-z0-9]+)*", path):
+        return key
+    while len(key) > _LONGEST_KEY - 7 and key.count("-") > 1:
+        key = f"{kind}-{key.split('-', 2)[2]}"
+    return f"{key[: _LONGEST_KEY - 7]}_{hashlib.sha256(path.encode()).hexdigest()[:6]}"
 
 
 def is_release(volume: str) -> bool:

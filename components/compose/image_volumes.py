@@ -7,10 +7,10 @@ import posixpath
 from collections.abc import Iterable
 from dataclasses import replace
 
+from .data_folders import key_of
 from .identifiers import NAMESPACE_LABEL
 from .model import Mount, Service
 from .storage import leaves_volume
-from .translation.folder_volumes import key_of
 
 
 def keeps_image_volumes(service: Service) -> bool:

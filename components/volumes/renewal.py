@@ -6,8 +6,8 @@ from collections.abc import Generator
 from contextlib import contextmanager, suppress
 from functools import partial
 
+from components.compose.data_folders import key_of
 from components.compose.identifiers import NAMESPACE_LABEL
-from components.compose.translation.folder_volumes import key_of
 from components.dynamic import echo_once
 from components.project import run_options
 from components.project.hints import hint

@@ -17,9 +17,8 @@ from pathlib import Path
 from typing import Any
 
 from components.compose import ComposeError, Origin, Service, StackSpec, load_compose
-from components.compose.data_folders import RELEASE_LABEL, RELEASE_SUFFIX
+from components.compose.data_folders import RELEASE_LABEL, RELEASE_SUFFIX, key_of
 from components.compose.templates import ESCAPED
-from components.compose.translation.folder_volumes import key_of
 from components.config.fields import compose_files
 from components.moving_in.app_folder import AppFolder
 

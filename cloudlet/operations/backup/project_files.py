@@ -9,10 +9,9 @@ from pathlib import Path
 from cloudlet.program import stack_files
 from components import config
 from components.compose import Build
-from components.compose.data_folders import KEEP_FILE, RELEASE_SUFFIX, FolderRole
+from components.compose.data_folders import KEEP_FILE, RELEASE_SUFFIX, FolderRole, key_of
 from components.compose.report import one_line
 from components.compose.translation import bytecode, packing
-from components.compose.translation.folder_volumes import key_of
 from components.config.fields import from_root
 from components.config.paths import portable
 from components.images import build_context

@@ -1,9 +1,7 @@
 """Turns bind mounts of folders into named volumes, and bind mounts of files into Swarm configs."""
 
 import gzip
-import hashlib
 import posixpath
-import re
 import stat
 from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress
@@ -18,6 +16,7 @@ from components.compose.data_folders import (
     DataFolder,
     FolderRole,
     KnownFolder,
+    key_of,
 )
 from components.compose.files import LARGEST
 from components.compose.system_paths import looks_like_file
@@ -44,27 +43,11 @@ from .nodes import Keys, append, items, mapping, node_like, text
 from .packing import SQLITE_HEADER, PackError, content, is_of_database, pack
 from .releases import Release
 
-_LONGEST_KEY = 32
 VOLUMES = "data folders that become volumes"
 _CONFIGS = "files that become read-only configs"
 _NO_WRITING = f"{_CONFIGS}; if a service writes or chowns one, add :rw to its mount"
 _PRIVATE = "paths that only root and their owner may read; for other users, run chmod o+rX on them"
 _MIRRORED = "mirrored files, whose edits and deletions each `up` sends"
-
-
-def key_of(path: str, kind: str = "") -> str:
-    """Names the volume or config that replaces a bind mount: ``dir-data`` for ``./data``.
-
-    Running labs find their data by this name, so it may never change. It depends on the path alone,
-    and a hash separates paths that would have the same name, such as ``a/b`` and ``a-b``.
-    """
-    kind = kind or {"/": "root", "~": "home"}.get(path[0], "dir")
-    key = "-".join([kind, *re.findall(r"[a-z0-9]+", path.lower())])
-    if len(key) <= _LONGEST_KEY and re.fullmatch(r"(~?/)?[a-z0-9]+(/[a-z0-9]+)*", path):
-        return key
-    while len(key) > _LONGEST_KEY - 7 and key.count("-") > 1:
-        key = f"{kind}-{key.split('-', 2)[2]}"
-    return f"{key[: _LONGEST_KEY - 7]}_{hashlib.sha256(path.encode()).hexdigest()[:6]}"
 
 
 def _is_in(path: str, folder: str) -> bool:

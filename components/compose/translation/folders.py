@@ -2,7 +2,7 @@
 
 import posixpath
 
-from components.compose.data_folders import ROLE, FolderRole
+from components.compose.data_folders import ROLE, FolderRole, key_of
 from components.compose.node import YamlNode
 from components.compose.substitution import Text
 from components.compose.system_paths import is_missing_below_run, is_system, looks_like_file
@@ -11,7 +11,7 @@ from .bound_volumes import unbind_volumes
 from .disk import Disk, is_local
 from .draft import Draft
 from .folder_facts import PathUse
-from .folder_volumes import VOLUMES, FolderVolumes, key_of, mounts_by_target
+from .folder_volumes import VOLUMES, FolderVolumes, mounts_by_target
 from .imports import name_imports
 from .long_forms import WRITABLE
 from .nodes import Keys, append, entries, flag, items, node_like, put, text, without
