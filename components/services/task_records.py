@@ -55,9 +55,13 @@ def iteration(holder: JobStatus | TaskObject | None) -> int:
 
 
 def last_of_each(tasks: Sequence[TaskObject]) -> list[TaskObject]:
-    """Returns the newest task of each replica, or of each node for a global service."""
+    """Returns the newest task of each replica, or of each node for a global service.
+
+    A task that should run wins over newer ones that have ended: with ``start-first``, the old task
+    outlives those of a failed update.
+    """
     last: dict[object, TaskObject] = {}
-    for task in sorted(tasks, key=created_at):
+    for task in sorted(tasks, key=lambda task: (is_wanted(task), created_at(task))):
         last[task.get("Slot") or task.get("NodeID") or task["ID"]] = task
     return list(last.values())
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from components.services.convergence import assess, has_started
+from components.services.convergence import assess, has_started, without_recovered_failures
 from components.services.explanation import explain
 from components.services.log_stream import log_lines
 
@@ -260,3 +260,13 @@ def test_a_drained_phone_is_not_counted_because_of_an_old_failure() -> None:
     ]
     tasks = [task("a", "running") | {"NodeID": "a"}, *drained]
     assert assess({"Spec": spec, "ServiceStatus": {"DesiredTasks": 1}}, tasks).phones == 1
+
+
+def test_a_task_that_outlives_a_failed_start_first_update_is_still_its_replica() -> None:
+    kept = task("kept", "running", made="2026-09-01T00:00:00Z")
+    failed = task("new", "failed", desired="shutdown", image="web:3")
+    tasks = [each | {"Slot": 1, "NodeID": "n"} for each in (kept, failed)]
+    found = service(replicas=1, update="rollback_completed")
+    assert has_started(found, tasks)
+    assert assess(found, tasks).placed == {("kept", "n")}
+    assert not without_recovered_failures(assess(found, tasks)).failed
