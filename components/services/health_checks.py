@@ -9,7 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
-from components.compose.model import ENDLESS
+from components.compose.model import ENDLESS, Service
 from components.compose.units import SECOND
 from components.project.polling import clock, wait_until
 from components.remote.engine_api import Engine, engine
@@ -43,6 +43,8 @@ _CANNOT_EXECUTE = re.compile(
 _NOT_FOUND_BY_SHELL = re.compile(r"sh: (?:line )?(?:\d+: )?\S+: (?:command )?not found")
 # As in `curl URL || wget URL`. The usual `|| exit 1` tries nothing else.
 _FALLBACK = re.compile(r"\|\|(?!\s*(?:exit|false)\b)")
+# As in `apt-get install curl`, `pip install celery` or `apk add curl`.
+_INSTALLS = re.compile(r"\b(?:install|apk)\b")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -69,6 +71,21 @@ class FailedCheck:
     def lines(self) -> list[str]:
         found = [line.rstrip() for line in self.output.splitlines() if line.strip()]
         return [line[:_MAX_LINE_LENGTH] for line in found[-_MAX_LINES:]]
+
+
+def seconds_to_install_check(service: Service) -> float | None:
+    """Returns how long the health check's program may be missing: the file's ``start_period``.
+
+    ``None`` leaves the service its whole timeout, if the check is the image's own, or if the
+    service's command installs packages.
+    """
+    if service.healthcheck is None or not service.healthcheck.test:
+        return None
+    if _INSTALLS.search(" ".join((*service.entrypoint, *service.command))):
+        return None
+    if service.written_start_period is not None:
+        return service.written_start_period / SECOND
+    return (service.healthcheck.start_period or 0) / SECOND
 
 
 def last_failed_check(manager: Engine, tasks: Sequence[TaskObject]) -> FailedCheck | None:

@@ -41,6 +41,7 @@ from components.services.drift import (
 from components.services.early_start import EARLY_LABEL
 from components.services.explanation import explain
 from components.services.fingerprints import digest_at, is_digest
+from components.services.health_checks import seconds_to_install_check
 from components.services.listening import server_ports
 from components.services.sending import create_service, replicas_of, update_service
 from components.services.spec_changes import (
@@ -299,7 +300,7 @@ class RolloutArgs:
     ports: Sequence[int] = ()
     """The container's TCP ports that are published, or have a hostname."""
     check_start_period: float | None = None
-    """The health check's ``start_period`` as written; ``None`` if the file has no ``test``."""
+    """How long the health check's program may be missing; ``None`` sets no limit."""
     is_built: bool = False
     is_in_code: bool = False
     fill: Callable[[Any], Any] = lambda value: value
@@ -324,7 +325,7 @@ class RolloutArgs:
             rolls_back=service.update.failure_action in (None, "rollback"),
             may_end=service.may_end,
             ports=server_ports(service),
-            check_start_period=_written_start_period(service),
+            check_start_period=seconds_to_install_check(service),
             is_built=service.build is not None,
             job=service.mode if service.mode.endswith("job") else "",
             **known,
@@ -423,14 +424,6 @@ def _optional_inputs(args: RolloutArgs) -> dict[str, Any]:
 def _derived_from_secrets(args: RolloutArgs) -> list[str]:
     secret_keys = args.legend.get("secret_keys", ()) if args.legend else ()
     return [name for name, compose_key in _DERIVED_INPUTS.items() if compose_key in secret_keys]
-
-
-def _written_start_period(service: Service) -> float | None:
-    if service.healthcheck is None or not service.healthcheck.test:
-        return None
-    if service.written_start_period is not None:
-        return service.written_start_period / SECOND
-    return (service.healthcheck.start_period or 0) / SECOND
 
 
 def _new_digest(olds: Mapping[str, Any], news: RolloutInputs) -> str | None:

@@ -6,12 +6,13 @@ from ipaddress import ip_address
 import pytest
 from fake_manager import ACCESS, Manager
 
+from components.compose.model import Healthcheck, Service
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
 from components.services import port_probe
 from components.services.activity import busy
 from components.services.failure_record import HEALTH_POLL_SECONDS
-from components.services.health_checks import FailedCheck
+from components.services.health_checks import FailedCheck, seconds_to_install_check
 from components.services.listening import ListeningSocket, SocketReport, parse_reports
 from components.stacks import rollout
 
@@ -207,6 +208,20 @@ def test_a_health_check_without_its_program_is_rolled_back_at_once(server):
     with pytest.raises(PhoneError, match=r"lacks the health check's program.*\nthe old version"):
         server.up(check_start_period=0)
     assert server.seconds < 1
+
+
+@pytest.mark.parametrize(
+    ("script", "seconds"),
+    [
+        ("serve", 0),
+        ("apk --no-cache add curl && serve", None),
+        ("apt-get update && apt-get install -y curl && serve", None),
+    ],
+)
+def test_a_command_has_time_to_install_its_health_checks_program(script, seconds):
+    check = Healthcheck(test=("CMD", "curl", "localhost"))
+    service = Service(name="s", image="web", command=("sh", "-c", script), healthcheck=check)
+    assert seconds_to_install_check(service) == seconds
 
 
 def test_a_crash_is_not_blamed_on_the_health_check_of_a_replica_that_still_starts(server):
