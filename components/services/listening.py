@@ -76,9 +76,13 @@ class ServerStart:
 
     ports: Collection[int]
     timeout_seconds: float
+    is_update: bool = False
+    """Whether the task replaces an old one, so that it is observed from its start."""
     listens: bool = False
     loading_seconds: float = 0.0
-    """The task's age when it was last seen not to listen."""
+    """How long the task needed to listen. On a slow phone, probes are seconds apart, so an update
+    takes the age at the first successful one. Any other task may have listened long before the
+    first probe, and takes the age at the last unsuccessful one."""
     warning: str = ""
     """Why the rollout has stopped waiting for a task that is not known to listen."""
     _loopback_since: float | None = None
@@ -91,9 +95,12 @@ class ServerStart:
     def add_report(self, report: SocketReport) -> None:
         self._failed_probes = 0
         matching = [socket for socket in report.sockets if socket.port in self.ports]
-        self.listens = any(not socket.address.is_loopback for socket in matching)
-        if self.listens:
+        if any(not socket.address.is_loopback for socket in matching):
+            if self.is_update and not self.listens:
+                self.loading_seconds = report.age
+            self.listens = True
             return
+        self.listens = False
         self.loading_seconds = report.age
         is_overdue = report.age >= self.timeout_seconds
         if not matching:

@@ -39,11 +39,14 @@ class PortProbe:
         self._first_seen: dict[str, float] = {}
         self._due: dict[str, float] = {}
         self._image_has_check: bool | None = None
+        self._is_update = False
 
     def observe(self, progress: Progress) -> Listeners:
         """Probes the running tasks that are due, and returns what is known about all of them."""
         if not self._ports or self._image_has_check:
             return Listeners()
+        if progress.updating:
+            self._is_update = True
         for node, tasks in self._due_by_node(progress).items():
             self._probe(node, tasks)
         starts = [self._starts[key] for key in sorted(progress.running_tasks)]
@@ -62,7 +65,9 @@ class PortProbe:
         for key in sorted(progress.running_tasks):
             if key not in self._starts:
                 self._starts[key] = ServerStart(
-                    ports=self._ports, timeout_seconds=self._timeout_seconds
+                    ports=self._ports,
+                    timeout_seconds=self._timeout_seconds,
+                    is_update=self._is_update,
                 )
                 self._first_seen[key] = self._due[key] = clock.now()
             if clock.now() >= self._due[key] and not self._starts[key].warning:

@@ -44,8 +44,9 @@ STEADY_AFTER_FAILURE_SECONDS = 10.0
 # A short one-time task has ended after this time, even on a busy phone.
 END_SECONDS = 5.0
 # A server such as gunicorn opens its port before it loads the application. So a server is watched
-# for as long as it needed to listen, which reflects its phone's speed, but at most for this long.
-MAX_STEADY_AFTER_LOADING_SECONDS = 15.0
+# for a multiple of the time that it needed to listen, which reflects its phone's speed.
+STEADY_AFTER_LOADING_FACTOR = 2
+MAX_STEADY_AFTER_LOADING_SECONDS = 30.0
 
 
 class RolloutState(Enum):
@@ -260,7 +261,8 @@ def _seconds_to_watch(goal: Goal, seen: RolloutSample) -> float:
         # A task that has just passed its health check did not crash on startup.
         return seen.progress.watched_seconds
     seconds = STEADY_AFTER_FAILURE_SECONDS if seen.failures.errors else STEADY_SECONDS
-    seconds = max(seconds, min(seen.listeners.loading_seconds, MAX_STEADY_AFTER_LOADING_SECONDS))
+    after_loading = STEADY_AFTER_LOADING_FACTOR * seen.listeners.loading_seconds
+    seconds = max(seconds, min(after_loading, MAX_STEADY_AFTER_LOADING_SECONDS))
     if goal.may_end:
         seconds = max(seconds, END_SECONDS)
     if not seen.progress.ended:

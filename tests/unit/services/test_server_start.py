@@ -104,7 +104,7 @@ def test_a_server_that_listens_at_once_waits_only_for_swarm(server, capsys):
 def test_a_server_that_needs_a_minute_is_awaited(server, capsys):
     server.listens_after = 60
     server.up()
-    assert 60 < server.seconds < 80
+    assert 60 < server.seconds < 95
     assert "warning" not in capsys.readouterr().out
 
 
@@ -116,6 +116,17 @@ def test_a_late_crash_is_rolled_back_with_the_log_of_its_task(server, listens_af
         server.up()
     assert server.is_rolled_back
     assert server.seconds < 22
+
+
+def test_a_server_that_listens_before_it_loads_is_rolled_back_on_a_slow_phone(server, monkeypatch):
+    def read_slowly(*arguments):
+        server.clock.sleep(3)
+        return server.read_sockets(*arguments)
+
+    monkeypatch.setattr(port_probe, "read_sockets", read_slowly)
+    server.lives, server.listens_after = [28], 6
+    with pytest.raises(PhoneError, match="the old version runs again"):
+        server.up()
 
 
 def test_a_rollback_is_repeated_if_swarm_has_just_changed_the_service(server):

@@ -130,11 +130,11 @@ CASES = [
         (0, look(PAUSED), RolloutState.STOPPED_BY_SWARM),
     ),
     case(
-        "a server is watched for as long as it needed to listen",
+        "a server is watched twice as long as it needed to listen",
         (0, look(RUNS, listeners=LOADS), RolloutState.LOADING),
         (8, look(RUNS, listeners=Listeners(loading_seconds=8)), RolloutState.WATCHING),
-        (15, look(RUNS, listeners=Listeners(loading_seconds=8)), RolloutState.WATCHING),
-        (16, look(RUNS, listeners=Listeners(loading_seconds=8)), RolloutState.SUCCEEDED),
+        (23, look(RUNS, listeners=Listeners(loading_seconds=8)), RolloutState.WATCHING),
+        (24, look(RUNS, listeners=Listeners(loading_seconds=8)), RolloutState.SUCCEEDED),
     ),
     case(
         "waiting for a port never ends in a timeout",
