@@ -29,7 +29,7 @@ _WHICH = {
     KeptBecause.ABSENT: "that {} lacks on this computer",
     KeptBecause.MANY: "that {} no longer has",
     KeptBecause.RESTORED: "from a restore, unlike those in {}",
-    KeptBecause.WRITTEN: "written since the import of {}",
+    KeptBecause.WRITTEN: "written since the copy from {}",
 }
 
 
@@ -75,6 +75,20 @@ def of_unedited(
         return dict.fromkeys(same, KeptBecause.RESTORED)
     lasting = (KeptBecause.RESTORED, KeptBecause.WRITTEN)
     return {path: last.kept[path] for path in same if last.kept.get(path) in lasting}
+
+
+def of_read_only_databases(comparison: Comparison, had: Versions) -> Kept:
+    """Returns the SQLite files of a read-only mirror that the user has not edited. If the volume's
+    file differs, a service has written rows into it before its mount got ``:ro``."""
+    kept: dict[str, KeptBecause] = {}
+    for path, file in comparison.wanted.items():
+        if not file.content.is_sqlite or comparison.written.get(path) != {file.checksum}:
+            continue
+        # A filler lists an edited database without replacing it, so only the receipt shows that.
+        is_edited = any(checksum != file.checksum for checksum in had.get(path, ()))
+        if not is_edited:
+            kept[path] = KeptBecause.WRITTEN
+    return kept
 
 
 def written_since(comparison: Comparison, imported: int, source: Mapping[str, int]) -> Kept:

@@ -117,6 +117,8 @@ class Mirror:
         file has several reasons, the last one counts."""
         folder, comparison = self.folder, self._transfer.comparison
         reasons = kept_files.of_missing(comparison, had)
+        if not folder.is_written:
+            reasons.update(kept_files.of_read_only_databases(comparison, had))
         reasons.update(
             kept_files.of_unedited(
                 self._now, self._receipt, facts.restore, is_edited=folder.is_edited

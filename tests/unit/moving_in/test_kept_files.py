@@ -248,7 +248,7 @@ def test_the_advice_for_an_edited_import_copies_only_the_edited_file(imported):
 def test_an_import_that_becomes_a_mirror_asks_before_it_loses_rows(imported):
     imported.describe(chosen("mirror", "./d"))
     assert (
-        "1 file written since the import of ./d (rows)" in imported.attempt(may_ask=True).question
+        "1 file written since the copy from ./d (rows)" in imported.attempt(may_ask=True).question
     )
     for _ in range(2):
         assert "keeps 1 file written" in imported.up()

@@ -237,3 +237,28 @@ def test_adding_ro_keeps_what_the_service_has_written(app):
     app.write({"d/app.conf": b"edited"})
     app.up()
     assert files_in(app.volume()) == written | {"app.conf": b"edited"}
+
+
+def test_adding_ro_keeps_the_rows_of_a_database_until_its_owner_gives_them_up(app):
+    app.describe("./d:/d")
+    app.write({"d/app.db": SQLITE, "d/main.py": b"old"})
+    app.up()
+    write(app.volume(), {"app.db": SQLITE + b"100 rows"})
+    app.describe("./d:/d:ro")
+    app.write({"d/main.py": b"edited"})
+    for computer in (app, app, app.clone()):
+        computer.last = app.last
+        computer.up()
+        assert files_in(app.volume()) == {"app.db": SQLITE + b"100 rows", "main.py": b"edited"}
+    assert "PRUNE=app_dir-d`" in app.up()
+    app.up(pruned={"app_dir-d"})
+    assert app.is_equal()
+
+
+def test_an_edited_read_only_database_arrives_even_if_the_filler_came_first(app):
+    app.describe(chosen("mirror", "./d", read_only=True))
+    app.write({"d/app.db": SQLITE})
+    app.up()
+    app.write({"d/app.db": SQLITE + b"edited"})
+    app.fill(app.remember(app.plan()))
+    assert (app.up(), app.is_equal()) == ("", True)
