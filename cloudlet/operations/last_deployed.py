@@ -8,5 +8,10 @@ from .pulumi_cli import PulumiStack
 
 def read(lab: LabConfig) -> last_deployment.LastDeployment:
     """Returns what the last `up` has recorded in Pulumi's state."""
-    saved = PulumiStack.named(lab.name).resources() if lab.compose_stacks else ()
+    return of_stack(PulumiStack.named(lab.name), lab)
+
+
+def of_stack(stack: PulumiStack, lab: LabConfig) -> last_deployment.LastDeployment:
+    """Like :func:`read`, for a command that has the lab's Pulumi stack."""
+    saved = stack.resources() if lab.compose_stacks else ()
     return last_deployment.parse(saved)

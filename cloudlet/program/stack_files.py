@@ -176,14 +176,18 @@ def _with_imports(spec: StackSpec, imports: Iterable[str]) -> StackSpec:
 
 
 def used_secrets(
-    lab: config.LabConfig, stack: config.StackConfig, root: Path, among: Iterable[str]
+    lab: config.LabConfig,
+    stack: config.StackConfig,
+    root: Path,
+    among: Iterable[str],
+    last: LastDeployment,
 ) -> list[str]:
     """Returns the secret names in ``among`` whose removal would change the loaded Docker stack."""
     seen = {*(lab.secrets if stack.lab_secrets is None else stack.lab_secrets)}
 
     def loaded(names: set[str]) -> object:
         try:
-            return load(lab, replace(stack, lab_secrets=tuple(names)), root, builds=True)
+            return load(lab, replace(stack, lab_secrets=tuple(names)), root, builds=True, last=last)
         except compose.ComposeError as error:
             return error.problems
 

@@ -9,7 +9,7 @@ from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
-from cloudlet.operations import prompts
+from cloudlet.operations import last_deployed, prompts
 from cloudlet.operations.catalogue import lookup, origin
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
@@ -141,7 +141,8 @@ def check(
     its hostnames, and gives the lab a registry for the images that it builds."""
     lab, root = edit.lab(), edit.root
     stack = lab.stacks[name]
-    spec = stack_files.load(lab, stack, root, builds=True)
+    last = last_deployed.of_stack(edit.stack, lab)
+    spec = stack_files.load(lab, stack, root, builds=True, last=last)
     lines = [*spec.notes, *name_logins.protect(edit, spec)]
     if lab.registry is None and any(each.build for each in spec.services.values()):
         phone = lab.managers[0].name
@@ -156,7 +157,7 @@ def check(
         allowed = dict.fromkeys([*stack.allow, *(each.name for each in privileges)])
         edit.set(("stacks", name, "allow"), [*allowed])
     lab = edit.lab()
-    specs, warnings = stack_files.stacks(lab, root)
+    specs, warnings = stack_files.stacks(lab, root, last)
     warnings += stack_order.arrange(specs).warnings
     lab_images.contexts({name: lab.stacks[name].files[0]}, {name: specs[name]}, root)
     own = secret_places.masked(spec.warnings, specs.values())

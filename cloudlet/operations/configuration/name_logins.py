@@ -4,6 +4,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import replace
 
+from cloudlet.operations import last_deployed
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.program import stack_files
 from cloudlet.toolchain.terminal import say
@@ -37,8 +38,10 @@ def protect(edit: LabEdit, spec: StackSpec) -> list[str]:
     if not old_proxy.may_be_expected(spec):
         return []
     lab = edit.lab()
+    last = last_deployed.of_stack(edit.stack, lab)
     stacks = {
-        name: stack_files.load(lab, it, edit.root, builds=True) for name, it in lab.stacks.items()
+        name: stack_files.load(lab, it, edit.root, builds=True, last=last)
+        for name, it in lab.stacks.items()
     }
     routes = proxy.routes(lab.names, stacks)[0] if lab.names else []
     own = {f"{spec.name}_{key}": service for key, service in spec.services.items()}

@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from pathlib import Path
 
+from cloudlet.operations import last_deployed
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.program import stack_files
 from components.names.hostnames import owner
@@ -43,7 +44,8 @@ def remove(stack: PulumiStack, name: str, root: Path, show: Callable[[str], None
 def _volumes(edit: LabEdit, name: str) -> str:
     try:
         lab = edit.lab()
-        spec = stack_files.load(lab, lab.stacks[name], edit.root, builds=True)
+        last = last_deployed.of_stack(edit.stack, lab)
+        spec = stack_files.load(lab, lab.stacks[name], edit.root, builds=True, last=last)
     except CloudletError:
         return (
             f"Its volumes stay on the phones; `{hint('volumes')}` lists them, and "

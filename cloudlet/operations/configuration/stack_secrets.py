@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from cloudlet.operations import last_deployed
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.program import stack_files
@@ -24,12 +25,13 @@ def set_own(stack: PulumiStack, name: str, variable: str, value: str) -> str:
     elif not had_own and not {"labSecrets", "sandbox"} & entry.keys():
         try:
             lab = edit.lab()
+            last = last_deployed.of_stack(stack, lab)
             seeing_all = replace(lab.stacks[name], lab_secrets=None)
             # A mistake in the files may hide a secret that they use.
-            stack_files.load(lab, seeing_all, ROOT, builds=True)
+            stack_files.load(lab, seeing_all, ROOT, builds=True, last=last)
         except CloudletError as error:
             raise OperationError(f"{error}\n{stack.file.name} has not changed") from None
-        kept = stack_files.used_secrets(lab, seeing_all, ROOT, lab.secrets)
+        kept = stack_files.used_secrets(lab, seeing_all, ROOT, lab.secrets, last)
         edit.set(("stacks", name, "labSecrets"), kept or False)
         remark = f" (of the lab's secrets, {name} now sees {', '.join(kept) or 'none'})"
     edit.save()
@@ -60,13 +62,14 @@ def separate(edit: LabEdit, name: str) -> list[str]:
     A secret that only this stack uses stays visible, because the user has set it for this stack.
     """
     lab, root = edit.lab(), edit.root
+    last = last_deployed.of_stack(edit.stack, lab)
     wanted = stack_files.used_secrets(
-        lab, replace(lab.stacks[name], lab_secrets=None), root, lab.secrets
+        lab, replace(lab.stacks[name], lab_secrets=None), root, lab.secrets, last
     )
     # The scheduled backups of volumes use these credentials for their S3 bucket.
     taken = {each for each in wanted if each.startswith("AWS_") and lab.backup}
     for other in lab.stacks.keys() - {name}:
-        taken.update(stack_files.used_secrets(lab, lab.stacks[other], root, wanted))
+        taken.update(stack_files.used_secrets(lab, lab.stacks[other], root, wanted, last))
     kept = [each for each in wanted if each not in taken]
     edit.set(("stacks", name, "labSecrets"), kept or False)
     return [
