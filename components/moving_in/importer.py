@@ -7,7 +7,7 @@ from functools import cached_property, partial
 from threading import Lock
 from typing import NamedTuple
 
-from components.compose.data_folders import DataFolder, FolderRole
+from components.compose.data_folders import ROLE, DataFolder, FolderRole
 from components.compose.report import one_line
 from components.project.errors import CloudletError
 from components.project.hints import copy_hint, hint
@@ -364,6 +364,15 @@ def _refusal(folder: DataFolder, facts: VolumeFacts) -> str:
         return (
             f"no phone serves {folder.volume} now, so it cannot get {folder.path}; "
             f"{_why_unknown(facts)}"
+        )
+    if folder.has_files and contents is VolumeImportState.EMPTY:
+        # The owner may have committed the data since `add`, or this is a clone with a part of it.
+        return (
+            f"{folder.volume} still waits for {folder.path}, but this computer's files do not "
+            f"count as data. If they are the data, write {ROLE}: import at the mount "
+            f"({folder.mount.place}): {folder.mount_line(FolderRole.IMPORT)}. Otherwise, run "
+            f"`{hint('up')}` where the data is; or, to mirror these files, remove {folder.path} "
+            "from the stack's imports in the lab's file"
         )
     if folder.is_required:
         give_up = "remove the volume's x-cloudlet-import"
