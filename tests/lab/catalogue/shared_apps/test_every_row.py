@@ -8,6 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 import yaml
+from compose_app import chosen
 
 from tests.lab.support import sqlite_app as app
 from tests.lab.support.harness import wait_for
@@ -18,6 +19,7 @@ pytestmark = pytest.mark.slow
 
 PHONE = "phone-1"
 OLD_PORT = 8000
+MIRRORED_DATA = chosen("mirror", "./data")
 TEN = [f"imported-{number}" for number in range(10)]
 MANY = [os.urandom(300).hex() for _ in range(4000)]
 AGENT = {
@@ -68,8 +70,10 @@ def stacks(lab, own_stack, disk, tmp_path_factory):
         yaml.safe_dump({"services": {"agent": AGENT}, "volumes": {"own": {}}})
     )
     entries = {
-        name: app.write_stack(lab, image, name, "./data", port, restart="always")
-        for name, port in ((names.notes, app.PORT), (names.old, OLD_PORT))
+        names.notes: app.write_stack(lab, image, names.notes, "./data", restart="always"),
+        names.old: app.write_stack(
+            lab, image, names.old, "./data", OLD_PORT, restart="always", volumes=[MIRRORED_DATA]
+        ),
     }
     folder = lab.folder / names.old / "data"
     app.write_database(folder, TEN)
@@ -125,7 +129,7 @@ class TestEveryRow:
     def test_a_named_volume_is_imported_before_its_service_starts(self, lab, stacks):
         assert starts(lab) == ["imported"]
 
-    def test_deleting_imported_files_on_the_computer_keeps_the_rows_and_uploads(
+    def test_deleting_mirrored_files_on_the_computer_keeps_the_rows_and_uploads(
         self, lab, stacks, edited
     ):
         volume = data_of(stacks.old)
