@@ -10,7 +10,7 @@ from components.compose.data_folders import ROLE, FolderRole, KnownFolder, Writt
 from components.compose.node import YamlNode
 from components.project.relative_paths import parents
 
-from . import folder_kinds
+from . import bytecode, folder_kinds
 from .disk import Disk, DiskEntry
 from .folder_roles import FolderFacts
 from .imports import shown
@@ -68,6 +68,8 @@ def with_content(
         files, has_database = _first_files(disk, entry.path, hidden)
         is_small = not has_database and fits(disk, files)
         facts = replace(facts, has_files=bool(files), fits=is_small, has_database=has_database)
+        # Running the code must not make its folder look like data.
+        files = bytecode.without(files)
     facts = replace(
         facts,
         files=frozenset(name for name, file in files.items() if file.kind != "folder"),

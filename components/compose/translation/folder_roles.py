@@ -91,7 +91,8 @@ def _has_data(folder: FolderFacts) -> bool:
         return False
     if folder.has_sqlite or folder.has_foreign_files:
         return True
-    if not folder.files:
+    # A clone has only these files of a data folder, and must not use up its one import.
+    if all(map(kinds.is_placeholder, folder.files)):
         return False
     if folder.is_named_data:
         return _is_ignored(folder) or not kinds.is_mostly_source(folder.files)
@@ -112,7 +113,7 @@ def _has_code(folder: FolderFacts) -> bool:
 
 def _is_ignored(folder: FolderFacts) -> bool:
     names = [name for name in folder.files if not kinds.is_placeholder(name)]
-    return bool(names) and all(name in folder.ignored() for name in names)
+    return all(name in folder.ignored() for name in names)
 
 
 def _has_ignored_files(folder: FolderFacts) -> bool:

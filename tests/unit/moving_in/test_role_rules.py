@@ -85,6 +85,7 @@ class TestANewFolder:
         [
             ("./d:/data", "a.txt b.txt config.json", "import"),
             ("./d:/data", "index.html", "mirror"),
+            ("./d:/data", "a.py __pycache__/a.312.pyc __pycache__/a.313.pyc", "mirror"),
             ("./d:/d", "app.sqlite config.json", "import"),
             ("./d:/d", "app.sqlite main.py", "mirror"),
             ("./d:/data", "app.sqlite hooks/update.sh", "import"),
