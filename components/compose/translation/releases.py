@@ -77,7 +77,9 @@ class Release:
         has_lost_ro = facts.is_written and not facts.known.is_written
         if self.is_writable or (has_lost_ro and not facts.chosen):
             return False
-        if len(self._sent_files) <= MAX_FILES:
+        # As a mirror, `review.py` refuses it; as a release, every phone would get the whole lab.
+        is_large_lab_folder = not facts.fits and "Pulumi.yaml" in self.files
+        if len(self._sent_files) <= MAX_FILES and not is_large_lab_folder:
             with suppress(UnfitError):
                 self._add()
                 return True

@@ -209,6 +209,8 @@ def test_two_stacks_with_one_folder_get_a_warning_whose_remedy_works(lab, first,
     assert not [line for line in lab.stacks().warnings if "also mounted" in line]
 
 
-def test_the_labs_own_folder_is_not_mirrored(lab):
+@pytest.mark.parametrize("mount", ["..:/d", "..:/d:ro"])
+def test_the_labs_own_folder_is_not_mirrored(lab, mount):
+    (lab.root / "Pulumi.yaml").write_text("name: cloudlet")
     with pytest.raises(OperationError, match="the lab's own files"):
-        added(lab, ["..:/d"], {"photo": LARGE})
+        added(lab, [mount], {"photo": LARGE})
