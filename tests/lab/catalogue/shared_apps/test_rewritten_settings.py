@@ -1,10 +1,9 @@
 """An application rewrites its mirrored settings, and its owner edits them, too."""
 
-import re
-
 import pytest
 import yaml
 
+from tests.advised import advised, arguments
 from tests.lab.support.shared_lab import change_settings
 from tests.lab.support.versioned_app import VOLUMES
 
@@ -28,12 +27,12 @@ def test_up_warns_of_the_edit_until_the_advised_command_has_sent_it(lab, own_sta
     lab.on("phone-1", f"printf rewritten >{VOLUMES}/{name}_dir-config/_data/settings")
     (folder / "config/settings").write_text("mine")
     assert "has not arrived" in lab.up().ok().output
-    advice = re.search(r"`make cp FROM=(\S+) TO=(\S+)` sends", lab.up().ok().output)
+    (advice,) = advised(lab.up().ok().output, "`` sends your version")
     assert settings() == "rewritten"
     backup = str(tmp_path / "backup")
     lab.operations("backup", "--file", backup, "--volumes", name).ok()
 
-    lab.operations("cp", *advice.groups(), "--yes").ok()
+    lab.operations(*arguments(f"{advice} YES=1")).ok()
     assert "has not arrived" not in lab.up().ok().output
     assert settings() == "mine"
 
