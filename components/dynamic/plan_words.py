@@ -12,6 +12,7 @@ from components.compose.image_references import familiar
 from components.compose.report import one_line
 from components.compose.units import SECOND
 from components.project import run_options
+from components.project.plan_data import task_history
 
 # The parts of a phone's connection that the user configures, by the property of :class:`ssh.Host`.
 _CONNECTION_FIELDS = {
@@ -66,11 +67,6 @@ def swarm_changes(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[
         one, other = (int(each[key]) / SECOND for each in (olds, news))
         yield from difference(f"{key.replace('_', ' ')} in seconds", one, other)
     yield from difference("task history", task_history(olds), task_history(news))
-
-
-def task_history(settings: Mapping[str, Any]) -> int:
-    """Returns how many tasks the swarm keeps of a replica. A state without the key stands for 1."""
-    return int(settings.get("task_history", 1))
 
 
 def connection_changes(olds: Any, news: Any) -> Iterator[str]:

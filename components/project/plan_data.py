@@ -1,6 +1,7 @@
 """The data that providers pass to `cloudlet preview` through Pulumi's events. Does no I/O."""
 
-from typing import Final, TypedDict
+from collections.abc import Mapping
+from typing import Any, Final, TypedDict
 
 # For a plan, a new or changed rollout has a :class:`ServicePlan` in this input. The events
 # alone are not enough: Pulumi hides a whole environment if one of its variables has a secret.
@@ -20,3 +21,8 @@ class ServicePlan(TypedDict):
     changes: list[list[str | None]]
     remarks: list[str]
     edited: list[str]
+
+
+def task_history(settings: Mapping[str, Any]) -> int:
+    """Returns how many tasks the swarm keeps of a replica. A state without the key stands for 1."""
+    return int(settings.get("task_history", 1))

@@ -6,8 +6,8 @@ from typing import Any, Final
 
 from cloudlet.pulumi_run.events import section
 from components.compose.units import SECOND, format_exact_duration
-from components.dynamic.plan_words import task_history
 from components.project import typed_passwords
+from components.project.plan_data import task_history
 from components.project.redaction import SECRET
 
 from . import resource_changes

@@ -127,6 +127,7 @@ def test_up_starts_pulumi_before_it_loads_ssh_or_the_simulator():
             {"pulumi", "jsonschema", "jinja2"},
         ),
         ("lifecycle.after_up", {"pydantic", "cloudlet.simulator.docker"}),
+        ("plan.preview plan.text", {"pulumi", "paramiko", "pydantic"}),
         ("monitoring.health_report", {"pulumi", "jsonschema", "jinja2"}),
     ],
 )
