@@ -6,7 +6,6 @@ A folder is recorded without its files: a backup takes those that the folder has
 import json
 import os
 from dataclasses import asdict, dataclass
-from pathlib import Path
 from typing import Self
 
 from components.compose import StackSpec
@@ -53,9 +52,7 @@ class StackPaths:
         opened = filter(os.path.exists, source.folder.opened)
         return cls(
             opened=sorted(portable(file, source.root) for file in opened),
-            mounted=[
-                _mounted(folder, source.root) for folder in spec.data_folders if _is_local(folder)
-            ],
+            mounted=[_mounted(folder, source) for folder in spec.data_folders if _is_local(folder)],
             builds=[
                 BuildPaths(service=name, context=build.context, dockerfile=build.dockerfile)
                 for name, service in spec.services.items()
@@ -77,15 +74,17 @@ class StackPaths:
 
 
 def _is_local(folder: DataFolder) -> bool:
-    if not (folder.source or folder.place):
-        return False
     # A mount's absolute path means no folder of this computer, except for an explicit import.
     return folder.is_required or folder.path.startswith(".")
 
 
-def _mounted(folder: DataFolder, root: Path) -> MountedPath:
+def _mounted(folder: DataFolder, source: StackSource) -> MountedPath:
+    path = folder.path
+    if path.startswith("."):
+        # `..` stays in the path, because the folders above the project differ between computers.
+        path = portable(source.files[0].parent / path, source.root)
     return MountedPath(
-        path=portable(Path(folder.source or folder.place), root),
+        path=path,
         volume=folder.volume,
         role=folder.role,
         is_file=folder.is_file,

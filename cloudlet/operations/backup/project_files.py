@@ -144,7 +144,7 @@ class _Collection:
 
     def add_stack(self, stack: config.StackConfig, paths: StackPaths) -> None:
         for mounted in paths.mounted:
-            top = from_root(self._root, mounted.path)
+            top = Path(os.path.normpath(from_root(self._root, mounted.path)))
             try:
                 self._add_mounted(top, mounted)
             except (CloudletError, OSError) as error:

@@ -15,7 +15,10 @@ from cloudlet.operations import labs, program_lab
 from cloudlet.operations.backup import project_files
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
+from components.moving_in.app_folder import AppFolder
 from components.moving_in.last_deployment import NOTHING
+from components.moving_in.stack_paths import StackPaths
+from components.moving_in.stack_source import StackSource
 from components.project import run_options
 
 SECRET = {"4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270"}
@@ -142,3 +145,30 @@ def test_up_prunes_a_stack_in_code_without_a_receipt_and_refuses_a_typo(saved):
     assert os.environ[run_options.PRUNE] == "shop_dir-conf-prod.release"
     with pytest.raises(OperationError, match="shop_dir-cnof"):
         questions.prune(STACK, "shop_dir-cnof")
+
+
+def paths_in_clone(clone, files):
+    """Returns the paths of an application beside the folder of its Pulumi project."""
+    compose = b"""
+    services: {web: {image: web, volumes: ["./conf:/c:ro", "data:/d"]}}
+    volumes: {data: {x-cloudlet-import: ./old}}
+    """
+    write(clone, {"infra/Pulumi.yaml": b"", "shop/compose.yaml": compose} | files)
+    root = clone / "infra"
+    source = StackSource(
+        name="shop",
+        files=[root / "../shop/compose.yaml"],
+        as_compose=True,
+        variables={},
+        origins={},
+        folder=AppFolder(root / "../shop", root),
+        root=root,
+    )
+    return StackPaths.of(source, source.load(builds=False))
+
+
+def test_a_second_computer_without_the_imported_data_records_the_same_paths(tmp_path):
+    in_git = {"shop/conf/web.conf": b"listen"}
+    first = paths_in_clone(tmp_path / "first", in_git | {"shop/old/rows": b"1"})
+    assert paths_in_clone(tmp_path / "second", in_git) == first
+    assert {mounted.path for mounted in first.mounted} == {"../shop/conf", "../shop/old"}
