@@ -55,6 +55,7 @@ _OF_ONE_PHONE: Final = {
 _KEY_IN_SCRIPT: Final = re.compile(
     r"\b(cloudlet:(routing: host|backup|wifi(Password|\.ssid|\.static)?)|ssh\.allowPasswords)\b"
 )
+_ADDRESS_IN_SCRIPT: Final = re.compile(r"\bphones\.([\w-]+)\.address\b")
 
 
 class _Reading(threading.local):
@@ -115,4 +116,5 @@ def with_setting_names(output: str) -> str:
     """Replaces the keys in the output of a phone's script. A script cannot ask for the form: its
     text is the same in both, so that switching between them runs no step again."""
     output = output.replace("wifi from the lab's file", f"wifi from {lab_source()}")
+    output = _ADDRESS_IN_SCRIPT.sub(lambda key: phone_setting(key[1], "address"), output)
     return _KEY_IN_SCRIPT.sub(lambda key: setting_name(key[0]), output)

@@ -72,3 +72,8 @@ def test_a_stack_beside_a_lab_has_keywords_only_for_its_own_settings(monkeypatch
         assert program_terms.setting_name("cloudlet:logins") == "Stack(logins=…)"
         assert program_terms.setting_name("cloudlet:names") == "cloudlet:names"
     assert program_terms.setting_name("cloudlet:logins") == "cloudlet:logins"
+
+
+def test_a_script_names_the_address_as_the_argument_of_its_phone():
+    printed = program_terms.with_setting_names("phones.phone-1.address is 10.0.0.1, but")
+    assert printed == 'Phone("phone-1", address=…) is 10.0.0.1, but'
