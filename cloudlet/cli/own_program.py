@@ -13,7 +13,7 @@ from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import used_state_files
 from components.project import user_files
 from components.project.folder import PROJECT_FILE, lab_folder
-from components.project.own_program import has_run
+from components.project.own_program import Form, has_run, record_form
 
 # What to do instead of each command that edits the lab's file or its lock file.
 INSTEAD: Final = {
@@ -29,13 +29,21 @@ INSTEAD: Final = {
 }
 
 
+def _running_command() -> str | None:
+    context = click.get_current_context(silent=True)
+    return context.find_root().invoked_subcommand if context else None
+
+
+def expect_first_lab() -> None:
+    """Lets `new-lab` treat a project that has never run as one that uses ``deploy()``. Before that
+    command, such a project has no lab's settings that could tell."""
+    if _running_command() == "new-lab" and not has_run(lab_folder()):
+        record_form(Form.LAB_FILE, on_disk=False)
+
+
 def refuse_edit() -> None:
     """Raises OperationError if the running command would edit the lab's file."""
-    context = click.get_current_context(silent=True)
-    name = context.find_root().invoked_subcommand if context else None
-    # A new project whose program calls deploy() has no lab's settings before this command.
-    if name == "new-lab" and not has_run(lab_folder()):
-        return
+    name = _running_command()
     if name in INSTEAD:
         raise OperationError(
             f"`{name}` edits a file that only deploy() reads, and your program does not call it. "

@@ -35,6 +35,7 @@ if TYPE_CHECKING:
 def folder(*, create: bool = False) -> None:
     """Raises ToolchainError if there is no Pulumi project. With the flag ``create``, it instead
     writes a new project into the current directory, if that is empty."""
+    own_program.expect_first_lab()
     if is_own_program():
         os.environ.update(own_program.backend_variables())
     if (found := project_folder()) and found != Path.cwd():

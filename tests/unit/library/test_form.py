@@ -1,5 +1,6 @@
 """A project's configuration and its program's record decide its form; its source never does."""
 
+import os
 import sys
 from pathlib import Path
 
@@ -8,7 +9,7 @@ import pytest
 from recorder import run
 
 from cloudlet import Phone
-from cloudlet.cli import own_program
+from cloudlet.cli import prepare
 from cloudlet.operations.errors import OperationError
 from cloudlet.simulator import configuration
 from cloudlet.simulator.topology import SimulatedLab
@@ -116,11 +117,21 @@ def test_a_dev_with_real_phones_is_real_although_the_simulator_has_run():
     assert not is_simulated("dev")
 
 
-def test_a_project_from_pulumi_new_may_get_its_first_lab():
-    Path("requirements.txt").write_text("cloudlet")
+def prepare_new_lab(monkeypatch):
+    Path("credentials.json").write_text('{"current": "file:///of-plain-pulumi"}')
+    monkeypatch.setattr(os, "environ", {**os.environ, "PULUMI_CREDENTIALS_PATH": str(Path.cwd())})
+    os.environ.pop("PULUMI_BACKEND_URL", None)
     with click.Context(click.Group()) as context:
         context.invoked_subcommand = "new-lab"
-        own_program.refuse_edit()
-        record_form(Form.OWN_PROGRAM, on_disk=True)
-        with pytest.raises(OperationError, match="pulumi stack init"):
-            own_program.refuse_edit()
+        prepare.stack("school", check=False, install=False, secrets=False)
+
+
+def test_a_project_from_pulumi_new_gets_its_first_lab_in_the_backend_of_labs(monkeypatch):
+    Path("requirements.txt").write_text("cloudlet")
+    prepare_new_lab(monkeypatch)
+    assert "PULUMI_BACKEND_URL" not in os.environ
+
+
+def test_an_own_program_that_has_run_gets_no_labs_file(deployed, monkeypatch):
+    with pytest.raises(OperationError, match="pulumi stack init"):
+        prepare_new_lab(monkeypatch)
