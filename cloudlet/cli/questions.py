@@ -8,6 +8,7 @@ from typing import Any
 from cloudlet.display.steps import PHONE, STACK
 from cloudlet.operations import plain_file
 from cloudlet.operations.errors import OperationError
+from cloudlet.operations.lifecycle import real_phones
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.pulumi_run.events import name_of
@@ -17,7 +18,6 @@ from components.project import run_options
 from components.project.folder import lab_folder
 from components.project.hints import hint, option_hint
 from components.project.saved_state import SavedResource
-from components.project.selection import is_simulated
 
 
 def before_up(stack: PulumiStack, *, yes: bool) -> None:
@@ -139,7 +139,7 @@ def renew(stack: PulumiStack, names: str) -> None:
 def before_down(stack: PulumiStack, *, yes: bool) -> None:
     """Asks the user to confirm `down`, and raises OperationError if they decline. Before that, it
     raises PhoneError if the lab is locked, or was last deployed from a different Pulumi state."""
-    if is_simulated(stack.name):
+    if real_phones.is_disposable(stack):
         return
     from cloudlet.operations.lifecycle import removals, take_over
     from cloudlet.operations.services import foreign_lookup
@@ -157,4 +157,4 @@ def before_down(stack: PulumiStack, *, yes: bool) -> None:
 
 
 def _may_ask(stack: PulumiStack, *, yes: bool) -> bool:
-    return not is_simulated(stack.name) and not yes and sys.stdin.isatty()
+    return not yes and sys.stdin.isatty() and not real_phones.is_disposable(stack)

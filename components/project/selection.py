@@ -12,7 +12,7 @@ DEFAULT_STACK: Final = "dev"
 # The environment variable that overrides the path of the selection's file, for tests.
 SELECTION_FILE: Final = "CLOUDLET_SELECTION_FILE"
 # The simulator's network for the lab dev, and the one that its replaced router has.
-_SIMULATED_NETWORKS: Final = ("10.213.1.", "10.214.1.")
+SIMULATED_NETWORKS: Final = ("10.213.1.", "10.214.1.")
 
 
 def selection_file() -> Path:
@@ -45,7 +45,7 @@ def is_simulated(lab: str) -> bool:
     if lab != DEFAULT_STACK or is_own_program():
         return False
     if addresses := stack_settings.phone_addresses(stack_settings.file_of(lab_folder(), lab)):
-        return any(address.startswith(_SIMULATED_NETWORKS) for address in addresses)
+        return any(address.startswith(SIMULATED_NETWORKS) for address in addresses)
     # The file is missing or has a mistake. The simulator keeps this folder while the lab exists.
     return (lab_folder() / ".cloudlet" / "labs" / lab).is_dir()
 

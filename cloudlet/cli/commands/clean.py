@@ -11,7 +11,8 @@ def run() -> int:
     has_state = lifecycle.has_state(current_layout())
     prepared = prepare.stack(DEFAULT_STACK, check=False, install=has_state)
     if has_state and lifecycle.clean_may_run_down(current_layout()):
-        from cloudlet.operations.lifecycle import protection
+        from cloudlet.operations.lifecycle import protection, real_phones
 
+        real_phones.refuse_clean(prepared)
         protection.refuse_removal(prepared)
     return lifecycle.clean(current_layout())

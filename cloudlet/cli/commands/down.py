@@ -1,9 +1,9 @@
 from cloudlet import lifecycle
 from cloudlet.cli import options, prepare, questions
 from cloudlet.cli.root import Section, command
+from cloudlet.operations.lifecycle import real_phones
 from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.terminal import say
-from components.project.selection import is_simulated
 
 
 @command(Section.LAB)
@@ -23,7 +23,7 @@ def run(yes: bool, verbose: bool, stack: str) -> int:
         questions.before_down(prepared, yes=yes)
         unfinished_down.begin(prepared)
     # The phones of the dev lab are deleted anyway.
-    if has_state and not is_simulated(stack):
+    if has_state and not real_phones.is_disposable(prepared):
         from cloudlet.operations.lifecycle import unreachable_phones
 
         warnings = unreachable_phones.warnings(prepared)

@@ -117,7 +117,7 @@ def test_only_a_person_with_real_phones_is_asked(
     monkeypatch.setattr("builtins.input", lambda _: "no")
     monkeypatch.setattr(take_over, "refuse_old", lambda _: None)
     monkeypatch.setattr(foreign_lookup, "stacks", lambda _: [])
-    stack: Any = SimpleNamespace(name=lab, read_state=state)
+    stack: Any = SimpleNamespace(name=lab, resources=list, read_state=state)
     try:
         questions.before_down(stack, yes=yes)
     except OperationError:
