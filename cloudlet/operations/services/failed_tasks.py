@@ -19,6 +19,8 @@ def with_causes(
 ) -> SwarmSnapshot:
     """Returns the snapshot with a mark on each of the ``failed`` tasks that ran out of memory."""
     by_phone = running.containers_by_phone(failed)
+    if not by_phone:
+        return running
     asked = {phone: hosts[phone] for phone in by_phone if phone in hosts}
     answers = query_reachable(
         lambda host: _killed_for_memory(host, by_phone[host.name]), asked, TIMEOUT_SECONDS
