@@ -28,7 +28,8 @@ def manager(monkeypatch: pytest.MonkeyPatch) -> Manager:
     def service(_manager: Manager) -> dict[str, Any]:
         if errors:
             raise errors.pop()
-        return {"ID": "s1", "Version": {"Index": 1}, "Spec": {"TaskTemplate": {}}}
+        idle = {"Mode": {"Replicated": {"Replicas": 0}}, "TaskTemplate": {}}
+        return {"ID": "s1", "Version": {"Index": 1}, "Spec": idle}
 
     made = Manager(services__web=service)
     monkeypatch.setattr(early_start, "manager_of", lambda _: nullcontext(made))
