@@ -283,6 +283,8 @@ class Service:
     """The ``ports`` of a service in the host network, which only the phones' firewalls use."""
     proxied_ports: tuple[int, ...] = field(default=(), compare=False)
     """The container's ports to which hostnames lead; excluded from the fingerprint."""
+    called_hostnames: tuple[str, ...] = field(default=(), compare=False)
+    """The hostnames of other services in this one's settings; likewise excluded."""
     written_start_period: int | None = field(default=None, compare=False)
     """The health check's ``start_period`` before cloudlet extended it; likewise excluded."""
     ulimits: tuple[Ulimit, ...] = ()

@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 
 from components.compose import Port, Service, StackSpec
 from components.compose.model import services_by_name
+from components.compose.translation.run_time import mentions, settings_of
 from components.config import LabConfig
 from components.config.names import Names, Target
 from components.members.layout import SwarmLayout
@@ -71,6 +72,7 @@ class Hostnames:
         routes = [replace(it, network=later.get(it.service, "")) for it in routes]
         routes = host_routes.with_addresses(routes, loaded, layout.nodes, layout.reserved.addresses)
         specs = proxy.behind_proxy(adapted(loaded, routes, layout), routes, shared=names.is_shared)
+        specs = {name: self._with_called_hostnames(spec, routes) for name, spec in specs.items()}
         warnings: list[str] = []
         if not (errors or self.is_later):
             every = specs | sketches
@@ -92,6 +94,19 @@ class Hostnames:
         own = [it for it in routes if self.is_later or it.service not in later]
         warnings += (*login.bypasses(own, specs), *host_routes.warnings(own))
         return Routed(specs=specs, routes=routes, errors=errors, warnings=warnings)
+
+    def _with_called_hostnames(self, spec: StackSpec, routes: Sequence[Route]) -> StackSpec:
+        services: dict[str, Service] = {}
+        for key, service in spec.services.items():
+            settings = settings_of(service, spec)
+            others = {route.name for route in routes if route.service != f"{spec.name}_{key}"}
+            hostnames = [self.names.host(name, self.lab.name) for name in sorted(others)]
+            # The plain search is much quicker, and configs may have megabytes.
+            called = tuple(
+                host for host in hostnames if host in settings and mentions(settings, [host])
+            )
+            services[key] = replace(service, called_hostnames=called)
+        return replace(spec, services=services)
 
     def _sketches(self) -> dict[str, StackSpec]:
         """Returns as much of the later stacks as their hostnames tell."""

@@ -6,16 +6,19 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 
 from components.project.polling import clock
+from components.remote.swarm_objects import ServiceSpec
 from components.run import shared
+
+from .needs import may_need
 
 
 @dataclass(eq=False, kw_only=True)
 class Work:
     """A running rollout or image transfer. ``stuck`` marks a rollout whose tasks keep failing.
-    ``may_serve`` marks the rollout of a service that others may connect to, as to a database."""
+    ``server`` is the spec of a starting service that others may connect to, as to a database."""
 
     stuck: bool = False
-    may_serve: bool = False
+    server: ServiceSpec | None = None
 
 
 class _Activity:
@@ -24,7 +27,7 @@ class _Activity:
     def __init__(self) -> None:
         self.work: set[Work] = set()
         self.work_ended = float("-inf")
-        self.server_started = float("-inf")
+        self.started_servers: list[tuple[ServiceSpec, float]] = []
 
 
 @contextmanager
@@ -38,8 +41,8 @@ def busy() -> Generator[Work]:
         activity.work.discard(own)
         if not own.stuck:
             activity.work_ended = clock.now()
-            if own.may_serve:
-                activity.server_started = clock.now()
+            if own.server:
+                activity.started_servers.append((own.server, clock.now()))
 
 
 def idle_seconds(own: Work) -> float:
@@ -50,6 +53,14 @@ def idle_seconds(own: Work) -> float:
     return clock.now() - activity.work_ended
 
 
-def seconds_since_server_started() -> float:
-    """Returns the seconds since a rollout with ``may_serve`` ended; infinite if none has."""
-    return clock.now() - shared(_Activity).server_started
+def seconds_since_needed_server(own: Work, spec: ServiceSpec) -> float:
+    """Works like :func:`idle_seconds`, but only for what a service with ``spec`` may need."""
+    activity = shared(_Activity)
+    for other in list(activity.work):
+        if other is own or other.stuck:
+            continue
+        # A database may still wait for its image or its files.
+        if other.server is None or may_need(spec, other.server):
+            return 0.0
+    ends = [end for server, end in list(activity.started_servers) if may_need(spec, server)]
+    return clock.now() - max(ends, default=float("-inf"))

@@ -280,7 +280,7 @@ def _has_crashed(goal: Goal, seen: RolloutSample) -> bool:
     """Returns whether an updated server has died, and no starting service can be the reason."""
     if not goal.fails_at_first_crash or not seen.failures.errors:
         return False
-    if seen.idle_seconds == 0 or seen.seconds_since_other_server < QUIET_SECONDS:
+    if seen.seconds_since_other_server < QUIET_SECONDS:
         return False
     # After a tolerated failure, the current task may be the one that succeeds.
     return seen.failures.is_failing

@@ -28,7 +28,7 @@ from components.remote.swarm_api import (
 )
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 
-from .activity import Work, busy, idle_seconds, seconds_since_server_started
+from .activity import Work, busy, idle_seconds, seconds_since_needed_server
 from .convergence import (
     IN_PROGRESS,
     Progress,
@@ -41,7 +41,6 @@ from .convergence import start_seconds as healthy_after
 from .explanation import explain
 from .failure_record import FailureRecord
 from .health_checks import (
-    declares_health_check,
     has_health_check,
     hidden_test,
 )
@@ -94,7 +93,7 @@ class Startup:
     """What a deployment knows about a service's start, and Swarm's spec does not tell."""
 
     ports: Collection[int] = ()
-    """Without a health check, a task has started when it listens on one of these."""
+    """Unless its image has a health check, a task has started when it listens on one of these."""
     rolls_back: bool = False
     """Whether the caller rolls back to an old version if this one fails."""
     may_end: bool = False
@@ -261,11 +260,11 @@ class _Observer:
         self.name = name
         self.service = inspect_service(manager, name)
         self.failures = FailureRecord(manager=manager, name=name)
-        has_check = declares_health_check(self.service["Spec"]["TaskTemplate"])
-        self.ports = () if has_check else startup.ports
+        self.ports = startup.ports
         self._port_probe = PortProbe(manager, self.ports, listen_timeout())
         self._work = work
-        work.may_serve = startup.may_serve
+        if startup.may_serve:
+            work.server = self.service["Spec"]
         has_stopped = update_state(self.service) in ("paused", *_ROLLED_BACK)
         self._ignores_update = ignores_earlier_update and has_stopped
         self._placed: frozenset[tuple[str, str]] = frozenset()
@@ -283,8 +282,10 @@ class _Observer:
             failures=self.failures.summary(),
             listeners=listeners,
             idle_seconds=idle_seconds(self._work),
-            seconds_since_other_server=seconds_since_server_started(),
         )
+        if goal.fails_at_first_crash and seen.failures.errors:
+            seconds = seconds_since_needed_server(self._work, self.service["Spec"])
+            seen = replace(seen, seconds_since_other_server=seconds)
         self._work.stuck = is_stuck(goal, seen)
         if is_clean_start(goal, seen):
             # Not earlier, because the manager may have the image only when the tasks run.

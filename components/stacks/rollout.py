@@ -242,7 +242,7 @@ class RolloutProvider(Provider):
             if applies_spec and not keeps_legacy_tasks:
                 sent = _news["spec"]
             rollout_wait.wait_or_roll_back(
-                manager, _news, rolls_back=rolls_back, was_running=was_running
+                manager, _news, rolls_back=rolls_back, was_running=was_running, before=_olds
             )
         outs = {key: value for key, value in _news.items() if key != "spec"}
         if sent is not None:
@@ -299,6 +299,8 @@ class RolloutArgs:
     """For the next plan; see ``moving_in/last_deployment.py``."""
     ports: Sequence[int] = ()
     """The container's TCP ports that are published, or have a hostname."""
+    later_names: Sequence[str] = ()
+    """What the service may need, but gets only after its rollout (``services/needs.py``)."""
     check_start_period: float | None = None
     """How long the health check's program may be missing; ``None`` sets no limit."""
     is_built: bool = False
@@ -398,6 +400,7 @@ def _optional_inputs(args: RolloutArgs) -> dict[str, Any]:
         "job": args.job,
         "updating": args.updating,
         "ports": list(args.ports),
+        "later_names": list(args.later_names),
         "image_name": args.image_name,
         "legend": args.legend,
         "built": args.is_built,

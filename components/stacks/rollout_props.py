@@ -28,6 +28,7 @@ class _CommonProps(SwarmProps):
     until_done: NotRequired[bool]
     may_end: NotRequired[str]
     job: NotRequired[str]
+    later_names: NotRequired[list[str]]
     attempt: NotRequired[str]  # differs in each run with ``updating``
 
 

@@ -10,6 +10,8 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.services import filled_folders, image_volumes, job_runs, jobs, one_time, stopping
 from components.services.early_start import EARLY_LABEL
+from components.services.health_checks import declares_health_check
+from components.services.needs import has_in_settings
 from components.services.sending import replicas_of, wants_tasks
 from components.services.updating import HELD, TRYING
 from components.services.verdict import JOB_TIMEOUT_SECONDS
@@ -24,7 +26,7 @@ from components.services.waiting import (
 )
 from components.volumes import renewal, writers
 
-from .rollout_props import RolloutInputs
+from .rollout_props import RolloutInputs, RolloutOutputs
 
 
 def await_job_runs(manager: Engine, spec: ServiceSpec, running: ServiceObject) -> None:
@@ -34,11 +36,16 @@ def await_job_runs(manager: Engine, spec: ServiceSpec, running: ServiceObject) -
 
 
 def wait_or_roll_back(
-    manager: Engine, props: RolloutInputs, *, rolls_back: bool, was_running: bool
+    manager: Engine,
+    props: RolloutInputs,
+    *,
+    rolls_back: bool,
+    was_running: bool,
+    before: RolloutOutputs | None = None,
 ) -> None:
     """Waits until the service's tasks run. On failure, rolls back if ``rolls_back`` is true, and
     raises PhoneError. ``was_running`` is true if the old version was running and healthy before the
-    update; a new version that exits then counts as failed."""
+    update; a new version that exits then counts as failed. ``before`` is the last rollout."""
     name, stage = props["service"], props.get("updating")
     if stage == HELD or jobs.schedule_of(props["spec"]):
         return
@@ -52,7 +59,7 @@ def wait_or_roll_back(
             name,
             max(props["start_seconds"], JOB_TIMEOUT_SECONDS if stage == TRYING else 0),
             until_done=until_done,
-            startup=_startup(props, rolls_back=rolls_back, was_running=was_running),
+            startup=_startup(props, before, rolls_back=rolls_back, was_running=was_running),
             echo=echo_once,
             show=show,
         )
@@ -77,18 +84,44 @@ def wait_or_roll_back(
         echo_once(line)
 
 
-def _startup(props: RolloutInputs, *, rolls_back: bool, was_running: bool) -> Startup:
+def _startup(
+    props: RolloutInputs, before: RolloutOutputs | None, *, rolls_back: bool, was_running: bool
+) -> Startup:
     if props.get("job") or props.get("until_done") or writers.is_filler(props["spec"]):
         return Startup()
-    # `cloudlet update` watches the new version's URLs itself, and allows for a long migration.
-    ports = [] if props.get("updating") == TRYING else props.get("ports", [])
     return Startup(
-        ports=[int(port) for port in ports],
+        ports=_awaited_ports(props, before),
         rolls_back=rolls_back,
         may_end=bool(props.get("may_end")) and not was_running,
         may_serve=True,
         check_start_period=props.get("check_start_period", float("inf")),
     )
+
+
+def _awaited_ports(props: RolloutInputs, before: RolloutOutputs | None) -> list[int]:
+    if "ports" not in props or declares_health_check(props["spec"]["TaskTemplate"]):
+        return []
+    if props.get("updating") == TRYING:
+        # `cloudlet update` watches the new version's URLs itself, and allows for a long migration.
+        return []
+    for name in props.get("later_names", ()):
+        if not _was_called(name, before):
+            echo_once(
+                f"{props['service']}: `up` does not wait until it listens, because it may need "
+                f"{name}, which is set up after it"
+            )
+            return []
+    return [int(port) for port in props["ports"]]
+
+
+def _was_called(name: str, before: RolloutOutputs | None) -> bool:
+    """Returns whether the last deployment had this name, so that an earlier `up` has set it up."""
+    if before is None:
+        return False
+    if name in before.get("later_names", ()):
+        return True
+    # The states of older releases have only the spec.
+    return "spec" in before and has_in_settings(before["spec"], [name])
 
 
 def should_roll_back(manager: Engine, props: RolloutInputs, running: ServiceObject) -> bool:

@@ -23,6 +23,8 @@ from components.services.docker_spec import (
 )
 from components.services.early_start import EarlyStart, EarlyStarts, may_start_early
 from components.services.fingerprints import first_spec_digest, spec_digest, spec_parts
+from components.services.listening import server_ports
+from components.services.needs import later_names
 from components.services.service_args import IGNORED, service_args
 from components.services.stack_order import in_dependency_order
 from components.services.start_order import when_started
@@ -185,6 +187,7 @@ class StackServices:
             login=self._images.login(service),
             access=scope.swarm.access,
             updating=stage,
+            later_names=later_names(service, scope.spec) if server_ports(service) else (),
             storage=self._storage(service),
             image_name=self._images.shown_name(service),
             legend=spec_changes.legend(

@@ -52,6 +52,15 @@ def test_up_awaits_the_port_of_a_hostname_and_restarts_nothing_for_that(tmp_path
     assert spec_parts(new, [], ()) == spec_parts(old, [], ())
 
 
+def test_only_the_hostname_of_another_service_counts_as_called(tmp_path):
+    url = "environment: {URL: 'https://wiki-our-school.local/'}"
+    services = read(tmp_path, url, more=f"  cron: {{image: web, {url}}}\n").stacks["wiki"].services
+    assert services["web"].called_hostnames == ()
+    cron = services["cron"]
+    assert cron.called_hostnames == ("wiki-our-school.local",)
+    assert spec_digest(cron, []) == spec_digest(replace(cron, called_hostnames=()), [])
+
+
 def test_a_service_follows_its_names_to_a_new_address_once(tmp_path):
     def checked(olds, service):
         news = {"spec": sent(service), "file_digest": spec_digest(service, []), "first_digest": ""}

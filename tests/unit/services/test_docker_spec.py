@@ -52,7 +52,7 @@ FULL = Service(
 # What says nothing of the spec: the order of services, and what an image is made of.
 ELSEWHERE = {
     *("as_compose", "as_written", "depends_on_started", "may_end", "secret_marks"),
-    *("host_ports", "proxied_ports", "written_start_period"),
+    *("host_ports", "proxied_ports", "called_hostnames", "written_start_period"),
     "image",
     "build",
     "depends_on",

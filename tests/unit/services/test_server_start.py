@@ -6,6 +6,7 @@ from ipaddress import ip_address
 import pytest
 from fake_manager import ACCESS, Manager
 
+from components import compose
 from components.compose.model import Healthcheck, Service
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
@@ -14,6 +15,7 @@ from components.services.activity import busy
 from components.services.failure_record import HEALTH_POLL_SECONDS
 from components.services.health_checks import FailedCheck, seconds_to_install_check
 from components.services.listening import ListeningSocket, SocketReport, parse_reports
+from components.services.needs import later_names
 from components.stacks import rollout
 
 NEVER = float("inf")
@@ -21,9 +23,10 @@ RESTART_DELAY = 5
 NO_CURL = 'OCI runtime exec failed: exec: "curl": executable file not found in $PATH: unknown'
 
 
-def spec(image):
+def spec(image, name="s", network="front"):
     template = {"ContainerSpec": {"Image": image}, "Resources": {"Limits": {"MemoryBytes": 2**24}}}
-    return {"Name": "s", "TaskTemplate": template, "Mode": {"Replicated": {"Replicas": 1}}}
+    template["Networks"] = [{"Target": network, "Aliases": [name]}]
+    return {"Name": name, "TaskTemplate": template, "Mode": {"Replicated": {"Replicas": 1}}}
 
 
 class Server(Manager):
@@ -81,9 +84,9 @@ class Server(Manager):
         health = {"Log": [{"ExitCode": -1, "Output": output}]}
         self.answers[f"/containers/{task}/json"] = {"State": {"Health": health}}
 
-    def up(self, **inputs):
+    def up(self, before=None, **inputs):
         olds = {"service": "s", "replicas": 1, "spec_digest": "a", "start_seconds": 0, **ACCESS}
-        olds |= {"spec": spec("web:1"), "parts": {}}
+        olds |= {"spec": spec("web:1"), "parts": {}, **(before or {})}
         news = {"spec": self.spec, "spec_digest": "b", "takes_back": True, "ports": [80.0]}
         rollout.RolloutProvider().update("s", olds, olds | news | inputs)
 
@@ -162,7 +165,7 @@ def test_the_failures_of_an_earlier_attempt_do_not_count(server):
 def test_crashes_are_tolerated_with(server, reason):
     server.lives, server.listens_after = [8, 8], 10
     with busy() as other:
-        other.may_serve = reason == "a starting database"
+        other.server = spec("postgres", "db") if reason == "a starting database" else None
     if reason == "max_failure_ratio":
         server.spec["UpdateConfig"] = {"MaxFailureRatio": 0.5}
     server.up(takes_back=reason != "no rollback")
@@ -184,6 +187,46 @@ def test_an_unreachable_server_gets_a_warning(server, capsys, socket, seconds, w
     server.up()
     assert f"warning: s {warning}" in capsys.readouterr().out
     assert seconds <= server.seconds < seconds + 4
+
+
+@pytest.mark.parametrize("other", [spec("web:2", "worker"), spec("wiki", "wiki", "elsewhere")])
+def test_neither_a_worker_nor_another_stack_delays_a_rollback(server, other):
+    server.lives, server.listens_after = [20], NEVER
+    with busy() as ended:
+        ended.server = other
+    with busy() as starting:
+        starting.server = other
+        with pytest.raises(PhoneError, match="the old version runs again"):
+            server.up()
+    assert server.seconds < 22
+
+
+def test_a_service_with_the_same_image_is_awaited_if_the_server_names_it(server):
+    server.lives, server.listens_after = [8], 10
+    server.spec["TaskTemplate"]["ContainerSpec"]["Env"] = ["BACKEND=http://api:80"]
+    with busy() as other:
+        other.server = spec("web:2", "api")
+        server.up()
+    assert not server.is_rolled_back
+
+
+def test_a_server_does_not_hold_back_a_hostname_that_it_newly_needs(server, capsys):
+    server.lives, server.listens_after = [8], NEVER
+    server.up(later_names=["login.local"])
+    assert "because it may need login.local" in capsys.readouterr().out
+    with pytest.raises(PhoneError, match="the old version runs again"):
+        server.up(before={"later_names": ["login.local"]})
+
+
+def test_a_server_may_need_the_services_that_it_names_and_that_wait_for_it():
+    text = """services:
+      web: {image: a, command: serve --login=http://login --data=db}
+      db: {image: a}
+      gate: {image: a, depends_on: [web]}
+      login: {image: a, depends_on: [gate]}
+    """
+    stack = compose.load(text, source="s.yml", stack="s", variables={}, read=str)
+    assert later_names(stack.services["web"], stack) == ["login"]
 
 
 def test_a_task_that_has_run_for_long_is_not_awaited(server):

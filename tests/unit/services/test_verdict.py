@@ -150,7 +150,11 @@ CASES = [
     ),
     case(
         "an updated server may crash while its database starts",
-        (9, look(NONE_RUNS, failures=failed(1), idle_seconds=0), RolloutState.WAITING_FOR_OTHERS),
+        (
+            9,
+            look(NONE_RUNS, failures=failed(1), idle_seconds=0, seconds_since_other_server=0),
+            RolloutState.WAITING_FOR_OTHERS,
+        ),
         (
             99,
             look(NONE_RUNS, failures=failed(2), seconds_since_other_server=89),

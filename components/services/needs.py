@@ -1,0 +1,76 @@
+"""Tells which other services a server may need before it can listen. Does no I/O.
+
+Few compose files declare all of that, so these rules also go by the names in a service's settings.
+"""
+
+from components.compose import Service, StackSpec
+from components.compose.translation.run_time import mentions, settings_of
+from components.remote.swarm_objects import ServiceSpec
+
+
+def later_names(service: Service, stack: StackSpec) -> list[str]:
+    """Returns the names in the service's settings that `up` sets up only after its rollout: other
+    services' hostnames, because the proxy comes last, and the services that wait for this one."""
+    settings = settings_of(service, stack)
+    named = [
+        key
+        for key in _waiting_for(service, stack)
+        if mentions(settings, [key, f"{stack.name}_{key}"])
+    ]
+    return sorted([*service.called_hostnames, *named])
+
+
+def _waiting_for(service: Service, stack: StackSpec) -> list[str]:
+    """Returns the services that wait for the whole rollout of this one, even through others."""
+    waiting = [
+        key
+        for key, other in stack.services.items()
+        if service.name in other.depends_on and service.name not in other.depends_on_started
+    ]
+    unvisited = list(waiting)
+    while unvisited:
+        awaited = unvisited.pop()
+        for key, other in stack.services.items():
+            if awaited in other.depends_on and key not in waiting:
+                waiting.append(key)
+                unvisited.append(key)
+    return waiting
+
+
+def may_need(server: ServiceSpec, other: ServiceSpec) -> bool:
+    """Returns whether ``server`` may fail until ``other`` is ready, as with its database."""
+    if has_in_settings(server, _addresses(other)):
+        return True
+    if _image(server) == _image(other):
+        # A worker beside its web service. A database has an image of its own.
+        return False
+    # The address may be in the server's code, or in a mounted file.
+    return any(network in _networks(other) for network in _networks(server))
+
+
+def has_in_settings(spec: ServiceSpec, names: list[str]) -> bool:
+    """Returns whether the service's command or environment has one of ``names``."""
+    container = spec["TaskTemplate"]["ContainerSpec"]
+    values = [variable.partition("=")[2] for variable in container.get("Env") or ()]
+    words = [*(container.get("Command") or ()), *(container.get("Args") or ()), *values]
+    return mentions("\n".join(words), names)
+
+
+def _addresses(spec: ServiceSpec) -> list[str]:
+    """Returns the names and published ports by which others can call the service."""
+    addresses = [spec["Name"]]
+    for attachment in spec["TaskTemplate"].get("Networks") or ():
+        addresses += attachment.get("Aliases") or ()
+    for port in (spec.get("EndpointSpec") or {}).get("Ports") or ():
+        if "PublishedPort" in port:
+            addresses.append(str(port["PublishedPort"]))
+    return addresses
+
+
+def _image(spec: ServiceSpec) -> str:
+    """Prefers the digest, because two services may build the same image under their own names."""
+    return spec["TaskTemplate"]["ContainerSpec"]["Image"].rpartition("@")[2]
+
+
+def _networks(spec: ServiceSpec) -> list[str]:
+    return [attachment["Target"] for attachment in spec["TaskTemplate"].get("Networks") or ()]
