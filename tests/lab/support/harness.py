@@ -92,6 +92,8 @@ class Lab:
             "PULUMI_CONFIG_PASSPHRASE_FILE": str(ROOT / "lab" / "passphrase"),
             "CLOUDLET_BACKUP_PASSPHRASE": BACKUP_PASSPHRASE,
             "CLOUDLET_SELECTION_FILE": str(folder / "selected-lab"),
+            # A shared lab's files are in this ignored folder, which would change their roles.
+            "GIT_CEILING_DIRECTORIES": str(ROOT / ".cloudlet"),
             CLOSED: "1",
             "PATH": USERS_PATH,
         }
