@@ -37,7 +37,7 @@ class Site:
         return self.lab.up().ok().output
 
     def shows(self):
-        command = "printenv VERSION; cat /src/main.sh /data/index.html"
+        command = "echo $VERSION; cat /src/main.sh /data/index.html"
         return in_service(self.lab, command, self.name).split()
 
 
