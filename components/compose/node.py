@@ -276,6 +276,8 @@ def unknown_key(entry: YamlNode, key: str, known: Collection[str]) -> str:
         hint = "services belong under services:"
     elif key in ("timeout", "timezone") and re.fullmatch(r"services\.[^.]+\.\w+", entry.path):
         hint = f"write {one_of([*suggested_paths(entry.path), f'x-cloudlet-schedule.{key}'])}"
+    elif key == "role" and re.search(r"\.volumes\[\d+\]\.role$", entry.path):
+        hint = "write x-cloudlet-role"
     elif places := suggested_paths(entry.path):
         hint = f"write {one_of(places)}"
     elif near := nearest(key, known):

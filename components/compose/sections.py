@@ -86,7 +86,11 @@ def _warn_in_section(section: YamlNode) -> None:
         if "volumes" in keys and keys["volumes"].is_list:
             for mount in keys["volumes"].items():
                 for key, node in _children(mount).items():
-                    _warn_of_key(key, node, section.path)
+                    # Outside a mount, `x-role` is more likely the user's own key.
+                    if key == "x-role":
+                        node.warn(f"cloudlet ignores this key; write {ROLE}")
+                    else:
+                        _warn_of_key(key, node, section.path)
         _report_ignored_schedule(keys)
 
 

@@ -109,7 +109,8 @@ def _bound_path(mount: YamlNode) -> str:
     """Checks a mount, and returns its source if it is a complete bind mount."""
     keys = mount.entries() if mount.is_mapping else {}
     path, is_bind = text(keys, "source"), text(keys, "type") == "bind"
-    if ROLE in keys and not (is_bind and is_local(path)):
+    # The loader asks for a missing type, and the role may be right once that is written.
+    if ROLE in keys and "type" in keys and not (is_bind and is_local(path)):
         keys[ROLE].problem("is only for a bind mount of a relative path, such as ./data; remove it")
     if not (is_bind and path and text(keys, "target")):
         return ""

@@ -3,6 +3,7 @@
 import re
 
 from components.compose.build import REMOTE
+from components.compose.data_folders import ROLE, FolderRole
 from components.compose.mounts import PROPAGATIONS
 from components.compose.node import YamlNode
 from components.compose.sections import IMPORT
@@ -117,7 +118,12 @@ def _short_mount(node: YamlNode) -> YamlNode:
     if len(parts) == 1:
         return mapping(node, type="volume", target=parts[0])
     options = "".join(parts[2:]).split(",")
-    if {*options} - {"", *_MOUNT_OPTIONS, *PROPAGATIONS}:
+    if role := next((each for each in FolderRole if each in options), None):
+        node.warn(
+            "cloudlet ignores a role in the short syntax; write the mount with type: bind, "
+            f"source:, target: and {ROLE}: {role}"
+        )
+    elif {*options} - {"", *_MOUNT_OPTIONS, *PROPAGATIONS}:
         node.warn("Docker ignores an option here; for read-only, write ro")
     is_bind = parts[0].startswith((".", "/", "~"))
     propagation = next((each for each in options if each in PROPAGATIONS), None)

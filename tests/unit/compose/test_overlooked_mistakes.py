@@ -1,5 +1,6 @@
 """Mistakes that the compose specification accepts."""
 
+import pulumi
 import pytest
 
 from components import compose
@@ -37,3 +38,32 @@ def test_a_different_tag_of_a_built_image_is_a_warning():
     spec = load("web: {build: ., image: app}, worker: {image: 'app:v2'}, db: {image: db}")
     (warning,) = (it for it in spec.warnings if "web builds a different tag" in it)
     assert "services.worker.image" in warning
+
+
+def only_error(tmp_path, line):
+    with pytest.raises(pulumi.RunError) as raised:
+        read(tmp_path, line)
+    (problem,) = str(raised.value).splitlines()
+    return problem
+
+
+@pytest.mark.parametrize(
+    ("mount", "advice"),
+    [
+        ("./www:/www:import", "x-cloudlet-role: import"),
+        ("'./www:/www:ro,mirror'", "x-cloudlet-role: mirror"),
+        ("{type: bind, source: ./www, target: /www, x-role: import}", "write x-cloudlet-role"),
+    ],
+)
+def test_a_role_that_is_ignored_gets_the_right_syntax(tmp_path, mount, advice):
+    assert advice in warned(read(tmp_path, f"volumes: [{mount}]"))
+
+
+def test_a_role_without_its_prefix_gets_the_full_key(tmp_path):
+    line = "volumes: [{type: bind, source: ./www, target: /www, role: import}]"
+    assert only_error(tmp_path, line).endswith("write x-cloudlet-role")
+
+
+def test_a_mount_without_a_type_is_not_told_to_drop_its_role(tmp_path):
+    line = "volumes: [{source: ./www, target: /www, x-cloudlet-role: import}]"
+    assert "has no type" in only_error(tmp_path, line)
