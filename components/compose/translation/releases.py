@@ -73,7 +73,10 @@ class Release:
         Raises PackError if the compose file does not allow that."""
         facts, was_release = self.facts, self.facts.known.role is FolderRole.RELEASE
         if facts.chosen and self.is_writable:
-            raise PackError("is a release, which no service may write; add :ro to all its mounts")
+            raise PackError(
+                "is a release, which no service may write; add :ro to all its mounts, "
+                "or read_only: true in the long syntax"
+            )
         has_lost_ro = facts.is_written and not facts.known.is_written
         if self.is_writable or (has_lost_ro and not facts.chosen):
             return False

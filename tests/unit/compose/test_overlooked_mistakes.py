@@ -67,3 +67,10 @@ def test_a_role_without_its_prefix_gets_the_full_key(tmp_path):
 def test_a_mount_without_a_type_is_not_told_to_drop_its_role(tmp_path):
     line = "volumes: [{source: ./www, target: /www, x-cloudlet-role: import}]"
     assert "has no type" in only_error(tmp_path, line)
+
+
+def test_a_writable_release_gets_advice_that_fits_the_long_syntax(tmp_path):
+    (tmp_path / "www").mkdir()
+    (tmp_path / "www/index.html").write_text("hello")
+    mount = "{type: bind, source: ./www, target: /www, read_only: false, x-cloudlet-role: release}"
+    assert "read_only: true" in only_error(tmp_path, f"volumes: [{mount}]")
