@@ -113,6 +113,9 @@ def _short(node: YamlNode, known: Mapping[str, Volume]) -> Mount | None:
 
 
 def _long(node: YamlNode, known: Mapping[str, Volume]) -> Mount | None:
+    if _is_split_at_colon(node):
+        node.problem("YAML reads this mount as a mapping; remove the space after its colon")
+        return None
     fields = node.fields(
         {"type", "source", "target", "read_only", "bind", "volume", "tmpfs"},
         ignored={"consistency"},
@@ -162,6 +165,15 @@ def _long(node: YamlNode, known: Mapping[str, Volume]) -> Mount | None:
         tmpfs_size=chosen.read("size", size, None),
         tmpfs_mode=chosen.read("mode", lambda mode: mode.integer(maximum=0o7777), None),
     )
+
+
+def _is_split_at_colon(mount: YamlNode) -> bool:
+    """Returns whether a mapping is a short mount with a space, such as ``./site: /www``."""
+    entries = mount.entries()
+    if len(entries) != 1 or "source" in entries or "target" in entries:
+        return False
+    (target,) = entries.values()
+    return target.is_text and target.text().startswith("/")
 
 
 def size(node: YamlNode) -> int:

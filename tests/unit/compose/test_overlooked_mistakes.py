@@ -74,3 +74,8 @@ def test_a_writable_release_gets_advice_that_fits_the_long_syntax(tmp_path):
     (tmp_path / "www/index.html").write_text("hello")
     mount = "{type: bind, source: ./www, target: /www, read_only: false, x-cloudlet-role: release}"
     assert "read_only: true" in only_error(tmp_path, f"volumes: [{mount}]")
+
+
+@pytest.mark.parametrize("mount", ["./www: /www", "data: /data:ro"])
+def test_a_space_in_a_short_mount_is_named(tmp_path, mount):
+    assert "remove the space" in only_error(tmp_path, f"volumes: [{mount}]")
