@@ -26,11 +26,27 @@ def healthcheck(node: YamlNode) -> Healthcheck:
 
 def _test(node: YamlNode) -> tuple[str, ...]:
     if node.is_text:
+        if node.text().startswith(("CMD ", "CMD-SHELL ")):
+            node.warn(
+                "the shell would look for a program named CMD or CMD-SHELL, which only a list "
+                "begins with; remove the first word"
+            )
         return ("CMD-SHELL", node.text())
     words = node.texts()
     if words and words[0] not in ("NONE", "CMD", "CMD-SHELL"):
         node.warn(
             "Docker does not run this check, because the list must begin with CMD, CMD-SHELL or "
             "NONE; write CMD first"
+        )
+    elif len(words) == 2 and words[0] == "CMD" and " " in words[1]:
+        node.warn(
+            "Docker takes the whole text after CMD for a program's name; "
+            "if it has arguments, write CMD-SHELL instead of CMD"
+        )
+    elif len(words) > 2 and words[0] == "CMD-SHELL" and "$" not in words[1]:
+        # The shell gets further items as $0, $1 and so on.
+        node.warn(
+            "the shell runs only the first item after CMD-SHELL; "
+            "write the whole command as one item"
         )
     return words

@@ -79,3 +79,23 @@ def test_a_writable_release_gets_advice_that_fits_the_long_syntax(tmp_path):
 @pytest.mark.parametrize("mount", ["./www: /www", "data: /data:ro"])
 def test_a_space_in_a_short_mount_is_named(tmp_path, mount):
     assert "remove the space" in only_error(tmp_path, f"volumes: [{mount}]")
+
+
+@pytest.mark.parametrize(
+    ("test", "advice"),
+    [
+        ("CMD curl -f localhost", "remove the first word"),
+        ("[CMD, curl -f localhost]", "write CMD-SHELL instead of CMD"),
+        ("[CMD-SHELL, curl, -f, localhost]", "write the whole command as one item"),
+    ],
+)
+def test_a_health_check_that_would_not_run_as_written_is_a_warning(tmp_path, test, advice):
+    assert advice in warned(read(tmp_path, f"healthcheck: {{test: {test}}}"))
+
+
+@pytest.mark.parametrize(
+    "test",
+    ["curl -f web", "[CMD, /check]", "[CMD, sh, -c, curl web]", "[CMD-SHELL, curl $$0, web]"],
+)
+def test_a_correct_health_check_gets_no_warning(tmp_path, test):
+    assert "healthcheck" not in warned(read(tmp_path, f"healthcheck: {{test: {test}}}"))
