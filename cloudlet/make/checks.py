@@ -75,7 +75,11 @@ def check(target: str, make: MakeCall) -> None:
     _check_spelling(target, make)
     if make.bare_words and target in _BARE_WORD_ADVICE:
         word = make.bare_words[0]
-        advice = "UNDO=1" if (target, word) == ("update", "undo") else _BARE_WORD_ADVICE[target]
+        advice = _BARE_WORD_ADVICE[target]
+        if target == "update" and word == "undo":
+            advice = "UNDO=1"
+        elif target == "test-long" and word.isdigit():
+            advice = "MINUTES={}"
         quoting = ". A value with spaces needs quotes" if make.typed else ""
         raise UsageError(
             f"`make {target}` takes no bare word; write {advice.format(word)}{quoting}"

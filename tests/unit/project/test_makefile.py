@@ -365,6 +365,7 @@ def test_a_value_keeps_its_spaces_quotes_and_dollars(checkout: Checkout) -> None
         (["test-long", "unit"], "takes no bare word; write PART=unit"),
         (["test-lab", "PART=unit"], "write `make test-long PART=unit`"),
         (["test-long", "MINUTES=1h"], "MINUTES=1h is no time budget"),
+        (["test-long", "60"], "takes no bare word; write MINUTES=60"),
         (["test-long", "MINUTE=5"], "write MINUTES=5"),
         (["test-release", "MINUTES=5"], "write `make test-long MINUTES=5`"),
         (["test", "MARKS=ci"], "write `make test-lab MARKS=ci`"),
