@@ -16,6 +16,7 @@ from .images.image_lock import Lock
 from .images.registry import Registry
 from .images.update_record import Update
 from .placement.pipeline import add_guards
+from .project.argument_errors import ArgumentValueError
 from .project.arguments import check_one_form, check_plain
 from .pulumi_compat import pass_on_aliases
 from .services.early_start import EarlyStarts
@@ -81,7 +82,9 @@ class StackArgs:
         check_plain("StackArgs", vars(self), "volume_labels")
         for key in users_by_build(self.spec.services):
             if self.registry is None or key not in self.contexts:
-                raise ValueError(f"services.{key} has build; give StackArgs registry and contexts")
+                raise ArgumentValueError(
+                    f"services.{key} has build; give StackArgs registry and contexts"
+                )
 
 
 class Stack(pulumi.ComponentResource):

@@ -25,6 +25,7 @@ from .phone import Phone, PhoneArgs
 from .placement.constraints import Node
 from .placement.groups import volume_groups
 from .project import identities
+from .project.argument_errors import ArgumentValueError
 from .project.arguments import check_choice, check_keywords, check_one_form, check_plain, check_type
 from .project.saved_state import of_type
 from .pulumi_compat import pass_on_aliases
@@ -81,7 +82,9 @@ class SwarmArgs:
         for name, member in self.members.items():
             check_type(f"SwarmArgs.members[{name!r}]", member, Member)
         if not any(member.role == "manager" for member in self.members.values()):
-            raise ValueError("SwarmArgs.members has no manager; write role='manager' for one")
+            raise ArgumentValueError(
+                "SwarmArgs.members has no manager; write role='manager' for one"
+            )
 
 
 class SwarmKeywords(TypedDict, total=False):
@@ -332,7 +335,9 @@ def _from_keywords(given: Mapping[str, Any]) -> SwarmArgs:
         for number, phone in enumerate(phones):
             check_type(f"Swarm.{role}s[{number}]", phone, Phone)
             if phone.name in members:
-                raise ValueError(f"Swarm.{role}s: {phone.name} is a member already; list it once")
+                raise ArgumentValueError(
+                    f"Swarm.{role}s: {phone.name} is a member already; list it once"
+                )
             members[phone.name] = Member(
                 phone=phone,
                 role=role,
@@ -340,10 +345,10 @@ def _from_keywords(given: Mapping[str, Any]) -> SwarmArgs:
                 availability=availability.get(phone.name, "active"),
             )
     if not given["managers"]:
-        raise ValueError("Swarm.managers is empty; write at least one phone")
+        raise ArgumentValueError("Swarm.managers is empty; write at least one phone")
     for key in ("labels", "availability"):
         if unknown := sorted(given.get(key, {}).keys() - members):
-            raise ValueError(
+            raise ArgumentValueError(
                 f"Swarm.{key}: {unknown[0]} is no member; write {' or '.join(members)}"
             )
     _check_addresses(members)
@@ -375,4 +380,6 @@ def _check_addresses(members: Mapping[str, Member]) -> None:
     for name, member in members.items():
         address = member.phone.args.address
         if isinstance(address, str) and (owner := owners.setdefault(address, name)) != name:
-            raise ValueError(f"Swarm: {owner} and {name} have the same address; give each its own")
+            raise ArgumentValueError(
+                f"Swarm: {owner} and {name} have the same address; give each its own"
+            )

@@ -4,6 +4,8 @@ from typing import Any
 
 from pydantic import TypeAdapter, ValidationError
 
+from components.project.argument_errors import ArgumentValueError
+
 
 def check_setting(name: str, value: object, setting: Any) -> Any:
     """Returns ``value`` as ``setting``, a type of the config's model. Raises ValueError."""
@@ -11,4 +13,4 @@ def check_setting(name: str, value: object, setting: Any) -> Any:
         return TypeAdapter[Any](setting).validate_python(value, strict=True)
     except ValidationError as error:
         reason = error.errors()[0]["msg"].removeprefix("Value error, ")
-        raise ValueError(f"{name}: {reason}") from None
+        raise ArgumentValueError(f"{name}: {reason}") from None

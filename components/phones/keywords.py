@@ -13,6 +13,7 @@ from components.config.keywords import check_setting
 from components.config.model import Battery, Cleanup, Routing, WrittenEngine
 from components.dynamic import interruption
 from components.images.registry_place import RegistryPlace
+from components.project.argument_errors import ArgumentTypeError
 from components.project.arguments import check_keywords, check_plain, is_output
 from components.project.program_terms import reading_keywords
 from components.pulumi_compat import is_mocked
@@ -133,7 +134,7 @@ def _check(name: str, given: Mapping[str, Any]) -> None:
     check_setting(f"Phone({name!r})", name, fields.PhoneName)
     check_setting("Phone.key_file", str(given.get("key_file", "~")), fields.KeyFile)
     if "admission" in given and given.keys() & {"allow_passwords", "admins"}:
-        raise TypeError("Phone: write either admission, or allow_passwords and admins")
+        raise ArgumentTypeError("Phone: write either admission, or allow_passwords and admins")
     settings = {
         "allow_passwords": AllowPasswords,
         "address": addresses.PhoneAddress,

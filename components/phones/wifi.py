@@ -13,6 +13,7 @@ from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
 from components.dynamic import Provider
 from components.dynamic.props import HostProps
+from components.project.argument_errors import ArgumentValueError
 from components.project.arguments import check_plain
 from components.project.polling import Deadline, clock
 from components.project.program_terms import with_setting_names
@@ -92,9 +93,13 @@ class Wifi:
         check_plain("Wifi", vars(self), "password")
         check_plain("Wifi.static", vars(self.static) if self.static else {})
         if not 0 < len(self.ssid.encode()) <= MAX_SSID_BYTES:
-            raise ValueError(f"Wifi.ssid is {self.ssid!r}; write 1 to {MAX_SSID_BYTES} bytes")
+            raise ArgumentValueError(
+                f"Wifi.ssid is {self.ssid!r}; write 1 to {MAX_SSID_BYTES} bytes"
+            )
         if isinstance(self.forget, str) or self.ssid in self.forget:
-            raise ValueError(f"Wifi.forget is {self.forget!r}; write a tuple of other networks")
+            raise ArgumentValueError(
+                f"Wifi.forget is {self.forget!r}; write a tuple of other networks"
+            )
 
     def to_inputs(self) -> WifiSettings:
         static = str(self.static) if self.static else ""

@@ -20,6 +20,7 @@ from components.moving_in.image_mounts import ImageMounts
 from components.moving_in.stack_paths import StackPaths
 from components.moving_in.stack_source import StackSource
 from components.names import name_variables
+from components.project.argument_errors import ArgumentTypeError, ArgumentValueError
 from components.project.arguments import check_keywords, check_plain, check_type, is_output
 from components.project.own_program import record_in_code
 from components.project.program_terms import reading_keywords
@@ -83,7 +84,9 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
     name = given.get("stack_name", component)
     check_setting(f"Stack({name!r})", name, fields.StackName)
     if name in swarm.stacks.specs:
-        raise ValueError(f"the swarm has a stack {name} already; write a different stack_name")
+        raise ArgumentValueError(
+            f"the swarm has a stack {name} already; write a different stack_name"
+        )
     layout, placeholders = swarm.layout, Placeholders()
     lab = offer_for(swarm, name)
     of_lab = name_variables.of(lab.hostnames.lab, name) if lab.hostnames else {}
@@ -231,7 +234,7 @@ def _image_mounts(
 def _files(given: Mapping[str, Any]) -> list[Path]:
     keys = [key for key in ("file", "compose") if key in given]
     if len(keys) != 1 or not given[key := keys[0]]:
-        raise TypeError("Stack needs either the argument file or the argument compose")
+        raise ArgumentTypeError("Stack needs either the argument file or the argument compose")
     files: list[Path] = []
     for each in [given[key]] if isinstance(given[key], str | Path) else given[key]:
         check_plain("Stack", {key: each})

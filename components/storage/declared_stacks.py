@@ -10,6 +10,7 @@ from collections.abc import Collection
 import pulumi
 
 from components.compose import StackSpec
+from components.project.argument_errors import ArgumentValueError
 from components.project.polling import Deadline
 from components.pulumi_compat import has_raised, is_in_blocking_call
 
@@ -48,7 +49,7 @@ class DeclaredStacks:
         )
         services, late = spec.services.values(), f"the stack {spec.name} is created too late"
         if guard_data and any(it.pinned_volumes for it in services):
-            raise ValueError(f"{late} to tie its volumes to phones; {advice}")
+            raise ArgumentValueError(f"{late} to tie its volumes to phones; {advice}")
         if any(it.schedule or it.host_ports for it in services):
             pulumi.warn(f"{late} to schedule its jobs, or open its ports; {advice}")
 

@@ -1,0 +1,30 @@
+"""What a user's own program prints for a wrong argument."""
+
+import runpy
+
+import pulumi
+import pytest
+
+
+def error_of(call, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "shop.py").write_text(f"from cloudlet import Phone, Stack, Swarm\n{call}\n")
+    # Pulumi prints a traceback for every other exception.
+    with pytest.raises(pulumi.RunError) as raised:
+        runpy.run_path("shop.py")
+    return raised.value
+
+
+@pytest.mark.parametrize(
+    ("call", "builtin"),
+    [
+        ('Phone("a", adress="192.168.8.11")', TypeError),
+        ('Phone("a", address="192.168.8.11/24")', ValueError),
+        ('Swarm("swarm", managers=[])', ValueError),
+        ('Stack("shop", file="shop.yml")', TypeError),
+    ],
+)
+def test_a_wrong_argument_names_its_line_without_a_traceback(tmp_path, monkeypatch, call, builtin):
+    error = error_of(call, tmp_path, monkeypatch)
+    assert str(error).startswith("shop.py:2: ")
+    assert isinstance(error, builtin)
