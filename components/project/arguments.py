@@ -1,12 +1,15 @@
 """Validates the arguments of components at run time, for programs without a type checker."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
+from difflib import get_close_matches
 from inspect import isawaitable
 from typing import Any, get_args, get_origin
 
 import pulumi
 
 from .argument_errors import ArgumentTypeError, ArgumentValueError
+
+_RESOURCE_OPTIONS = ("aliases", "depends_on", "parent", "protect", "retain_on_delete")
 
 
 def is_output(value: object) -> bool:
@@ -30,7 +33,7 @@ def check_keywords(owner: str, given: Mapping[str, object], keywords: Any) -> No
     known: Mapping[str, object] = keywords.__annotations__
     if unknown := [name for name in given if name not in known]:
         raise ArgumentTypeError(
-            f"{owner} has no argument {unknown[0]}; write one of {', '.join(known)}"
+            f"{owner} has no argument {unknown[0]}; {_advice(unknown[0], known)}"
         )
     if missing := sorted(keywords.__required_keys__ - given.keys()):
         raise ArgumentTypeError(f"{owner} needs the argument {missing[0]}")
@@ -38,6 +41,14 @@ def check_keywords(owner: str, given: Mapping[str, object], keywords: Any) -> No
         needs_mapping = get_origin(known[name]) is Mapping and not is_output(value)
         if needs_mapping and not isinstance(value, Mapping):
             raise ArgumentTypeError(f"{owner}.{name} is a {type(value).__name__}; write a dict")
+
+
+def _advice(unknown: str, known: Collection[str]) -> str:
+    if unknown in _RESOURCE_OPTIONS:
+        return f"write opts=pulumi.ResourceOptions({unknown}=…)"
+    if similar := get_close_matches(unknown, known, n=1, cutoff=0.8):
+        return f"did you mean {similar[0]}?"
+    return f"write one of {', '.join(known)}"
 
 
 def check_one_form(args: object, wanted: type, keywords: Mapping[str, object]) -> None:

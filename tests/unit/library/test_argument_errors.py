@@ -28,3 +28,15 @@ def test_a_wrong_argument_names_its_line_without_a_traceback(tmp_path, monkeypat
     error = error_of(call, tmp_path, monkeypatch)
     assert str(error).startswith("shop.py:2: ")
     assert isinstance(error, builtin)
+
+
+@pytest.mark.parametrize(
+    ("call", "advice"),
+    [
+        ('Phone("a", adress="192.168.8.11")', "did you mean address?"),
+        ('Stack("shop", depends_on=[])', "write opts=pulumi.ResourceOptions(depends_on=…)"),
+        ('Stack("shop", colour="red")', "write one of swarm, file"),
+    ],
+)
+def test_an_unknown_argument_gets_what_to_write(tmp_path, monkeypatch, call, advice):
+    assert advice in str(error_of(call, tmp_path, monkeypatch))
