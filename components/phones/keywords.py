@@ -82,6 +82,9 @@ def read_keywords(name: str, given: Mapping[str, Any]) -> dict[str, Any]:
     rest: dict[str, Any] = {
         key: pulumi.Output.from_input(it) if is_output(it) else it for key, it in given.items()
     }
+    # A phone's password is usually a PIN, and SSH takes only text.
+    if isinstance(rest.get("password"), int):
+        rest["password"] = str(rest["password"])
     admins = check_setting("Phone.admins", {**rest.pop("admins", {})}, dict[AdminName, PublicKey])
     admission = Admission(cable_only=rest.pop("allow_passwords", "") == "cable", admins=admins)
     file = Path(rest.setdefault("key_file", "~/.ssh/id_ed25519")).expanduser()

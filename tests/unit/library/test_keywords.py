@@ -348,3 +348,11 @@ def test_a_program_warns_once_of_passwords_on_the_wifi_until_it_chooses(monkeypa
     run(lambda: [phone(), phone("two")])
     (warning,) = warned
     assert 'Write Phone(allow_passwords="cable")' in warning
+
+
+def test_a_pin_written_as_a_number_logs_in_as_text():
+    def password_of(pin):
+        (contact,) = run(lambda: phone(password=pin))[0].of("Contact")
+        return contact.inputs["password"]
+
+    assert password_of(147147) == password_of("147147")
