@@ -104,6 +104,11 @@ def _check_lab(target: str, make: MakeCall) -> None:
         _refuse_lab_names(target, make.bare_words)
         if "LAB" in make.typed and make.value("LAB") != make.stack:
             _refuse_lab_names(target, [make.value("LAB")])
+    lacks_app = target in ("remove", "stop", "start") and not (make.value("APP") or make.bare_words)
+    if lacks_app and [*make.typed] == ["STACK"] and not Path(f"Pulumi.{make.stack}.yaml").exists():
+        raise UsageError(
+            f"STACK chooses a lab; for an application, write `make {target} APP={make.stack}`"
+        )
     if target in ("down", "clean"):
         if make.bare_words or {"APP", "PHONE", "SERVICE", "VOLUME"} & {*make.typed}:
             raise UsageError(

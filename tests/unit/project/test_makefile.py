@@ -462,3 +462,12 @@ def test_ci_passes_on_only_variables_for_paths_certificates_and_packages(tmp_pat
     subprocess.run([shell, tmp_path / ".ci/run"], env=kept | others, check=False)
     seen = dict(line.split("=", 1) for line in (tmp_path / "seen").read_text().splitlines())
     assert {name: seen[name] for name in kept | others if name in seen} == kept
+
+
+@pytest.mark.parametrize("target", ["remove", "stop", "start"])
+def test_an_application_named_with_stack_gets_the_variable_app(
+    checkout: Checkout, target: str
+) -> None:
+    done = checkout.make(target, "STACK=wiki")
+    assert done.returncode == 2
+    assert f"write `make {target} APP=wiki`" in done.stderr
