@@ -4,11 +4,16 @@ The managers know only the exit code, and 137 stands for any SIGKILL. The task's
 for as long as it keeps the stopped container.
 """
 
+import re
+
 from components.compose.units import format_exact_size
 from components.project.program_terms import by_form
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_objects import TaskObject
+
+# Below a limit of about 12 MB, the kernel may kill runc before that starts the program.
+_KILLED = re.compile(r"exit \(137\)$|cannot start a stopped process")
 
 
 def was_killed(phone: Engine, container: str) -> bool:
@@ -50,6 +55,6 @@ def with_suspicion(error: str, limit: int) -> str:
     Some kernels never tell Docker the cause, and it may miss it in a container's first moment:
     https://github.com/containerd/containerd/issues/8180
     """
-    if not limit or not error.endswith("exit (137)"):
+    if not limit or not _KILLED.search(error):
         return error
     return f"{error}; it was killed, perhaps because it ran {describe(limit)}"

@@ -39,6 +39,7 @@ class Server(Manager):
         self.answers["/services"] = lambda _: [self.service()]
         self.clock, self.began, self.spec = clock, clock.now, spec("web:2")
         self.lives, self.history, self.state = [], [], "running"
+        self.error = "exit (1)"
         self.listens_after, self.socket = 0, ("0.0.0.0", 80)
 
     @property
@@ -56,7 +57,7 @@ class Server(Manager):
         return {"ID": "s", "Version": {"Index": 1}, "UpdateStatus": status, **specs}
 
     def task(self, key, state, desired="shutdown"):
-        status = {"State": state, "Err": "exit (137)", "ContainerStatus": {"ContainerID": key}}
+        status = {"State": state, "Err": self.error, "ContainerStatus": {"ContainerID": key}}
         task = {"ID": key, "CreatedAt": key, "Slot": 1, "NodeID": "n", "Status": status}
         return task | {"Spec": self.spec["TaskTemplate"], "DesiredState": desired}
 
@@ -149,9 +150,10 @@ def test_a_task_that_ran_out_of_memory_is_reported_with_its_limit(server):
         server.up()
 
 
-def test_a_killed_task_is_reported_with_its_limit_even_if_docker_knows_no_reason(server):
-    server.lives = [2]
-    with pytest.raises(PhoneError, match=r"\(137\); .* perhaps .* out of memory \(limit 16M\)"):
+@pytest.mark.parametrize("error", ["exit (137)", "cannot start a stopped process: unknown"])
+def test_a_killed_task_is_reported_with_its_limit_even_if_docker_knows_no_reason(server, error):
+    server.lives, server.error = [2], error
+    with pytest.raises(PhoneError, match=r"perhaps .* out of memory \(limit 16M\)"):
         server.up()
 
 

@@ -21,7 +21,10 @@ MISTAKES = {
     "a syntax error": ({"first": SYNTAX_ERROR}, "SyntaxError"),
     "a crash after 20 s": ({"first": "time.sleep(20); 1 / 0"}, "ZeroDivisionError"),
     "a missing variable": ({"environment": {}}, "KeyError: 'GREETING'"),
-    "too little memory": ({"mem_limit": "10m"}, "out of memory (limit 10M)"),
+    "too little memory": (
+        {"mem_limit": "48m", "first": "CACHE = b'x' * 200_000_000"},
+        "out of memory (limit 48M)",
+    ),
     "a health check without its program": ({"healthcheck": CURL}, '"curl": executable file not'),
 }
 
