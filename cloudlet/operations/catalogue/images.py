@@ -57,7 +57,7 @@ class TemplateImages:
         lines: list[str] = []
         for image, found in self._builds.items():
             if isinstance(found, OperationError):
-                lines.append(f"cloudlet cannot check now whether the phones run {found}")
+                lines.append(f"cloudlet cannot check now whether the phones can run {found}")
             elif lacking := self._lacking(found.platforms):
                 line = (
                     f"image {image} exists for {', '.join(found.platforms)} only, not for "

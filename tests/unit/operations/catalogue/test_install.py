@@ -242,7 +242,7 @@ def test_a_registry_that_does_not_answer_stops_nothing(lab, monkeypatch):
         raise OperationError(f"image {image}: does not answer")
 
     monkeypatch.setattr(image_tags, "resolve", silent)
-    assert "cannot check now whether the phones run image notes:1" in lab.add("notes")
+    assert "cannot check now whether the phones can run image notes:1" in lab.add("notes")
 
 
 @pytest.mark.parametrize("error", [OperationError("disk full"), KeyboardInterrupt()])
