@@ -38,6 +38,7 @@ def _replaced_images(stack: str, up: str) -> list[str]:
     if failed := sorted(images - shop):
         names = (each.removeprefix("docker.io/").removeprefix("library/") for each in failed)
         lines += _listed("Images that could not be pulled", names)
+        lines += ["    Their stand-ins may be other versions than the tags say, or mocks."]
         lines += [f"    .cloudlet/logs/{stack}.simulator.log has the reasons."]
         lines += [f"    To retry: `{hint('down')}`, which deletes this lab's data, then {up}."]
     if images & shop:
