@@ -24,9 +24,9 @@ def error_of(call, tmp_path, monkeypatch):
         ('Stack("shop", file="shop.yml")', TypeError),
     ],
 )
-def test_a_wrong_argument_names_its_line_without_a_traceback(tmp_path, monkeypatch, call, builtin):
+def test_a_mistake_names_its_component_without_a_traceback(tmp_path, monkeypatch, call, builtin):
     error = error_of(call, tmp_path, monkeypatch)
-    assert str(error).startswith("shop.py:2: ")
+    assert str(error).startswith(call.partition("(")[0])
     assert isinstance(error, builtin)
 
 
