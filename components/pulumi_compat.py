@@ -269,8 +269,8 @@ def whole_configuration(request: Any) -> dict[str, Any]:
 
 
 def recorded_inputs() -> dict[str, Any]:
-    """Returns a resource's inputs from the Pulumi state, in a provider's ``read`` and ``delete``,
-    to which Pulumi passes only the outputs: https://github.com/pulumi/pulumi/issues/9086"""
+    """Returns a resource's inputs from the Pulumi state, in any method of a provider to which
+    Pulumi passes only the old outputs: https://github.com/pulumi/pulumi/issues/9086"""
     if not _provider_process():
         return {}
     if (request := current_call()[1]) is None:

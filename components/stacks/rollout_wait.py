@@ -4,6 +4,7 @@ from components.compose.identifiers import OWNER_STOPPED_LABEL
 from components.dynamic import echo_once, show
 from components.images import pull_errors
 from components.moving_in import mirror_undo
+from components.pulumi_compat import recorded_inputs
 from components.remote import host_cache
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
@@ -119,6 +120,9 @@ def _was_called(name: str, before: RolloutOutputs | None) -> bool:
     if before is None:
         return False
     if name in before.get("later_names", ()):
+        return True
+    # An unchanged rollout keeps its old outputs, but Pulumi stores its new inputs.
+    if name in recorded_inputs().get("later_names", ()):
         return True
     # The states of older releases have only the spec.
     return "spec" in before and has_in_settings(before["spec"], [name])

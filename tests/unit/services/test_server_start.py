@@ -16,7 +16,7 @@ from components.services.failure_record import HEALTH_POLL_SECONDS
 from components.services.health_checks import FailedCheck, seconds_to_install_check
 from components.services.listening import ListeningSocket, SocketReport, parse_reports
 from components.services.needs import later_names
-from components.stacks import rollout
+from components.stacks import rollout, rollout_wait
 
 NEVER = float("inf")
 RESTART_DELAY = 5
@@ -218,6 +218,13 @@ def test_a_server_does_not_hold_back_a_hostname_that_it_newly_needs(server, caps
     assert "because it may need login.local" in capsys.readouterr().out
     with pytest.raises(PhoneError, match="the old version runs again"):
         server.up(before={"later_names": ["login.local"]})
+
+
+def test_a_hostname_that_an_upgrade_has_recorded_does_not_count_as_new(server, monkeypatch):
+    monkeypatch.setattr(rollout_wait, "recorded_inputs", lambda: {"later_names": ["login.local"]})
+    server.lives, server.listens_after = [8], NEVER
+    with pytest.raises(PhoneError, match="the old version runs again"):
+        server.up(later_names=["login.local"])
 
 
 def test_a_server_may_need_the_services_that_it_names_and_that_wait_for_it():
