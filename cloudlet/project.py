@@ -124,11 +124,8 @@ def _files() -> list[str]:
 
 
 def _shipped_content(name: str) -> bytes:
-    program = shipped_programs.listed().get(name)
-    if program is None:
-        return (TEMPLATE / name).read_bytes()
     try:
-        return program.read(TEMPLATE)
+        return shipped_files.read(name)
     except FileNotFoundError as error:
         raise ToolchainError(str(error)) from None
 

@@ -5,6 +5,7 @@ from collections import defaultdict
 from pathlib import Path
 from typing import Final
 
+from cloudlet import shipped_programs
 from components.project import user_files
 from components.project.folder import SOURCE, is_clone
 from components.project.hints import hint
@@ -24,6 +25,13 @@ def checksum(content: bytes) -> str:
     return hashlib.sha256(content.replace(b"\r\n", b"\n")).hexdigest()[:16]
 
 
+def read(name: str) -> bytes:
+    """Returns a file of the template as shipped, even if a clone's user has edited it."""
+    if program := shipped_programs.listed().get(name):
+        return program.read(TEMPLATE)
+    return (TEMPLATE / name).read_bytes()
+
+
 def compare(folder: Path) -> tuple[list[str], list[str]]:
     """Returns the project's outdated files, and the edited ones that may lack a newer version's
     changes. Git does this work in a clone, so there both lists are empty."""
@@ -34,7 +42,7 @@ def compare(folder: Path) -> tuple[list[str], list[str]]:
     for name, earlier in _earlier_versions().items():
         try:
             own = checksum(user_files.read_bytes(folder / name))
-            shipped = checksum((TEMPLATE / name).read_bytes())
+            shipped = checksum(read(name))
         except OSError:
             continue
         if own != shipped and own in earlier:
@@ -49,7 +57,7 @@ def is_edited(folder: Path, name: str) -> bool:
     """Returns whether the project has this file in a version that cloudlet has never shipped."""
     try:
         own = checksum(user_files.read_bytes(folder / name))
-        shipped = checksum((TEMPLATE / name).read_bytes())
+        shipped = checksum(read(name))
     except OSError:
         return (folder / name).exists()
     return own != shipped and own not in _earlier_versions()[name]

@@ -42,7 +42,8 @@ def _upgrade() -> None:
             f"warning: kept cloudlet's line in {requirement.FILE}, because CI cannot install from "
             "this checkout; write the new version there"
         )
-    say(f"For a stack that this project lacks, copy it from {shipped_files.TEMPLATE / 'stacks'}")
+    stacks = shipped_files.TEMPLATE / "stacks"
+    say(f"For a stack that this project lacks, copy it with `cp -RL` from {stacks}")
     if written:
         say(
             f"A newer image may migrate its data. Before `{hint('up')}`, run `{hint('preview')}` "
