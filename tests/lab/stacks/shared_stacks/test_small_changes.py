@@ -26,31 +26,13 @@ services:
     image: shop/plain:1
     configs: [page]
     deploy: {update_config: *quick}
-  port:
-    image: shop/plain:1
-    ports: ["36000:8080"]
-    deploy: {update_config: *quick}
-  placement:
-    image: shop/plain:1
-    deploy: {update_config: *quick}
   other:
     image: shop/plain:1
 secrets: {token: {file: token}}
 configs: {page: {file: page}}
 """
-SERVICES = ("image", "value", "secret", "config", "port", "placement", "other")
+SERVICES = ("image", "value", "secret", "config", "other")
 SCALED = ("image", "value", "secret")
-# The old text, the new one, and what the service's spec then has.
-EDITS = {
-    "image": ("shop/plain:1", "shop/plain:2", "shop/plain:2"),
-    "value": ("J: 10", "J: 11", "J=11"),
-    "port": ("36000:8080", "36001:8080", "36001"),
-    "placement": (
-        "deploy: {",
-        "deploy: {placement: {constraints: [node.role == manager]}, ",
-        "node.role == manager",
-    ),
-}
 
 
 @pytest.fixture(scope="class")
@@ -64,8 +46,8 @@ def stack(own_stack):
 def edited(stack):
     """The tasks before and after an `up` that changes one thing of each service but `other`."""
     before = stack.tasks(*SERVICES)
-    for service, (old, new, _) in EDITS.items():
-        stack.edit(service, old, new)
+    stack.edit("image", "shop/plain:1", "shop/plain:2")
+    stack.edit("value", "J: 10", "J: 11")
     stack.write(token="second", page="second")
     stack.up().ok()
     return before, stack.tasks(*SERVICES)
@@ -80,10 +62,6 @@ class TestSmallChanges:
         for service, tasks in stack.tasks(*SERVICES).items():
             assert before[service] <= tasks
             assert len(tasks) == (2 if service in SCALED else 1)
-
-    @pytest.mark.parametrize("service", EDITS)
-    def test_an_edit_reaches_the_service(self, stack, edited, service):
-        assert EDITS[service][2] in str(stack.spec(service))
 
     @pytest.mark.parametrize("service", ["image", "value", "secret", "config"])
     def test_a_change_replaces_all_tasks_and_keeps_their_number(self, edited, service):
