@@ -12,6 +12,7 @@ from tests.lab.support import built_images, copies, lost_images, small_swarm, vo
 from tests.lab.support.copies import HOLDER, KEEPER, MOVED, VOLUME, note, write
 from tests.lab.support.harness import BACKUP_PASSPHRASE, command_lines, wait_for
 from tests.lab.support.orders import DATABASE, STORAGE, order, orders
+from tests.lab.support.power import FAULTS
 from tests.lab.support.shared_lab import change_settings
 
 CHANGES = """for number in $(seq 1000); do
@@ -57,7 +58,8 @@ def changing(lab):
     """Meanwhile the swarm writes to its log several times a second."""
     lab.on(HOLDER, "rm -f /run/enough")
     with ThreadPoolExecutor() as pool:
-        changes = pool.submit(lab.on, HOLDER, CHANGES)
+        # `lab.on` would end after a minute, and a backup may take longer.
+        changes = pool.submit(FAULTS.run, HOLDER, CHANGES)
         try:
             yield
             assert not changes.done(), changes.result()
@@ -122,7 +124,9 @@ class TestARunningLab:
     def backup(cls, lab, music, tmp_path_factory):
         """Both volumes have changed since this backup."""
         lab.on(HOLDER, f"docker volume create {MOVED}")
-        made = back_up(lab, tmp_path_factory.mktemp("backup"))
+        file = str(tmp_path_factory.mktemp("backup") / "backup")
+        said = lab.operations("backup", "--file", file).ok().output
+        made = SimpleNamespace(file=file, said=said, orders=orders(lab))
         order(lab, 2)
         write(lab, "later")
         file_trees.write(music, {"later": b"after the backup"})

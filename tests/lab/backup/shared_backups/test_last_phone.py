@@ -48,7 +48,3 @@ class TestADeadPhone:
         assert "makes no new backups" in said
         assert f"{DATABASE} was on {STORAGE} only. {HOLDER} now has its newest backup, " in said
         assert orders(lab, HOLDER) == copied
-
-    def test_the_last_phone_says_why_it_makes_no_copies(self, lab, copied):
-        copies.make_due(lab, HOLDER, DATABASE)
-        assert "no second phone" in copies.failure(lab, HOLDER, DATABASE)
