@@ -15,31 +15,38 @@ import yaml
 
 from tests.lab.support import harness, released
 from tests.lab.support.deployments import tasks_of
-from tests.lab.support.harness import NAME, PHONES, ROOT, Lab, Run, coffee, http, wait_for
+from tests.lab.support.harness import NAME, ROOT, Lab, Run, coffee, http, wait_for
 from tests.lab.support.installing import Installed, wheel, with_our_packages
 
 pytestmark = pytest.mark.slow
 
 CUSTOMER = "11111111-1111-4111-8111-111111111111"
+PHONES = harness.PHONES[:2]
 
 
-def install(folder: Path, source: str) -> Installed:
-    made = Installed(environment=folder / "env", folder=folder / "labs", home=folder / "home")
+@pytest.fixture(scope="module")
+def environment(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A virtual environment with the wheel, and the dependencies that pip chooses for it."""
+    folder = tmp_path_factory.mktemp("wheel")
+    subprocess.run([sys.executable, "-m", "venv", folder / "env"], check=True)
+    pip = [folder / "env" / "bin" / "python", "-m", "pip", "install", "--quiet"]
+    subprocess.run([*pip, "--disable-pip-version-check", wheel(folder)], check=True)
+    return folder / "env"
+
+
+def new_project(environment: Path, folder: Path) -> Installed:
+    made = Installed(environment=environment, folder=folder / "labs", home=folder / "home")
     for one in (made.folder, made.home):
         one.mkdir()
-    subprocess.run([sys.executable, "-m", "venv", made.environment], check=True)
-    pip = [made.environment / "bin" / "python", "-m", "pip", "install", "--quiet"]
-    subprocess.run([*pip, "--disable-pip-version-check", source], check=True)
     released.lend_pulumi(made.folder)
+    made.cloudlet("init").ok()
     return made
 
 
 @pytest.fixture(scope="module")
-def installed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Installed]:
+def installed(environment: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Installed]:
     """With a lab of this test run's own name: the dev lab may be somebody's."""
-    folder = tmp_path_factory.mktemp("wheel")
-    made = install(folder, wheel(folder))
-    made.cloudlet("init").ok()
+    made = new_project(environment, tmp_path_factory.mktemp("project"))
     config = yaml.safe_load((made.folder / "Pulumi.dev.yaml").read_text())
     config["config"] |= harness.own_configuration(len(PHONES))
     (made.folder / f"Pulumi.{NAME}.yaml").write_text(yaml.safe_dump(config))
@@ -141,7 +148,7 @@ def planned(preview: Run) -> dict[str, str]:
 
 
 def test_a_lab_of_the_first_release_moves_in_unchanged(
-    tmp_path_factory: pytest.TempPathFactory,
+    environment: Path, tmp_path_factory: pytest.TempPathFactory
 ) -> None:
     """As the manual has it: its files and .cloudlet are copied into a folder of their own."""
     if reason := released.missing():
@@ -161,9 +168,7 @@ def test_a_lab_of_the_first_release_moves_in_unchanged(
         tasks = tasks_of(old, "portainer_agent")
         assert len(tasks) == 2
 
-        folder = tmp_path_factory.mktemp("moved")
-        new = install(folder, wheel(folder))
-        new.cloudlet("init").ok()
+        new = new_project(environment, tmp_path_factory.mktemp("moved"))
         shutil.copy(old.config, new.folder)
         shutil.copytree(code / "stacks", new.folder / "stacks", dirs_exist_ok=True)
         shutil.rmtree(new.folder / ".cloudlet")

@@ -64,7 +64,7 @@ def test_only_corrected_services_restart_and_passwords_and_volumes_stay(lab, upg
     assert {"page_page", "page_idle"} <= before.keys()
     restarted = {name for name in before if after[name][0] != before[name][0]}
     corrected = {"notes_checked", "notes_reserving"}
-    # The third one fills a volume from a folder; docs/guides/upgrade-cloudlet.md lists its restart.
+    # The third one is cloudlet's own, and fills a volume from a folder.
     assert restarted == {*corrected, "notes_dir-site"}
     assert all(f"{name}: may restart once" in plan.output for name in corrected), plan.output
     assert all(after[name][1] == before[name][1] for name in before)
