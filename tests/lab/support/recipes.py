@@ -22,7 +22,7 @@ README = ROOT / "README.md"
 TUTORIAL = DOCS / "start" / "tutorial.md"
 # The pages that each part of `make test-long` follows.
 PAGES = {
-    "manual": ("daily", "troubleshooting", "lab"),
+    "manual": ("daily",),
     "manual_phones": ("phones",),
     "manual_apps": ("applications", "shop"),
     "manual_data": ("data",),
@@ -33,9 +33,7 @@ _DEAD_PHONE = "phones#A phone is dead"
 # What one fresh lab follows, in this order: guides, or single recipes as `guide#title`. A whole
 # guide leaves out the recipes that stand here by themselves.
 TOURS = {
-    "daily": ("daily-commands", "secrets#Read or write a secret"),
-    "troubleshooting": ("troubleshooting",),
-    "lab": ("lab",),
+    "daily": ("daily-commands", "secrets#Read or write a secret", "troubleshooting", "lab"),
     "phones": ("phones",),
     "data": (
         "updates#List available updates",
