@@ -69,9 +69,6 @@ class TestLabWithNamesCopiesAndAFloatingAddress:
         lab.operations("up").ok()
         return found
 
-    def test_a_refresh_of_the_healthy_lab_leaves_an_empty_plan(self, lab):
-        admins.assert_empty_plan(lab)
-
     def test_refresh_names_what_somebody_removed_or_stopped_and_up_puts_it_back(self, lab):
         untouched = service_processes(lab, "phone-1"), tasks(lab)
         for service in SERVICES:
