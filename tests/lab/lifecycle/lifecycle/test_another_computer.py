@@ -19,7 +19,7 @@ from cloudlet.simulator.virtual.place import CABLE_PORT
 from components.remote import shell
 from tests.lab.support.harness import LOOPBACK, NAME, ROOT, Lab
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 
 PATIENCE = 1800
 THERE = LabNames(name=NAME)
