@@ -26,7 +26,7 @@ services:
     image: busybox:1
     init: true
     restart: always
-    command: sleep 1d
+    command: httpd -f
     ports: ["8000:80"]
     environment: {SEEN: "${ADMIN_PASSWORD}${KEY}"}
 """
