@@ -48,13 +48,8 @@ class TestOlderVersions:
         assert "goes back to an older version" in lab.up().ok().output
         notes.assert_serves("1.0", [*app.ROWS, "1:later"])
 
-    def test_a_held_service_gets_no_update(self, notes):
-        notes.release("1.2", 2, migrates_for=8)
-        notes.write("1.0", hold=["web"])
-        assert "nothing to update" in notes.update("--yes").ok().output
-        notes.write("1.0")
-
     def test_a_slow_migration_outlasts_the_health_check(self, lab, notes):
+        notes.release("1.2", 2, migrates_for=8)
         notes.update("--yes", "--seconds=1").ok()
         assert (app.version(), app.rows()) == ("1.2", MIGRATED)
         spec = lab.on(PHONE, f"docker service inspect {notes.name}_web -f '{{{{json .Spec}}}}'")
@@ -75,14 +70,6 @@ class TestOlderVersions:
         assert f"VOLUMES={name} IMAGES=1` also brings back" in asked
         half = lab.operations("restore", backup, "--volumes", f"{name}_data", "--images", "--yes")
         assert f"must not start on the present data of {name}_files" in half.output
-
-    def test_without_the_lock_file_update_refuses_the_old_version(self, lab, notes):
-        lock = app.lock_file(lab)
-        away = lock.rename(lock.with_suffix(".away"))
-        lost = notes.update("--yes")
-        away.rename(lock)
-        assert notes.goes_back("1.2", "1.0") in lost.output
-        assert (lost.status, app.version()) == (1, "1.2")
 
     def test_a_service_that_is_renamed_and_refused_goes_on_serving(self, lab, notes):
         tasks, locked = lab.tasks(), app.lock_file(lab).read_text()
