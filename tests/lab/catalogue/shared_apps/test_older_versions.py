@@ -48,8 +48,13 @@ class TestOlderVersions:
         assert "goes back to an older version" in lab.up().ok().output
         notes.assert_serves("1.0", [*app.ROWS, "1:later"])
 
-    def test_a_slow_migration_outlasts_the_health_check(self, lab, notes):
+    def test_a_held_service_gets_no_update(self, notes):
         notes.release("1.2", 2, migrates_for=8)
+        notes.write("1.0", hold=["web"])
+        assert "nothing to update" in notes.update("--yes").ok().output
+        notes.write("1.0")
+
+    def test_a_slow_migration_outlasts_the_health_check(self, lab, notes):
         notes.update("--yes", "--seconds=1").ok()
         assert (app.version(), app.rows()) == ("1.2", MIGRATED)
         spec = lab.on(PHONE, f"docker service inspect {notes.name}_web -f '{{{{json .Spec}}}}'")
