@@ -32,9 +32,10 @@ volumes: {data: {}}
 """
 # In the lab dev, `down` asks nothing, because it removes only simulated phones.
 BEFORE_DOWN = """
+from unittest import mock
 from cloudlet.cli import prepare, questions
-questions.is_simulated = lambda _: False
-questions.before_down(prepare.stack("dev"), yes=True)
+with mock.patch.object(questions.real_phones, "is_disposable", return_value=False):
+    questions.before_down(prepare.stack("dev"), yes=True)
 """
 
 
