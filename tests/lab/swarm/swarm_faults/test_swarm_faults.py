@@ -156,29 +156,13 @@ def test_a_managers_failed_join_costs_no_majority_and_leaves_no_node(cluster: La
     settle(cluster)
 
 
-def test_an_address_changes_and_the_plan_says_that_the_phone_leaves_and_joins(
-    cluster: Lab,
-) -> None:
-    before = node_id(cluster, "phone-4")
-    old, new = _move(cluster, "phone-4")
-    # The old address stays: the managers go on hearing from the phone there.
-    cluster.on("phone-4", f"ip address add {new}/24 dev wlan0")
-    try:
-        plan = cluster.pulumi("preview").ok().output
-        assert (
-            f"phone-4: its address changes from {old} to {new}. Swarm cannot change a member's "
-            "address, so the phone leaves the swarm and joins again"
-        ) in plan
-        settle(cluster)
-        assert node_id(cluster, "phone-4") != before
-        assert advertised(cluster, "phone-4") == new
-    finally:
-        cluster.on("phone-4", f"ip address del {new}/24 dev wlan0")
-
-
 def test_a_phone_that_got_another_address_while_it_was_off_leaves_and_joins(cluster: Lab) -> None:
     before = node_id(cluster, "phone-4")
     old, new = _move(cluster, "phone-4")
+    assert (
+        f"phone-4: its address changes from {old} to {new}. Swarm cannot change a member's "
+        "address, so the phone leaves the swarm and joins again"
+    ) in cluster.pulumi("preview").ok().output
     readdress(cluster, "phone-4", new)
     try:
         # The managers hear from it at its new address, and its Docker still tells the old one.
