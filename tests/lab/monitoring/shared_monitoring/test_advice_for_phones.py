@@ -12,7 +12,6 @@ from tests.lab.support.daily_stack import named
 from tests.lab.support.harness import wait_for
 from tests.lab.support.monitoring import BATTERY
 from tests.lab.support.phones import switch
-from tests.lab.support.power import FAULTS
 from tests.lab.support.small_swarm import node_id
 
 pytestmark = pytest.mark.slow
@@ -30,29 +29,15 @@ def web(lab):
     lab.on("phone-1", f"ip address del {MUTEX} dev lo || true")
 
 
-def start(*phones):
-    return lambda: FAULTS.switch("start", *phones)
-
-
 def commands(message):
     return re.findall("`(.*?)`", message)
 
 
-def test_a_stopped_docker(web):
+def test_a_paused_phone_and_a_stopped_docker(web):
+    web.on("phone-1", "docker node update --availability pause phone-4")
+    assert commands(named(web, "member", "phone-4", "availability pause")) == ["make refresh up"]
     web.on("phone-2", "rc-service docker stop")
     fix(web, "docker", "phone-2", "Docker is stopped")
-
-
-def test_a_paused_phone(web):
-    web.on("phone-1", "docker node update --availability pause phone-4")
-    fix(web, "member", "phone-4", "availability pause")
-
-
-def test_a_phone_that_is_off(web):
-    FAULTS.switch("kill", "phone-2")
-    named(web, "phone-silent", "phone-2")
-    named(web, "service-lacks-tasks", "web_on2", "no phone can take a task")
-    fix(web, "phone-silent", "phone-2", by_hand={"Check that the phone": start("phone-2")})
 
 
 def test_a_hot_battery_and_a_low_one(web):

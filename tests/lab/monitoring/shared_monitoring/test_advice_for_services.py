@@ -64,13 +64,18 @@ def test_a_removed_service_is_named_in_the_text_on_the_page_and_by_up(lab, deplo
     fix(lab, "service-missing", name)
 
 
-class TestServicesThatLackTasks:
+class TestFaultsOfOneStack:
     @pytest.fixture(scope="class")
     @classmethod
     def stack(cls, own_stack, deploy):
         pair = with_deploy("phone-2", replicas=2)
         deploy(pair=pair, single=service("phone-1"), store=STORE, once=ONCE)
         return own_stack.name
+
+    def test_a_failed_copy(self, lab, stack):
+        lab.on("phone-2", "chmod a-x /usr/bin/restic")
+        repair = {"remove the cause": lambda: lab.on("phone-2", "chmod a+x /usr/bin/restic")}
+        fix(lab, "copy-failed", f"{stack}_data", by_hand=repair)
 
     def test_a_service_that_is_scaled_down(self, lab, stack):
         pair, single = f"{stack}_pair", f"{stack}_single"
@@ -98,11 +103,11 @@ class TestServicesThatLackTasks:
         fix(lab, "service-lacks-tasks", name, "Swarm does not start it again")
 
 
-def test_an_unhealthy_service_of_a_compose_file(lab, own_stack):
+def test_a_compose_file_that_no_up_has_reached_and_then_its_unhealthy_service(lab, own_stack):
     check = {"test": ["CMD", "test", "-e", "/tmp/index.html"], "interval": "2s"}
     services = {"db": service("phone-1", healthcheck=check)}
     own_stack.write(yaml.safe_dump({"services": services}), key="compose")
-    lab.up().ok()
+    fix(lab, "stack-missing", own_stack.name)
     name = f"{own_stack.name}_db"
     lab.operations("exec", name, "rm", "/tmp/index.html").ok()
     fix(lab, "service-unhealthy", name, "on phone-1")
@@ -118,18 +123,6 @@ def test_a_page_that_does_not_answer_is_named_although_its_service_runs(lab, dep
     named(lab, "page-silent", "Notes", f"make logs SERVICE={name}")
     assert len(problems(lab)) == 1
     fix(lab, "page-silent", "Notes")
-
-
-def test_a_failed_copy(lab, own_stack, deploy):
-    deploy(store=STORE)
-    lab.on("phone-2", "chmod a-x /usr/bin/restic")
-    repair = {"remove the cause": lambda: lab.on("phone-2", "chmod a+x /usr/bin/restic")}
-    fix(lab, "copy-failed", f"{own_stack.name}_data", by_hand=repair)
-
-
-def test_a_stack_that_no_up_has_reached(lab, own_stack):
-    own_stack.write(yaml.safe_dump({"services": {"pad": service("phone-1")}}))
-    fix(lab, "stack-missing", own_stack.name)
 
 
 def test_a_certificate_that_expires(lab):

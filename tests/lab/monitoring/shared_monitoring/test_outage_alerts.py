@@ -51,7 +51,7 @@ class TestAPhoneDies:
         assert owner.told == wanted
 
     def test_status_names_all_that_is_missing_and_its_advice_fixes_it(self, watched, own_stack):
-        named(watched, "phone-silent", "phone-4")
+        named(watched, "phone-silent", "phone-4", "Check that the phone")
         named(
             watched, "service-lacks-tasks", f"{own_stack.name}_keeper", "no phone can take a task"
         )

@@ -15,6 +15,7 @@ ELSEWHERE = {
     "data-behind": "backup/lost_laptop/test_newer_nas.py",
     "no-manager": "swarm/shared_members/test_lost_quorum.py",
     "overlay": "monitoring/shared_monitoring/test_advice_for_phones.py",
+    "phone-silent": "monitoring/shared_monitoring/test_outage_alerts.py",
     "service-image-changed": "stacks/old_versions/test_old_versions.py",
     "update-unfinished": "catalogue/shared_apps/test_interrupted_updates.py",
 }
