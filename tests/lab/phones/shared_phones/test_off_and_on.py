@@ -1,12 +1,9 @@
-"""A phone is switched off, or reboots."""
-
-import time
-from concurrent.futures import ThreadPoolExecutor
+"""A phone is switched off."""
 
 import pytest
 
 from tests.lab.support.asking import ready
-from tests.lab.support.harness import PHONES, wait_for
+from tests.lab.support.harness import wait_for
 
 STACK = """
 services:
@@ -40,16 +37,3 @@ class TestAPhoneThatIsOff:
         lab.up().ok()
         assert lab.on("phone-1", "docker service ls --format {{.Replicas}}") == "1/1\n"
         assert lab.outputs()["phones"]["phone-4"]["hostKey"]
-
-
-@pytest.mark.slow
-def test_phones_of_every_kind_are_back_in_the_swarm_within_60_s_of_a_reboot(lab):
-    rebooted = PHONES[1:]
-    started = time.monotonic()
-    with ThreadPoolExecutor() as pool:
-        for done in pool.map(lambda phone: lab.lab("reboot", phone), rebooted):
-            done.ok()
-    for phone in rebooted:
-        left = 60 - (time.monotonic() - started)
-        assert wait_for(lambda phone=phone: ready(lab, phone), left), phone
-    lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()

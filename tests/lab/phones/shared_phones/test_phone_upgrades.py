@@ -180,6 +180,7 @@ class TestUpgradeUnderLoad:
         assert set(availability(shop).values()) == {"Ready Active"}
         again = shop.operations("upgrade").ok()
         assert again.output.endswith("all phones have the newest packages\n")
+        shop.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 
 
 class TestPackagesThatFail:

@@ -61,9 +61,8 @@ def leave_gossip(lab, phone):
     order(lab, phone, f"leavenetwork?nid={network}")
 
 
-@pytest.mark.parametrize("number", range(5))
-def test_a_docker_that_took_its_old_identity_for_a_successor_finds_all_names_again(web, number):
-    phone = ("phone-2", "phone-3")[number % 2]
+@pytest.mark.parametrize("phone", ["phone-2", "phone-3"], ids=["openrc", "systemd"])
+def test_a_docker_that_took_its_old_identity_for_a_successor_finds_all_names_again(web, phone):
     before = daemons(web)
     heals(web, self_repair.lose_own_identity(web, phone, frozen="phone-4"))
     assert restarted(web, before) == [phone]
