@@ -140,20 +140,6 @@ def test_a_phone_without_wget_and_curl_exchanges_names(lab):
     assert soon(lambda: int(on("phone-2", joined)))
 
 
-@pytest.mark.promise("mesh")
-def test_a_server_on_the_other_phone_that_dies_before_it_listens_is_rolled_back(lab):
-    stacks = lab.value("stacks")
-    crash = {"FIRST": "sleep 20; echo no settings; exit 3"}
-    change_settings(lab, stacks={"app": stacks["app"] | {"variables": crash}})
-    failed = lab.up()
-    change_settings(lab, stacks=stacks)
-    assert failed.status != 0, failed.output
-    for words in ("non-zero exit (3)", "  no settings\n", "the old version runs again"):
-        assert words in failed.output, failed.output
-    assert "warning: app_web" not in lab.output
-    assert soon(lambda: all(through_nginx("vip", phone) for phone in PHONES))
-
-
 def test_only_the_declared_port_of_the_phones_own_network_is_open(lab):
     visit = f"timeout 10 busybox wget -qO /dev/null {virtual_pair.address('phone-2')}:$port/hosts"
     probe = f"for port in 8123 8124; do if {visit}; then echo $port; fi; done"
@@ -252,3 +238,18 @@ def test_after_a_reboot_a_member_has_ip_vs_before_docker_and_the_mesh_answers(la
     assert soon(lambda: all(through_nginx("vip", phone) for phone in PHONES))
     assert soon(all_services_run)
     lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
+
+
+@pytest.mark.promise("mesh")
+def test_a_server_on_the_other_phone_that_dies_before_it_listens_is_rolled_back(lab):
+    """The last test, because it leaves the state of a failed `up`."""
+    stacks = lab.value("stacks")
+    crash = {"FIRST": "sleep 20; echo no settings; exit 3"}
+    change_settings(lab, stacks={"app": stacks["app"] | {"variables": crash}})
+    failed = lab.up()
+    change_settings(lab, stacks=stacks)
+    assert failed.status != 0, failed.output
+    for words in ("non-zero exit (3)", "  no settings\n", "the old version runs again"):
+        assert words in failed.output, failed.output
+    assert "warning: app_web" not in lab.output
+    assert soon(lambda: all(through_nginx("vip", phone) for phone in PHONES))
