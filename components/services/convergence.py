@@ -198,12 +198,23 @@ def _is_job(spec: ServiceSpec) -> bool:
 
 def _relevant_tasks(service: ServiceObject, tasks: Sequence[TaskObject]) -> Sequence[TaskObject]:
     if "Global" in service["Spec"]["Mode"]:
-        # Nothing replaces such a task, so Swarm lists it forever.
-        return [task for task in tasks if _NO_LONGER_FITS not in task["Status"].get("Err", "")]
+        return _without_evictions(tasks)
     if _is_job(service["Spec"]):
         latest_run = iteration(service.get("JobStatus"))
         return [task for task in tasks if iteration(task) == latest_run]
     return tasks
+
+
+def _without_evictions(tasks: Sequence[TaskObject]) -> list[TaskObject]:
+    """Omits a global service's tasks on nodes that no longer meet its constraints. Nothing replaces
+    the last task there, so Swarm lists it forever, with the failed ones before it."""
+    unfit_nodes = {task.get("NodeID") for task in last_of_each(tasks) if _is_evicted(task)}
+    on_fitting_nodes = [task for task in tasks if task.get("NodeID") not in unfit_nodes]
+    return [task for task in on_fitting_nodes if not _is_evicted(task)]
+
+
+def _is_evicted(task: TaskObject) -> bool:
+    return _NO_LONGER_FITS in task["Status"].get("Err", "")
 
 
 def _with_current_spec(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> list[TaskObject]:

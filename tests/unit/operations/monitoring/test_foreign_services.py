@@ -123,6 +123,25 @@ def test_a_demoted_phone_does_not_count_for_a_service_on_all_managers():
     assert [*of_services(found, RecordedState())] == []
 
 
+POWER_CUT = ("failed", "task: non-zero exit (255)")
+DEMOTION = ("rejected", "assigned node no longer meets constraints")
+
+
+@pytest.mark.parametrize(
+    ("history", "kinds"),
+    [([POWER_CUT, DEMOTION], []), ([DEMOTION, POWER_CUT], ["service-lacks-tasks"])],
+    ids=["still a worker", "promoted again"],
+)
+def test_a_failed_task_on_a_manager_counts_only_until_its_demotion(history, kinds):
+    proxy = service("names_proxy", Mode={"Global": {}}) | {"ServiceStatus": {"DesiredTasks": 1}}
+    tasks = [task(proxy)]
+    for day, (state, error) in enumerate(history, 1):
+        ended = task(proxy, 2, state, desired="shutdown", error=error)
+        tasks.append(ended | {"ID": state, "CreatedAt": f"2026-01-0{day}T00:00:00Z"})
+    found = swarm([proxy], [it | {"Slot": 0} for it in tasks])
+    assert [problem.kind for problem in of_services(found, RecordedState())] == kinds
+
+
 @pytest.mark.parametrize("terminal", [True, False])
 def test_down_names_the_stacks_that_up_will_not_bring_back(monkeypatch, capsys, terminal):
     found = running(mine(), service("alone", Labels={}))
