@@ -137,7 +137,9 @@ def _left_behind(
     receipts: Receipts,
 ) -> str:
     """Returns an error if a phone has files, or a service's edits, that this computer never had."""
-    for copy in deployed:
+    # A mirror's volume outlasts its conversion to a release, with older versions of the same files.
+    releases_first = sorted(deployed, key=lambda copy: copy.role is not FolderRole.RELEASE)
+    for copy in releases_first:
         if not copy.files:
             continue
         had = [had_here(folder)]

@@ -299,6 +299,14 @@ class TestWithoutTheState:
         app.write({"d/users.json": b"100 rows"})
         assert refusal() == ""
 
+    def test_a_clone_fetches_the_release_and_not_the_mirror_before_it(self, app, phone, refusal):
+        self.mirror(phone, "1")
+        self.release(phone)
+        app.describe(chosen("release", "./d"))
+        (app.folder / "d/users.json").unlink()
+        app.write({"d/main.py": b"1"})
+        assert "FROM=app_dir-d.release:/0123abcd/" in refusal()
+
     def test_a_written_release_may_bring_an_edit(self, app, phone, refusal):
         self.mirror(phone, "1")
         app.describe(chosen("release", "./d"))
