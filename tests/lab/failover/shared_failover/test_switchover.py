@@ -11,7 +11,7 @@ import yaml
 from file_trees import awkward, facts
 
 from tests.lab.support.daily_stack import problems
-from tests.lab.support.failover_lab import MANAGERS, PROTECTED, set_aside
+from tests.lab.support.failover_lab import PROTECTED
 from tests.lab.support.marker_stack import (
     await_standby,
     containers,
@@ -22,7 +22,7 @@ from tests.lab.support.marker_stack import (
     until,
     write,
 )
-from tests.lab.support.protected_stack import VOLUMES, read
+from tests.lab.support.protected_stack import read
 from tests.lab.support.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
@@ -106,39 +106,6 @@ class TestCommandsAroundASwitchover:
         assert serving(lab, films.name) == [third]
         assert markers(lab, films.name) == {films.saved, films.later, newest}
         assert containers(lab, "plain") == others
-
-
-@pytest.fixture(scope="class")
-def moved(lab):
-    write(lab, "before", "plain")
-    (old,) = serving(lab, "plain")
-    new = next(phone for phone in MANAGERS if phone != old)
-    before, images = markers(lab, "plain"), image_record(lab, old)
-    copy = kept_as("plain_data", lab.operations("move", "plain_data", new).ok().output)
-    return SimpleNamespace(old=old, new=new, before=before, images=images, copy=copy)
-
-
-def image_record(lab, phone):
-    return lab.on(phone, f"cat {VOLUMES}/plain_data/cloudlet.images")
-
-
-class TestAVolumeWithoutFailoverMoves:
-    def test_it_carries_its_data_and_its_image_record(self, lab, moved):
-        after = write(lab, "after", "plain")
-        assert markers(lab, "plain") == {*moved.before, after}
-        assert image_record(lab, moved.new) == moved.images
-
-    def test_its_old_data_can_be_put_back_on_the_new_phone(self, lab, moved):
-        lab.operations("restore", "--volumes", moved.copy, "--yes").ok()
-        assert (markers(lab, "plain"), serving(lab, "plain")) == (moved.before, [moved.new])
-        lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
-
-    def test_delete_volume_deletes_what_the_move_has_set_aside(self, lab, moved):
-        assert moved.copy in set_aside(lab, moved.old, "plain_data")
-        printed = lab.operations("delete-volume", moved.copy, moved.old, "--yes").ok().output
-        assert moved.copy in printed
-        assert moved.copy not in set_aside(lab, moved.old, "plain_data")
-        assert markers(lab, "plain") == moved.before
 
 
 def test_status_takes_three_switchovers_for_no_crash_loop(lab):

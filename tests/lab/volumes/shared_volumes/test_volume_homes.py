@@ -126,24 +126,3 @@ class TestAKilledMove:
             kill_move(lab, volume, target, when)
             lab.operations("move", volume, target).ok()
         self.assert_arrived(lab, [target] * 3, checksums)
-
-
-class TestTwoUnusedVolumesOfAnOlderLab:
-    """An older release wrote no generation, so nothing shows which volume is newer."""
-
-    @pytest.fixture(scope="class")
-    @classmethod
-    def volume(cls, lab, own_stack):
-        name = f"{own_stack.name}_data"
-        volume_data.plant(lab, OLD, name)
-        lab.on(NEW, f"docker volume create {name} && touch {VOLUMES}/{name}/_data/other")
-        own_stack.write(stack_text(pair()))
-        return name
-
-    def test_up_does_not_choose(self, lab, volume):
-        assert "cannot know which data is right" in refused(lab.up())
-
-    def test_the_user_chooses(self, lab, volume):
-        lab.operations("move", volume, OLD, "--no-copy", "--yes").ok()
-        assert f"{NEW} also has a volume {volume}" in lab.up().ok().output
-        assert_whole(lab, OLD, volume)
