@@ -10,7 +10,6 @@ import time
 import urllib.error
 import uuid
 from collections import deque
-from collections.abc import Iterator
 from dataclasses import dataclass, field
 from itertools import pairwise
 
@@ -114,7 +113,7 @@ def kill(lab: Lab, phone: str, customer: Customer) -> str:
 
 
 @pytest.fixture(scope="module")
-def shop(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
+def shop(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Lab:
     """The shop on the entry phone, and its database on the three others."""
     built_images.ensure_builder()
     pinned = tmp_path_factory.mktemp("database") / "pinned.yml"
@@ -129,10 +128,7 @@ def shop(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
     lab.configure(phones=phones, registry={"phone": "phone-1"}, stacks={"go_coffee": stack})
     done = lab.up().ok()
     print(f"the shop is up after {done.seconds:.0f} s")
-    yield lab
-    for phone in HOLDERS:
-        lab.lab("start", phone).ok()
-    lab.destroy().ok()
+    return lab
 
 
 def test_a_killed_phone_takes_no_order_with_it(shop: Lab) -> None:

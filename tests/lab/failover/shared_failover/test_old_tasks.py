@@ -20,6 +20,8 @@ def test_a_stack_fails_over_and_returns_beside_its_stopped_containers(lab):
     with marker_stack.switched_off(lab, WORKER):
         until(lab, lambda: serving(lab) == [old.standby])
         after = marker_stack.write(lab, "after")
+    # The former primary replaces the interim standby, which would abort a move.
+    until(lab, lambda: marker_stack.record(lab).standby == WORKER)
     until(lab, lambda: marker_stack.is_whole(lab))
     make_primary(lab, WORKER)
     assert serving(lab) == [WORKER]

@@ -21,7 +21,7 @@ def page():
     if shutil.which("chromium") is None:
         built_images.install("chromium")
     with sync_playwright() as playwright:
-        # This computer may know no .local names. The part `https` checks them, and the certificate.
+        # This computer may know no .local names. `shared_names` checks them, and the certificate.
         names = f"--host-resolver-rules=MAP *.local {https.ADDRESS}"
         browser = playwright.chromium.launch(
             executable_path=shutil.which("chromium"), args=[names, "--no-proxy-server"]

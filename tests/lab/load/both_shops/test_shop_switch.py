@@ -5,7 +5,6 @@ Without CLOUDLET_ORIGINAL_IMAGES, stacks/go_coffee.yml runs the lab's stand-ins.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -26,7 +25,7 @@ def choose(lab: Lab, *files: Path) -> None:
 
 
 @pytest.fixture
-def original(lab: Lab, tmp_path: Path) -> Iterator[list[Path]]:
+def original(lab: Lab, tmp_path: Path) -> list[Path]:
     """The files of the original shop, in a lab that can also build ours."""
     built_images.ensure_builder()
     choose(lab, OURS)
@@ -40,9 +39,7 @@ def original(lab: Lab, tmp_path: Path) -> Iterator[list[Path]]:
         files.append(tmp_path / "images.yml")
         services = {name: {"image": image} for name, image in images.items()}
         files[-1].write_text(yaml.safe_dump({"services": services}))
-    yield files
-    lab.destroy().ok()
-    lab.configure()
+    return files
 
 
 def test_the_built_shop_takes_orders_and_each_switch_keeps_them(
