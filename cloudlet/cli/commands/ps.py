@@ -1,11 +1,20 @@
+from __future__ import annotations
+
 import json
 import time
 from functools import partial
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from cloudlet.cli import daily_options, options, prepare
 from cloudlet.cli.root import Section, command, echo
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping, Sequence
+
+    from cloudlet.operations.services.running import SwarmSnapshot
+    from components.remote.ssh import Host
 
 
 @command(Section.APPLICATIONS)
@@ -15,46 +24,66 @@ from cloudlet.cli.root import Section, command, echo
 @options.stack
 def run(service: str | None, as_json: bool, wide: bool, stack: str) -> None:
     """List the services, or the tasks of one service or stack."""
-    from cloudlet.operations.services import (
-        failed_tasks,
-        foreign,
-        memory,
-        ps,
-        running,
-        service_lookup,
-    )
-    from components.remote.parallel import in_background
+    from cloudlet.operations.services import foreign, ps, running, service_lookup
 
     reach = prepare.reach(stack)
-    _, found = running.ask_manager(reach.managers)
-    tasks = found.tasks
-    failed = [task for task in found.ended if task.has_failed]
-    chosen: set[str] = set()
+    _, swarm = running.ask_manager(reach.managers)
+    chosen = None
     if service:
-        chosen = {it.name for it in service_lookup.services(service, found, reach.recorded)}
-        tasks = [task for task in tasks if task.service in chosen]
-        failed = [task for task in failed if task.service in chosen]
-    usage = in_background(partial(memory.collect, reach.hosts, found, tasks))
-    found = failed_tasks.with_causes(reach.hosts, found, failed)
-    records = ps.records(found, reach.recorded, usage())
-    if service:
-        records = [it for it in records if it["name"] in chosen or it["stack"] == service]
+        chosen = {match.name for match in service_lookup.services(service, swarm, reach.recorded)}
+
+    swarm, memory_usage = _ask_phones(reach.hosts, swarm, chosen)
+    records = ps.records(swarm, reach.recorded, memory_usage)
+    if chosen is not None:
+        # A stack also has records of the services that the swarm lacks.
+        records = [row for row in records if row["name"] in chosen or row["stack"] == service]
+
     if as_json:
         print(json.dumps(records, indent=2))
+        return
+    if service:
+        _print_tasks(records, wide=wide)
     else:
-        print(
-            ps.tasks_table(records, time.time(), wide=wide)
-            if service
-            else ps.services_table(records, wide=wide)
-        )
-        if service and (failures := ps.failures_table(records, time.time(), wide=wide)):
-            print("", *failures, sep="\n")
-        if jobs := ps.jobs_table(records, wide=wide):
-            print("", *jobs, sep="\n")
-        if service and (results := ps.results_table(records, wide=wide)):
-            print("", *results, sep="\n")
-        if not service:
-            for line in ps.memory_notes(found, time.time()):
-                echo(line)
-        for line in foreign.note(it["name"] for it in records if it["foreign"]):
-            echo(line)
+        _print_services(records, swarm, wide=wide)
+    for line in foreign.note(row["name"] for row in records if row["foreign"]):
+        echo(line)
+
+
+def _ask_phones(
+    hosts: Mapping[str, Host], swarm: SwarmSnapshot, services: Collection[str] | None
+) -> tuple[SwarmSnapshot, Mapping[str, int]]:
+    """Returns the snapshot with the causes of failed tasks, and each task's memory usage. Asks only
+    about the tasks of ``services``; ``None`` means all."""
+    from cloudlet.operations.services import failed_tasks, memory
+    from components.remote.parallel import in_background
+
+    tasks = swarm.tasks
+    failed = [task for task in swarm.ended if task.has_failed]
+    if services is not None:
+        tasks = [task for task in tasks if task.service in services]
+        failed = [task for task in failed if task.service in services]
+    await_usage = in_background(partial(memory.collect, hosts, swarm, tasks))
+    return failed_tasks.with_causes(hosts, swarm, failed), await_usage()
+
+
+def _print_services(records: Sequence[dict[str, Any]], swarm: SwarmSnapshot, *, wide: bool) -> None:
+    from cloudlet.operations.services import ps
+
+    print(ps.services_table(records, wide=wide))
+    _print_section(ps.jobs_table(records, wide=wide))
+    for line in ps.memory_notes(swarm, time.time()):
+        echo(line)
+
+
+def _print_tasks(records: Sequence[dict[str, Any]], *, wide: bool) -> None:
+    from cloudlet.operations.services import ps
+
+    print(ps.tasks_table(records, time.time(), wide=wide))
+    _print_section(ps.failures_table(records, time.time(), wide=wide))
+    _print_section(ps.jobs_table(records, wide=wide))
+    _print_section(ps.results_table(records, wide=wide))
+
+
+def _print_section(lines: Sequence[str]) -> None:
+    if lines:
+        print("", *lines, sep="\n")
