@@ -91,8 +91,18 @@ def check(target: str, make: MakeCall) -> None:
 
 
 def _check_lab(target: str, make: MakeCall) -> None:
-    """Refuses a make call that names its lab wrongly, or tries to limit `down` or `clean` to a part
-    of the lab: these targets always remove the whole lab."""
+    """Refuses a make call that would act on another lab, or on more of it, than the user means."""
+    _require_lab_name(make)
+    if target in TARGETS and target not in ("new-lab", "use"):
+        _refuse_lab_as_word_or_lab_variable(target, make)
+    if target in ("remove", "stop", "start"):
+        _refuse_application_as_stack(target, make)
+    if target in ("down", "clean"):
+        _refuse_partial_removal(target, make)
+        _refuse_lab_in_any_variable(target, make)
+
+
+def _require_lab_name(make: MakeCall) -> None:
     if not make.stack:
         raise UsageError(
             "STACK is empty; write the name of a lab, as in Pulumi.<lab>.yaml, or leave STACK out"
@@ -100,24 +110,39 @@ def _check_lab(target: str, make: MakeCall) -> None:
     if fnmatchcase(make.stack, "Pulumi.*.yaml"):
         name = make.stack.removeprefix("Pulumi.").removesuffix(".yaml")
         raise UsageError(f"STACK is a lab's name, not its file; write STACK={name}")
-    if target in TARGETS and target not in ("new-lab", "use"):
-        _refuse_lab_names(target, make.bare_words)
-        if "LAB" in make.typed and make.value("LAB") != make.stack:
-            _refuse_lab_names(target, [make.value("LAB")])
-    lacks_app = target in ("remove", "stop", "start") and not (make.value("APP") or make.bare_words)
-    if lacks_app and [*make.typed] == ["STACK"] and not Path(f"Pulumi.{make.stack}.yaml").exists():
+
+
+def _refuse_lab_as_word_or_lab_variable(target: str, make: MakeCall) -> None:
+    _refuse_lab_names(target, make.bare_words)
+    if "LAB" in make.typed and make.value("LAB") != make.stack:
+        _refuse_lab_names(target, [make.value("LAB")])
+
+
+def _refuse_application_as_stack(target: str, make: MakeCall) -> None:
+    """Refuses `make stop STACK=notes`: Docker calls an application a stack, and Pulumi a lab."""
+    if make.value("APP") or make.bare_words:
+        return
+    if list(make.typed) == ["STACK"] and not Path(f"Pulumi.{make.stack}.yaml").exists():
         raise UsageError(
             f"STACK chooses a lab; for an application, write `make {target} APP={make.stack}`"
         )
-    if target in ("down", "clean"):
-        if make.bare_words or {"APP", "PHONE", "SERVICE", "VOLUME"} & {*make.typed}:
-            raise UsageError(
-                f"`make {target}` removes the whole lab; "
-                "for one application, run `make remove APP=...` and `make up`"
-            )
-        if "STACK" not in make.typed:
-            values = [word for name in make.typed for word in make.value(name).split()]
-            _refuse_lab_names(target, [word for word in values if word != make.stack])
+
+
+def _refuse_partial_removal(target: str, make: MakeCall) -> None:
+    names_part = any(name in make.typed for name in ("APP", "PHONE", "SERVICE", "VOLUME"))
+    if names_part or make.bare_words:
+        raise UsageError(
+            f"`make {target}` removes the whole lab; "
+            "for one application, run `make remove APP=...` and `make up`"
+        )
+
+
+def _refuse_lab_in_any_variable(target: str, make: MakeCall) -> None:
+    """Refuses `make down NAME=school`, which would remove the default lab."""
+    if "STACK" in make.typed:
+        return
+    words = [word for name in make.typed for word in make.value(name).split()]
+    _refuse_lab_names(target, [word for word in words if word != make.stack])
 
 
 def _refuse_lab_names(target: str, words: Sequence[str]) -> None:
