@@ -17,7 +17,7 @@ from components.remote.engine_api import (
 from components.remote.parallel import map_all
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import inspect_service, nodes_by_id, update_spec
-from components.remote.swarm_objects import ServiceObject, ServiceSpec, TaskSpec
+from components.remote.swarm_objects import ServiceObject, ServiceSpec, TaskObject, TaskSpec
 
 from . import job_runs, jobs, task_history
 from .convergence import ALIVE
@@ -84,49 +84,76 @@ def _stop_tasks(manager: Engine, service: str) -> None:
     See ``SetServiceTasksRemove``, which does not expect a missing task:
     https://github.com/moby/swarmkit/blob/master/manager/orchestrator/service.go
     """
-    listed: set[str] = set()
-    since_update, since_change = Deadline(SETTLE_SECONDS), Deadline(SETTLE_SECONDS)
-
-    def is_stable() -> bool:
-        nonlocal listed
-        nodes = nodes_by_id(manager)
-        # The managers report tasks on a dead phone as running, as long as it is down.
-        down = {key for key, node in nodes.items() if node["Status"]["State"] == "down"}
-        tasks = manager.get("/tasks", filters={"service": [service]})
-        tasks = [task for task in tasks if task.get("NodeID") not in down]
-        before, listed = listed, {task["ID"] for task in tasks}
-        if listed != before:
-            since_change.restart()
-        desired = {task["DesiredState"] for task in tasks}
-        if any(map(is_wanted, tasks)) and since_update.expired:
-            # Swarm still wants a task. Each update makes it compare the tasks with the spec again.
-            update_spec(manager, f"/services/{service}", _without_tasks, even_unchanged=True)
-            since_update.restart()
-        if is_replicated and task_history.is_left_over(tasks):
-            task_history.drop(manager, service)
-            return False
-        return not (
-            # Swarm trims a service's history a quarter of a second after it made a task.
-            (listed and listed != before)
-            or any(task["Status"]["State"] in ALIVE for task in tasks)
-            # It may forget to drop a task: https://github.com/moby/swarmkit/issues/2555
-            or ("remove" in desired and not since_change.expired)
-            or manager.get("/containers/json", all=True, filters=containers)
-        )
-
-    # When the docker provider deletes the service, it waits until this manager has no container of
-    # it. So wait for that here. For a global service or a job, stopped containers stay.
-    found = inspect_service(manager, service)
-    containers = {"label": [f"com.docker.swarm.service.id={found['ID']}"]}
-    is_replicated = "Replicated" in found["Spec"]["Mode"]
-    if not is_replicated:
-        containers["status"] = ["running"]
+    inspected = inspect_service(manager, service)
+    spec = inspected["Spec"]
+    shutdown = _TaskShutdown(manager, service, inspected)
     job_runs.stop(manager, service, _without_tasks)
-    if not wait_until(is_stable, _grace_seconds(found["Spec"]["TaskTemplate"]) + 60, every=0.5):
+    if not wait_until(shutdown.advance, _grace_seconds(spec["TaskTemplate"]) + 60, every=0.5):
         echo(
-            f"{found['Spec']['Name']}: some tasks still run on phones that do not answer; they "
+            f"{spec['Name']}: some tasks still run on phones that do not answer; they "
             "stop when those phones are back"
         )
+
+
+class _TaskShutdown:
+    """Follows the tasks of a stopped service, and prompts Swarm where it does not act by itself."""
+
+    def __init__(self, manager: Engine, service: str, inspected: ServiceObject) -> None:
+        self._manager, self._service = manager, service
+        self._service_id = inspected["ID"]
+        self._is_replicated = "Replicated" in inspected["Spec"]["Mode"]
+        self._task_ids: set[str] = set()
+        self._since_update = Deadline(SETTLE_SECONDS)
+        self._since_change = Deadline(SETTLE_SECONDS)
+
+    def advance(self) -> bool:
+        """Reads the tasks once, and acts on them. Returns whether the service may be deleted."""
+        tasks = self._reachable_tasks()
+        task_ids = {task["ID"] for task in tasks}
+        has_changed = task_ids != self._task_ids
+        if has_changed:
+            self._task_ids = task_ids
+            self._since_change.restart()
+
+        if any(map(is_wanted, tasks)) and self._since_update.expired:
+            self._repeat_stop()
+        if self._is_replicated and task_history.is_left_over(tasks):
+            task_history.drop(self._manager, self._service)
+            return False
+        return self._is_stable(tasks, has_changed=has_changed) and not self._has_containers()
+
+    def _reachable_tasks(self) -> list[TaskObject]:
+        nodes = nodes_by_id(self._manager)
+        # The managers report tasks on a dead phone as running, as long as it is down.
+        down = {key for key, node in nodes.items() if node["Status"]["State"] == "down"}
+        tasks = self._manager.get("/tasks", filters={"service": [self._service]})
+        return [task for task in tasks if task.get("NodeID") not in down]
+
+    def _repeat_stop(self) -> None:
+        # Each update makes Swarm compare the tasks with the spec again.
+        path = f"/services/{self._service}"
+        update_spec(self._manager, path, _without_tasks, even_unchanged=True)
+        self._since_update.restart()
+
+    def _is_stable(self, tasks: Sequence[TaskObject], *, has_changed: bool) -> bool:
+        if tasks and has_changed:
+            # Swarm trims a service's history a quarter of a second after it made a task.
+            return False
+        if any(task["Status"]["State"] in ALIVE for task in tasks):
+            return False
+        if any(task["DesiredState"] == "remove" for task in tasks):
+            # Swarm may forget to drop a task: https://github.com/moby/swarmkit/issues/2555
+            return self._since_change.expired
+        return True
+
+    def _has_containers(self) -> bool:
+        """Returns whether this manager has a container of the service. The docker provider would
+        wait for that container when it deletes the service."""
+        filters = {"label": [f"com.docker.swarm.service.id={self._service_id}"]}
+        if not self._is_replicated:
+            # The stopped containers of a global service or a job stay.
+            filters["status"] = ["running"]
+        return bool(self._manager.get("/containers/json", all=True, filters=filters))
 
 
 def await_no_tasks(manager: Engine, spec: ServiceSpec) -> None:
