@@ -237,8 +237,17 @@ uses_simulated_phones() {
 	[ "${STACK:-dev}" = dev ] && grep -qs '^[^#]*\.cloudlet/labs/dev/' "${PULUMI_OPTION_CONFIG_FILE:-Pulumi.dev.yaml}"
 }
 
+cannot_run_docker() {
+	lacks_capabilities && ! may_have_engine
+}
+
+# is_first_simulated_up GOALS
+is_first_simulated_up() {
+	[ "$1" = up ] && [ ! -e .venv ] && uses_simulated_phones
+}
+
 # The simulator could say this only after the installation of Python and its packages.
-if [ "${1-}" = up ] && [ ! -e .venv ] && uses_simulated_phones && lacks_capabilities && ! may_have_engine; then
+if is_first_simulated_up "${1-}" && cannot_run_docker; then
 	cat >&2 <<-'END'
 		lab: simulated phones need Docker, which cannot start in a container without
 		privileges: start the container with --privileged, or use a virtual machine
