@@ -6,18 +6,15 @@ deletes a service to change other fields, and restarts all tasks to scale a serv
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from typing import Any
 
 import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, DiffResult, ReadResult, Resource, UpdateResult
-from pulumi.output import UNKNOWN
 
-from components.compose import Service
-from components.compose.model import ENDLESS
-from components.compose.units import SECOND, whole_numbers
-from components.dynamic import Provider, echo_once, lab_lock, plan_words
+from components.compose.units import whole_numbers
+from components.dynamic import Provider, echo_once, plan_words
 from components.dynamic.props import DRIFT, UNSETTLED
 from components.images import arrivals
 from components.project import run_log
@@ -27,9 +24,9 @@ from components.pulumi_compat import recorded_inputs
 from components.remote import host_cache
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
-from components.remote.swarm_api import Access, inspect_service, manager_of
+from components.remote.swarm_api import inspect_service, manager_of
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
-from components.services import filled_folders, one_time, spec_secrets, stopping
+from components.services import filled_folders, one_time, stopping
 from components.services.adoption import keep_equivalent_parts, keep_unchanged_parts
 from components.services.convergence import without_recovered_failures
 from components.services.drift import (
@@ -41,12 +38,9 @@ from components.services.drift import (
 from components.services.early_start import EARLY_LABEL
 from components.services.explanation import explain
 from components.services.fingerprints import digest_at, is_digest
-from components.services.health_checks import seconds_to_install_check
-from components.services.listening import server_ports
 from components.services.sending import create_service, replicas_of, update_service
 from components.services.spec_changes import (
     KNOWN_SECRETS,
-    Legend,
     hides_replicas,
     secret_names,
     without_names,
@@ -59,23 +53,15 @@ from components.volumes import image_records, renewal, unnamed, version_messages
 from . import rollout_drift, rollout_plan, rollout_wait
 from .drain import Drain
 from .external import look_up
+from .rollout_args import RolloutArgs, inputs_of
 from .rollout_props import (
     DRIFTED_KEYS,
-    LATE_TEXTS,
     RolloutInputs,
     RolloutOutputs,
     has_spec,
     image_of,
     with_stand_ins,
 )
-
-# The inputs that reveal the numbers of a compose key, which may come from a secret.
-_DERIVED_INPUTS = {
-    "grace_seconds": "stop_grace_period",
-    "start_seconds": "healthcheck",
-    "check_start_period": "healthcheck",
-    "ports": "ports",
-}
 
 
 class RolloutProvider(Provider):
@@ -259,81 +245,6 @@ class RolloutProvider(Provider):
                 stopping.remove(manager, job_id)
 
 
-@dataclass(frozen=True, kw_only=True)
-class RolloutArgs:
-    """The arguments of :class:`Rollout`.
-
-    ``service`` is the service's name in Swarm, and ``spec`` its spec for Docker's API.
-    ``file_digest`` changes with the service's definition in the compose file; ``first_digest`` is
-    that digest as cloudlet's first release computed it. ``parts`` has a hash of each compose key
-    (see :func:`fingerprints.spec_parts`). For a Swarm job, ``job`` is its mode and ``service_id``
-    is empty. ``replicas`` is ``None`` for a global service.
-
-    ``grace_seconds`` is how long tasks may take to stop, and ``start_seconds`` how long they may
-    take to become healthy. If ``rolls_back`` is true, a failed update is rolled back.
-    ``until_done`` is true if another service waits for this service's tasks to finish successfully.
-    ``login`` is the header ``X-Registry-Auth`` for the phones' pulls. During `cloudlet update`,
-    ``updating`` says whether and how the service may start (see ``services/updating.py``). Only the
-    preview uses ``image_name`` (empty if it contains a secret or the image is built) and ``legend``
-    (facts that the spec lacks, such as network names). ``known_secrets`` are hidden in old values
-    and in the service's log.
-    """
-
-    service: str
-    service_id: pulumi.Input[str]
-    spec: ServiceSpec
-    file_digest: pulumi.Input[str]
-    first_digest: pulumi.Input[str]
-    parts: pulumi.Input[Mapping[str, str]]
-    replicas: int | None
-    grace_seconds: float
-    start_seconds: float
-    rolls_back: bool
-    access: Access
-    login: pulumi.Input[str] = ""
-    until_done: bool = False
-    may_end: bool = False
-    job: str = ""
-    updating: str = ""
-    storage: pulumi.Input[dict[str, Any]] | None = None
-    """For the next plan; see ``moving_in/last_deployment.py``."""
-    ports: Sequence[int] = ()
-    """The container's TCP ports that are published, or have a hostname."""
-    later_names: Sequence[str] = ()
-    """What the service may need, but gets only after its rollout (``services/needs.py``)."""
-    check_start_period: float | None = None
-    """How long the health check's program may be missing; ``None`` sets no limit."""
-    is_built: bool = False
-    is_in_code: bool = False
-    fill: Callable[[Any], Any] = lambda value: value
-    """Replaces the placeholders of Outputs."""
-    late_texts: Mapping[str, str] = field(default_factory=dict[str, str], repr=False)
-    """By its path, the stand-in for each text with an Output, which a preview may not know."""
-    image_name: str = ""
-    legend: Legend | None = None
-    known_secrets: Collection[pulumi.Input[str]] = field(default=(), repr=False)
-
-    @classmethod
-    def of(cls, service: Service, /, **known: Any) -> RolloutArgs:
-        check = service.healthcheck
-        probes = 0
-        if check and check.retries != ENDLESS:
-            probes = (check.retries or 3) * ((check.interval or 0) + (check.timeout or 0))
-        return cls(
-            replicas=service.started_replicas if service.mode.startswith("replicated") else None,
-            grace_seconds=service.stop_grace_period / SECOND,
-            start_seconds=((check.start_period or 0) + probes) / SECOND if check else 0,
-            # A different failure_action in the compose file is the user's choice.
-            rolls_back=service.update.failure_action in (None, "rollback"),
-            may_end=service.may_end,
-            ports=server_ports(service),
-            check_start_period=seconds_to_install_check(service),
-            is_built=service.build is not None,
-            job=service.mode if service.mode.endswith("job") else "",
-            **known,
-        )
-
-
 class Rollout(Resource, module="cloudlet", name="Rollout"):
     """A deployment of one service, complete when the service runs as its compose file specifies. It
     creates its own :class:`Drain`, and depends on it."""
@@ -356,10 +267,7 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
             access=args.access,
             opts=opts,
         )
-        inputs = _required_inputs(args) | _optional_inputs(args)
-        secret_inputs = [key for key in _derived_from_secrets(args) if key in inputs]
-        for key in secret_inputs:
-            inputs[key] = pulumi.Output.secret(inputs[key])
+        inputs, secret_inputs = inputs_of(args)
         own = pulumi.ResourceOptions(
             depends_on=[self.drain],
             # This also encrypts the outputs of an unchanged rollout, without an update.
@@ -371,62 +279,6 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
         opts = pulumi.ResourceOptions.merge(opts, own)
         super().__init__(RolloutProvider(), name, inputs, opts)
         self.running_id = self.docker_id if args.job else self.service_id
-
-
-def _required_inputs(args: RolloutArgs) -> dict[str, Any]:
-    secret_paths = args.legend["secret_paths"] if args.legend else ()
-    return {
-        "service": args.service,
-        "service_id": args.service_id,
-        "spec": args.fill(spec_secrets.encrypted(args.spec, secret_paths, pulumi.Output.secret)),
-        KNOWN_SECRETS: pulumi.Output.secret([*args.known_secrets]),
-        "file_digest": args.file_digest,
-        "first_digest": args.first_digest,
-        # A fast hash would let anybody with the state test guesses of a password.
-        "parts": pulumi.Output.secret(args.parts),
-        "replicas": -1 if args.replicas is None else args.replicas,
-        "grace_seconds": args.grace_seconds,
-        "start_seconds": args.start_seconds,
-        "takes_back": args.rolls_back,
-        "until_done": args.until_done,
-        "docker_id": None,
-        **args.access.to_inputs(),
-    }
-
-
-def _optional_inputs(args: RolloutArgs) -> dict[str, Any]:
-    """Returns the inputs that are missing while unused, as in the states of earlier releases."""
-    plain = {
-        "job": args.job,
-        "updating": args.updating,
-        "ports": list(args.ports),
-        "later_names": list(args.later_names),
-        "image_name": args.image_name,
-        "legend": args.legend,
-        "built": args.is_built,
-        "in_code": args.is_in_code,
-    }
-    inputs: dict[str, Any] = {key: value for key, value in plain.items() if value}
-    if args.login != "":
-        inputs["login"] = pulumi.Output.secret(args.login)
-    if args.may_end:
-        inputs["may_end"] = "yes"
-    if args.updating:
-        # A saved plan allows any value for an unknown input.
-        attempt: Any = UNKNOWN if pulumi.runtime.is_dry_run() else lab_lock.new_id()
-        inputs["attempt"] = pulumi.Output.from_input(attempt)
-    if args.storage is not None:
-        inputs["storage"] = args.storage
-    if args.check_start_period is not None:
-        inputs["check_start_period"] = args.check_start_period
-    if args.late_texts:
-        inputs[LATE_TEXTS] = pulumi.Output.secret(args.late_texts)
-    return inputs
-
-
-def _derived_from_secrets(args: RolloutArgs) -> list[str]:
-    secret_keys = args.legend.get("secret_keys", ()) if args.legend else ()
-    return [name for name, compose_key in _DERIVED_INPUTS.items() if compose_key in secret_keys]
 
 
 def _new_digest(olds: Mapping[str, Any], news: RolloutInputs) -> str | None:

@@ -31,7 +31,8 @@ from components.services.start_order import when_started
 from components.storage.gates import Gate
 
 from .lost_transforms import watched
-from .rollout import Rollout, RolloutArgs
+from .rollout import Rollout
+from .rollout_args import RolloutArgs
 from .stack_images import Images
 from .stack_objects import StackObjects
 from .stack_scope import StackScope
