@@ -12,6 +12,7 @@ from .root import echo
 
 def switch(stack: str, name: str, state: str) -> None:
     """Switches a phone of the simulated lab's file to ``state``, which is "on" or "off"."""
+    from cloudlet.simulator import power
     from cloudlet.simulator.commands import locked
 
     if not is_simulated(stack):
@@ -24,7 +25,8 @@ def switch(stack: str, name: str, state: str) -> None:
         known = ", ".join(phones) or "none"
         raise OperationError(f"{file.name} has no simulated phone {name!r}; it has {known}")
     with locked(lab, verbose=False) as simulator, simulator.step(name, f"switching {state}", state):
-        (simulator.start if state == "on" else simulator.stop)(phones[name].name)
+        action = power.start if state == "on" else power.stop
+        action(simulator, phones[name].name)
     status = f"`{hint('status')}`"
     if state == "on":
         echo(f"{name} is on. {status} shows when its services are back.")

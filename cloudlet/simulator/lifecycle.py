@@ -1,4 +1,4 @@
-"""Starts and removes a simulated lab, and switches on, switches off or replaces single phones.
+"""Starts and removes a simulated lab, and replaces single phones.
 
 Each step is idempotent, so an interrupted command can be repeated.
 """
@@ -42,7 +42,7 @@ T = TypeVar("T")
 # What the wifi's DHCP gives a phone; read by phone/rootfs/usr/local/lib/phone/link.py.
 _LEASE = "/run/phone/lease"
 # On a busy computer, a healthy phone needs over 90 s. With systemd, its log shows no progress.
-_BOOT_TIMEOUT_SECONDS = 300
+BOOT_TIMEOUT_SECONDS = 300
 _REGISTRY = "cache/registry"
 
 
@@ -101,7 +101,7 @@ class Lifecycle:
 
         ssh.ensure_key(self.folder, self.lab.name)
         registry_ports = [REGISTRY_PUSH_PORT] if missing.is_registry_off else []
-        self._require_ports(docker, missing.phones_to_start, *registry_ports)
+        self.require_ports(docker, missing.phones_to_start, *registry_ports)
         self._ensure_network(docker)
 
         with self.step("images", "pulling or building", "ready"):
@@ -156,7 +156,7 @@ class Lifecycle:
             _for_each_phone(
                 missing.stopped_phones, lambda phone: docker.run("start", phone.container)
             )
-            _for_each_phone(missing.phones_to_start, lambda phone: self._wait(docker, phone))
+            _for_each_phone(missing.phones_to_start, lambda phone: self.await_boot(docker, phone))
 
     def _prepare_images(
         self, docker: DockerCli, images: Sequence[Image], *, with_phone: bool
@@ -196,39 +196,6 @@ class Lifecycle:
                 self.log("stopping the Docker engine that the lab started")
                 self.engine.stop_own()
 
-    def stop(self, name: str) -> None:
-        docker, phone = self.existing(name)
-        self.log(f"switching {phone.name} off")
-        docker.run("stop", phone.container)
-
-    def kill(self, name: str) -> None:
-        docker, phone = self.existing(name, running=True)
-        self.log(f"cutting the power of {phone.name}")
-        docker.run("kill", phone.container)
-
-    def start(self, name: str) -> None:
-        docker, phone = self.existing(name)
-        there = docker.of_lab(self.lab.name)
-        if not _runs(there[phone.container]):
-            self._require_ports(docker, [phone])
-            self.log(f"switching {phone.name} on")
-            docker.run("start", phone.container)
-        self._wait(docker, phone)
-
-    def reboot(self, name: str) -> None:
-        docker, phone = self.existing(name, running=True)
-        self.log(f"rebooting {phone.name}")
-        before = _started(docker, phone)
-        docker.run("exec", phone.container, "reboot")
-        if not wait_until(
-            lambda: _started(docker, phone) != before, _BOOT_TIMEOUT_SECONDS, every=0.2
-        ):
-            raise LabError(
-                f"{phone.name} did not stop within {_BOOT_TIMEOUT_SECONDS} s; see docker logs "
-                f"{phone.container}"
-            )
-        self._wait(docker, phone)
-
     def replace(self, name: str, kind: PhoneKind | None = None) -> None:
         """Replaces a phone by a blank one at the same address. `kind` defaults to the old kind."""
         docker, phone = self.existing(name)
@@ -237,9 +204,9 @@ class Lifecycle:
         machine_images.ensure_phone(docker, self.log)
         docker.run("rm", "--force", "--volumes", phone.container)
         docker.run("volume", "rm", "--force", phone.volume)
-        self._require_ports(docker, [phone])
+        self.require_ports(docker, [phone])
         self._create(docker, [phone], {phone.name: kind}, preflight.capabilities(docker))
-        self._wait(docker, phone)
+        self.await_boot(docker, phone)
 
     @property
     def folder(self) -> Path:
@@ -296,9 +263,10 @@ class Lifecycle:
                 older = f"{phone.name} uses an older image ({found.image})"
                 self.log(Notice(f"{older}; `{renew}` replaces the phone"))
 
-    def _require_ports(
+    def require_ports(
         self, docker: DockerCli, phones: Iterable[SimulatedPhone], *more: int
     ) -> None:
+        """Raises LabError if a port of these phones, or one of `more`, is taken."""
         needed = [port for phone in phones for port in phone.ports]
         ports.require_free(docker, self.lab.loopback, [*needed, *more])
 
@@ -385,7 +353,8 @@ class Lifecycle:
         address, gateway = map(self.lab.behind_new_router, (phone.address, self.lab.gateway))
         _succeeds(docker, phone, f"test -s {_LEASE} && echo {address}/24 {gateway} >{_LEASE}")
 
-    def _wait(self, docker: DockerCli, phone: SimulatedPhone) -> None:
+    def await_boot(self, docker: DockerCli, phone: SimulatedPhone) -> None:
+        """Waits until a phone that was switched on is usable. Raises LabError with its log."""
         began = time.monotonic()
         found = docker.of_lab(self.lab.name).get(phone.container)
         if is_moved := self.new_router_mark.exists():
@@ -399,13 +368,13 @@ class Lifecycle:
             is_up = _succeeds(docker, phone, "ss -Hltn sport = :22 | grep -q .")
             missed = "did not start SSH"
         else:
-            is_up = ssh.answers(self.lab.loopback, phone.ssh_port, _BOOT_TIMEOUT_SECONDS)
+            is_up = ssh.answers(self.lab.loopback, phone.ssh_port, BOOT_TIMEOUT_SECONDS)
             missed = f"did not answer on SSH ({self.lab.loopback}:{phone.ssh_port})"
         if not is_up:
             # A test removes the phone before anybody can read its log, so quote the log.
             log = docker.try_run("logs", "--timestamps", "--tail=15", phone.container)
             raise LabError(
-                f"{phone.name} {missed} within {_BOOT_TIMEOUT_SECONDS} s; its log ends with:\n"
+                f"{phone.name} {missed} within {BOOT_TIMEOUT_SECONDS} s; its log ends with:\n"
                 f"{log.out}{log.error}"
             )
         self.log(f"{phone.name} answers after {time.monotonic() - began:.1f} s")
@@ -454,11 +423,7 @@ def _present_kinds(
 
 def _succeeds(docker: DockerCli, phone: SimulatedPhone, command: str) -> bool:
     ask = ("exec", phone.container, "sh", "-c", command)
-    return wait_until(lambda: docker.try_run(*ask).ok, _BOOT_TIMEOUT_SECONDS, every=0.5)
-
-
-def _started(docker: DockerCli, phone: SimulatedPhone) -> str:
-    return docker.run("inspect", "--format={{.State.StartedAt}}", phone.container)
+    return wait_until(lambda: docker.try_run(*ask).ok, BOOT_TIMEOUT_SECONDS, every=0.5)
 
 
 def _runs(container: Container | None) -> bool:

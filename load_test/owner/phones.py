@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from cloudlet.simulator import commands as simulator
+from cloudlet.simulator import power
 from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.faults import Faults
@@ -123,7 +124,7 @@ class Phones:
         if held := self.held.pop(machine, None):
             held.undo.close()
             if waits:
-                self._lifecycle.start(machine)
+                power.start(self._lifecycle, machine)
 
     def replace(self, machines: Iterable[str]) -> None:
         with ThreadPoolExecutor() as pool:

@@ -6,7 +6,7 @@ from click.core import ParameterSource
 
 from cloudlet.cli import completers, options, prepare
 from cloudlet.cli.root import Section, command
-from cloudlet.simulator import commands, configuration, field, images, kinds, status
+from cloudlet.simulator import commands, configuration, field, images, kinds, power, status
 from cloudlet.simulator.commands import locked, log
 from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.topology import PHONES, SimulatedLab
@@ -101,15 +101,36 @@ def build_images() -> None:
         print(f"{reference:{max(map(len, tags))}}  {tag}")
 
 
-def _power(phone: str) -> None:
+@run.command()
+@_phone
+def stop(phone: str) -> None:
+    """Switch a phone off."""
     with locked(_lab()) as lifecycle:
-        getattr(lifecycle, str(click.get_current_context().info_name))(phone)
+        power.stop(lifecycle, phone)
 
 
-run.command("stop", help="Switch a phone off.")(_phone(_power))
-run.command("kill", help="Cut a phone's power.")(_phone(_power))
-run.command("start", help="Switch a phone on.")(_phone(_power))
-run.command("reboot", help="Reboot a phone.")(_phone(_power))
+@run.command()
+@_phone
+def kill(phone: str) -> None:
+    """Cut a phone's power."""
+    with locked(_lab()) as lifecycle:
+        power.kill(lifecycle, phone)
+
+
+@run.command()
+@_phone
+def start(phone: str) -> None:
+    """Switch a phone on."""
+    with locked(_lab()) as lifecycle:
+        power.start(lifecycle, phone)
+
+
+@run.command()
+@_phone
+def reboot(phone: str) -> None:
+    """Reboot a phone."""
+    with locked(_lab()) as lifecycle:
+        power.reboot(lifecycle, phone)
 
 
 @run.command()

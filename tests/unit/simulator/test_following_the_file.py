@@ -8,7 +8,7 @@ import yaml
 from cloudlet import cli
 from cloudlet.cli import prepare
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.simulator import commands, lifecycle, ports, registry
+from cloudlet.simulator import commands, lifecycle, ports, power, registry
 from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.topology import SimulatedLab
@@ -110,7 +110,7 @@ def test_off_and_on_switch_only_a_simulated_phone(
     file, done = write(tmp_path, {"pixel": entry(5, SimulatedLab(name="dev"))}), []
     monkeypatch.setenv("CLOUDLET_LAB", "dev")
     monkeypatch.setattr(prepare, "stack", lambda it, **_: PulumiStack(name=it, config_file=file))
-    monkeypatch.setattr(lifecycle.Lifecycle, "stop", lambda _, it: done.append(f"stop {it}"))
-    monkeypatch.setattr(lifecycle.Lifecycle, "start", lambda _, it: done.append(f"start {it}"))
+    monkeypatch.setattr(power, "stop", lambda _, it: done.append(f"stop {it}"))
+    monkeypatch.setattr(power, "start", lambda _, it: done.append(f"start {it}"))
     assert (cli.main(words.split()), done) == (0 if switched else 1, switched)
     assert said in "".join(capsys.readouterr())

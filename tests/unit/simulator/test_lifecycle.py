@@ -15,6 +15,7 @@ from cloudlet.simulator import (
     lifecycle,
     machine_images,
     newer_docker,
+    power,
     registry,
     ssh,
     usb,
@@ -398,7 +399,7 @@ def test_replace_removes_machine_and_disk_and_makes_both_anew(tmp_path: Path) ->
 
 def test_a_reboot_is_done_on_the_phone_itself(tmp_path: Path) -> None:
     host = Host(running(2), {LAB.network: LAB.subnet})
-    lab(host, tmp_path).reboot("phone-2")
+    power.reboot(lab(host, tmp_path), "phone-2")
     assert host.changes == [["exec", LAB.phone(2).container, "reboot"]]
     assert host.boots == 2
 
@@ -406,20 +407,20 @@ def test_a_reboot_is_done_on_the_phone_itself(tmp_path: Path) -> None:
 def test_a_phone_that_is_off_can_not_be_rebooted(tmp_path: Path) -> None:
     containers = running(2) | {LAB.phone(2).container: (False, machine_images.phone_tag())}
     with pytest.raises(LabError, match=r"phone-2 is off: .* start phone-2"):
-        lab(Host(containers, {LAB.network: LAB.subnet}), tmp_path).reboot("phone-2")
+        power.reboot(lab(Host(containers, {LAB.network: LAB.subnet}), tmp_path), "phone-2")
 
 
 def test_a_phone_that_the_lab_does_not_have_can_not_be_stopped(tmp_path: Path) -> None:
     host = Host(running(2), {LAB.network: LAB.subnet})
     with pytest.raises(LabError, match="lab unit has no phone-3"):
-        lab(host, tmp_path).stop("phone-3")
+        power.stop(lab(host, tmp_path), "phone-3")
 
 
 def test_a_phone_that_does_not_boot_shows_the_end_of_its_log(tmp_path, monkeypatch) -> None:
     monkeypatch.setattr(ssh, "answers", lambda *_: False)
     host = Host({LAB.phone(1).container: (True, "image")}, {})
     with pytest.raises(LabError, match="its log ends with:\ninit: no space left"):
-        lab(host, tmp_path).start("phone-1")
+        power.start(lab(host, tmp_path), "phone-1")
 
 
 def firewall_commands(host: Host) -> list[list[str]]:
@@ -459,7 +460,7 @@ def test_a_phone_starts_behind_the_new_router_although_its_old_port_is_dead(tmp_
     made = lab(host, tmp_path)
     made.folder.mkdir(parents=True, exist_ok=True)
     made.new_router_mark.touch()
-    made.start("phone-1")
+    power.start(made, "phone-1")
     assert LAB.behind_new_router(LAB.phones(1)[0].address) in host.changes[0][-1]
 
 
