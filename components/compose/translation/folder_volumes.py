@@ -3,7 +3,7 @@
 import gzip
 import posixpath
 import stat
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache, partial
@@ -16,6 +16,7 @@ from components.compose.data_folders import (
     DataFolder,
     FolderRole,
     KnownFolder,
+    MirroredFile,
     key_of,
 )
 from components.compose.files import LARGEST
@@ -59,6 +60,16 @@ def _is_private(entry: DiskEntry) -> bool:
     return not entry.sent_mode & stat.S_IROTH
 
 
+def _mark_of_archive(key: str, archive: bytes) -> str:
+    """Returns the mark of a mirror that a filler unpacks."""
+    return mark_of(key, gzip.decompress(archive))
+
+
+def _mark_of_listing(key: str, files: Mapping[str, MirroredFile]) -> str:
+    """Returns the mark of a mirror that is too large for a filler."""
+    return mark_of(key, mirrored.fingerprint(files))
+
+
 def mounts_by_target(service: Keys) -> Keys:
     """Returns the service's mounts, keyed by target path."""
     return {text(it.entries(), "target"): it for it in items(service, "volumes") if it.is_mapping}
@@ -74,6 +85,7 @@ class FolderVolumes:
         self._roles: dict[str, FolderRole | None] = {}
         self._imported: set[str] = set()
         self._releasable: set[str] = set()
+        self._archives: dict[tuple[tuple[str, DiskEntry], ...], bytes] = {}
         self._targets = {id(each): set(mounts_by_target(each)) for each in draft.services.values()}
         for use in (use for each in uses.values() for use in each):
             self._targets[id(use.service)].add(use.target)
@@ -203,54 +215,79 @@ class FolderVolumes:
     def _folder(self, path: str, top: DiskEntry | None) -> None:
         """Mounts the folder by its role. ``top`` is ``None`` if this computer lacks the folder."""
         hidden = self._done | self._covered(path)
-        # An import's services are the same with and without its folder, so it counts as missing.
-        entry = None if path in self._imported else top
-        files = dict(content(self._disk, path, hidden)) if entry else {}
-        if not files and any(_is_in(imported, path) for imported in self._imported):
-            # A computer without the inner folder lacks this one, too.
-            entry = None
+        sent_top, local_files = self._content_to_send(path, top, hidden)
         uses = [*self._uses[path], *self._through_parents(path)]
-        if self._release(path, entry, files, uses):
+        if self._release(path, sent_top, local_files, uses):
             return
+
         points = self._mount_points(uses)
         has_mark = bool(self._facts[path].known.mark)
-        is_absent_mirror = not files and has_mark and self._roles[path] is FolderRole.MIRROR
+        is_absent_mirror = not local_files and has_mark and self._roles[path] is FolderRole.MIRROR
         if is_absent_mirror:
             volume = f"{self._draft.stack}_{key_of(path)}"
             uses[0].place.warn(differences.of_absent_mirror(path, volume, self._disk))
-        else:
-            files = points | files
+        # Mount points alone would replace the files that the absent mirror has on the phone.
+        entries = {} if is_absent_mirror else points | local_files
         is_missing = top is None and not is_absent_mirror and path not in self._imported
-        self._warn_of_differences(path, files, uses, is_missing=is_missing)
-        if files and entry and entry.sent_mode != entry.usual_mode:
-            files["."] = entry
-        if entry and bytecode.among(files) and not self._is_deployed(path, entry, files, uses):
-            files = bytecode.without(files)
+        self._warn_of_differences(path, entries, uses, is_missing=is_missing)
+
+        files = self._as_mirrored(path, sent_top, entries, uses) if sent_top else entries
         self._note_private(files.values())
         is_owned = False
         if not files and not has_mark:
-            is_owned = self._own(path, entry, uses)
+            is_owned = self._own(path, sent_top, uses)
 
         def everything() -> dict[str, DiskEntry]:
             # The phones may know a planned import as a mirror, which then needs its files.
-            inside = files if entry else points | dict(content(self._disk, path, hidden))
+            inside = files if sent_top else points | dict(content(self._disk, path, hidden))
             return inside | ({".": top} if top else {})
 
         self._volume(path, key_of(path), uses, files, everything, is_owned=is_owned)
 
+    def _content_to_send(
+        self, path: str, top: DiskEntry | None, hidden: set[str]
+    ) -> tuple[DiskEntry | None, dict[str, DiskEntry]]:
+        """Returns the folder's own entry and its files, or neither if it counts as missing."""
+        # An import's services are the same with and without its folder.
+        if top is None or path in self._imported:
+            return None, {}
+        files = dict(content(self._disk, path, hidden))
+        if not files and any(_is_in(imported, path) for imported in self._imported):
+            # A computer without the inner folder lacks this one, too.
+            return None, {}
+        return top, files
+
+    def _as_mirrored(
+        self, path: str, top: DiskEntry, entries: dict[str, DiskEntry], uses: list[PathUse]
+    ) -> dict[str, DiskEntry]:
+        """Adds the folder itself if its mode is unusual, and drops bytecode unless the mirror is
+        deployed with exactly that bytecode."""
+        files = dict(entries)
+        if files and top.sent_mode != top.usual_mode:
+            files["."] = top
+        if bytecode.among(files) and not self._is_deployed(path, top, files, uses):
+            return bytecode.without(files)
+        return files
+
     def _is_deployed(
         self, path: str, top: DiskEntry, files: dict[str, DiskEntry], uses: list[PathUse]
     ) -> bool:
-        """Returns whether the deployed mirror has the mark that :meth:`_volume` gives ``files``."""
+        """Returns whether the mirror is deployed with exactly these ``files``."""
         key, facts = key_of(path), self._facts[path]
         if not facts.known.mark:
             return False
         if facts.fits:
-            return facts.known.mark == mark_of(key, gzip.decompress(pack(self._disk, files)))
+            return facts.known.mark == _mark_of_archive(key, self._pack(files))
         folder = self._describe(path, key, uses, is_file=False)
         users = [use.service for use in uses]
         listed = mirrored.describe(self._disk, folder, lambda: {**files, ".": top}, owner(users))
-        return facts.known.mark == mark_of(key, mirrored.fingerprint(listed))
+        return facts.known.mark == _mark_of_listing(key, listed)
+
+    def _pack(self, files: dict[str, DiskEntry]) -> bytes:
+        entries = tuple(files.items())
+        if entries not in self._archives:
+            self._archives[entries] = pack(self._disk, files)
+        return self._archives[entries]
 
     def _release(
         self, path: str, top: DiskEntry | None, files: dict[str, DiskEntry], uses: list[PathUse]
@@ -373,7 +410,7 @@ class FolderVolumes:
             folder = replace(folder, list_files=cache(lister))
         if folder.role is FolderRole.MIRROR and folder.list_files and not facts.fits:
             # A large mirror has no filler: only `up` sends its files.
-            folder = replace(folder, mark=mark_of(key, mirrored.fingerprint(folder.list_files())))
+            folder = replace(folder, mark=_mark_of_listing(key, folder.list_files()))
         elif files:
             folder = self._with_filler(folder, key, uses, files, everything)
         if folder.mark:
@@ -428,10 +465,10 @@ class FolderVolumes:
         everything: Callable[[], dict[str, DiskEntry]],
     ) -> DataFolder:
         """Adds the service that unpacks ``files`` into the folder's volume."""
-        archive = pack(self._disk, files)
+        archive = self._pack(files)
         # Any other filler brings only mount points.
         is_mirrored = folder.list_files and not folder.source
         end = mirrored.keep_roots(self._draft, folder, everything() if is_mirrored else {})
         users, place = [use.service for use in uses], uses[0].place
         add_filler(self._draft, key, archive, users, place, is_written=folder.is_written, end=end)
-        return replace(folder, mark=mark_of(key, gzip.decompress(archive)), has_filler=True)
+        return replace(folder, mark=_mark_of_archive(key, archive), has_filler=True)
