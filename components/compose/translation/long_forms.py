@@ -25,38 +25,48 @@ def long_service(node: YamlNode, folder: str) -> YamlNode:
         if each.value is not None or key in ("command", "entrypoint")
     }
     _pairs(keys, "environment", "labels", "sysctls")
-    for key, each in keys.items():
-        match key:
-            case "depends_on" | "networks" if each.is_list:
-                keys[key] = node_like(
-                    each, {item.text(): node_like(item, None) for item in each.items()}
-                )
-            case "dns" | "dns_search" | "tmpfs":
-                keys[key] = node_like(each, [item for item in items(keys, key) if item.value != ""])
-            case "env_file" | "label_file":
-                files = [_with_path(item, "path", folder) for item in items(keys, key)]
-                keys[key] = node_like(each, files)
-            case "volumes":
-                keys[key] = node_like(each, [_mount(item, folder) for item in each.items()])
-            case "extra_hosts" if each.is_mapping:
-                hosts = each.entries()
-                lines = [
-                    node_like(item, f"{host}={item.text()}")
-                    for host in hosts
-                    for item in items(hosts, host)
-                ]
-                keys[key] = node_like(each, lines)
-            case "build":
-                build = _with_path(each, "context", folder).entries()
-                if folder != ".":
-                    build.setdefault("context", node_like(each, folder))
-                _pairs(build, "args")
-                keys[key] = node_like(each, build)
-            case "deploy":
-                keys[key] = long_object(each, folder)
-            case _:
-                pass
-    return node_like(node, keys)
+    return node_like(node, {key: _long_value(keys, key, folder) for key in keys})
+
+
+def _long_value(service: Keys, key: str, folder: str) -> YamlNode:
+    node = service[key]
+    match key:
+        case "depends_on" | "networks" if node.is_list:
+            return node_like(node, {name.text(): node_like(name, None) for name in node.items()})
+        case "dns" | "dns_search" | "tmpfs":
+            return node_like(node, [item for item in items(service, key) if item.value != ""])
+        case "env_file" | "label_file":
+            files = [_with_path(file, "path", folder) for file in items(service, key)]
+            return node_like(node, files)
+        case "volumes":
+            return node_like(node, [_mount(mount, folder) for mount in node.items()])
+        case "extra_hosts" if node.is_mapping:
+            return _host_lines(node)
+        case "build":
+            return _long_build(node, folder)
+        case "deploy":
+            return long_object(node, folder)
+        case _:
+            return node
+
+
+def _host_lines(node: YamlNode) -> YamlNode:
+    """Turns a mapping of hosts into a list with ``host=address`` for each of their addresses."""
+    hosts = node.entries()
+    lines = [
+        node_like(address, f"{host}={address.text()}")
+        for host in hosts
+        for address in items(hosts, host)
+    ]
+    return node_like(node, lines)
+
+
+def _long_build(node: YamlNode, folder: str) -> YamlNode:
+    build = _with_path(node, "context", folder).entries()
+    if folder != ".":
+        build.setdefault("context", node_like(node, folder))
+    _pairs(build, "args")
+    return node_like(node, build)
 
 
 def long_object(node: YamlNode, folder: str) -> YamlNode:

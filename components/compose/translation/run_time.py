@@ -37,27 +37,50 @@ def as_at_run_time(spec: StackSpec, draft: Draft) -> StackSpec:
         if is_on_host(service, spec):
             _check_closed_ports(key, texts[key], draft)
         services[key] = _with_container_names(service, texts.values(), draft)
-    changed: dict[str, Service] = {}
+
+    adapted = dict(spec.services)
     for key, service in services.items():
-        check = _never_unhealthy(service.healthcheck or IMAGE_CHECK)
-        if is_on(service.labels, RESTART_UNHEALTHY_LABEL):
-            checked = service
-        elif key in awaited or service.healthcheck is None:
-            checked = with_defaults(service, healthcheck=check)
-        elif _needs_name_early(service, services.values(), texts, draft):
-            # Docker reads only the first word; `services/health_checks.py` runs the rest.
-            checked = replace(service, healthcheck=replace(check, test=("NONE", *check.test)))
-        else:
-            checked = replace(service, healthcheck=check)
+        is_awaited = key in awaited
+        checked = _with_compose_check(
+            service, services.values(), texts, draft, is_awaited=is_awaited
+        )
         if service.healthcheck:
             checked = replace(checked, written_start_period=service.healthcheck.start_period or 0)
-        is_server = bool(service.ports or service.healthcheck) or _has_several(service)
-        may_end = key in draft.without_restart - awaited and not is_server
-        changed[key] = replace(checked, as_compose=True, may_end=may_end)
-        if key in draft.without_restart & awaited:
-            once = replace(service.restart, condition="none")
-            changed[key] = with_defaults(changed[key], restart=once)
-    return replace(spec, services={**spec.services, **changed})
+        lacks_restart = key in draft.without_restart
+        may_end = lacks_restart and not is_awaited and not _is_server(service)
+        adapted[key] = replace(checked, as_compose=True, may_end=may_end)
+        if lacks_restart and is_awaited:
+            adapted[key] = _run_once(adapted[key])
+    return replace(spec, services=adapted)
+
+
+def _with_compose_check(
+    service: Service,
+    stack: Iterable[Service],
+    texts: dict[str, str],
+    draft: Draft,
+    *,
+    is_awaited: bool,
+) -> Service:
+    """Returns the service with a health check that does not kill it, unless its label asks for
+    that. ``is_awaited`` says that another service waits for this one to complete."""
+    if is_on(service.labels, RESTART_UNHEALTHY_LABEL):
+        return service
+    check = _never_unhealthy(service.healthcheck or IMAGE_CHECK)
+    if is_awaited or service.healthcheck is None:
+        return with_defaults(service, healthcheck=check)
+    if _needs_name_early(service, stack, texts, draft):
+        # Docker reads only the first word; `services/health_checks.py` runs the rest.
+        return replace(service, healthcheck=replace(check, test=("NONE", *check.test)))
+    return replace(service, healthcheck=check)
+
+
+def _is_server(service: Service) -> bool:
+    return bool(service.ports or service.healthcheck) or _has_several(service)
+
+
+def _run_once(service: Service) -> Service:
+    return with_defaults(service, restart=replace(service.restart, condition="none"))
 
 
 def settings_of(service: Service, spec: StackSpec) -> str:
