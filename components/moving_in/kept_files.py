@@ -58,7 +58,7 @@ def versions(files: Mapping[str, MirroredFile]) -> dict[str, list[str]]:
 def of_missing(comparison: Comparison, had: Versions) -> dict[str, KeptBecause]:
     """Returns which of the files that the folder lacks may not be removed unasked."""
     sizes = {it: comparison.present[it].size for it in comparison.dropped()}
-    foreign, many = absent_files.to_keep(sizes, comparison.written, comparison.wanted, had)
+    foreign, many = absent_files.to_keep(sizes, comparison.old_list, comparison.wanted, had)
     return dict.fromkeys(foreign, KeptBecause.ABSENT) | dict.fromkeys(many, KeptBecause.MANY)
 
 
@@ -82,7 +82,7 @@ def of_read_only_databases(comparison: Comparison, had: Versions) -> Kept:
     file differs, a service has written rows into it before its mount got ``:ro``."""
     kept: dict[str, KeptBecause] = {}
     for path, file in comparison.wanted.items():
-        if not file.content.is_sqlite or comparison.written.get(path) != {file.checksum}:
+        if not file.content.is_sqlite or comparison.old_list.get(path) != {file.checksum}:
             continue
         # A filler lists an edited database without replacing it, so only the receipt shows that.
         is_edited = any(checksum != file.checksum for checksum in had.get(path, ()))

@@ -70,13 +70,13 @@ class MirrorTransfer:
         self._present = dict(self._listing.tree)
         own = {LIST: it} if (it := self._present.get(LIST)) and it.is_file else {}
         arriving = on_phone.get(session, self._listing.folder, own, lambda _: ()) if own else ()
-        written = parse_list(b"".join(piece for *_, content in arriving for piece in content))
-        self._list = dump_list(written) if own else None
+        old_list = parse_list(b"".join(piece for *_, content in arriving for piece in content))
+        self._list = dump_list(old_list) if own else None
         self.comparison = Comparison(
             wanted=files,
             present=self._listing.tree,
-            written=written,
-            is_written=folder.is_written,
+            old_list=old_list,
+            is_writable=folder.is_written,
             adopts=adopts,
             has_filler=folder.has_filler,
             resets_rights=resets_rights,
@@ -120,15 +120,15 @@ class MirrorTransfer:
                 f"{volume}: set {first_names(plan.set_aside)} aside for up to {set_aside.DAYS} "
                 f"days; `{back}` puts them back"
             )
-        unfinished = {it: {UNFINISHED, *plan.written[it]} for it in sent if it in plan.written}
-        self._write_list(dump_list(self.comparison.written, unfinished))
+        unfinished = {it: {UNFINISHED, *plan.new_list[it]} for it in sent if it in plan.new_list}
+        self._write_list(dump_list(self.comparison.old_list, unfinished))
         self._remove(plan.blocking)
         size = sum(it.size for it in sent.values())
         if sent:
             count = progress(size)
             self._put(sent, lambda path: _read(self._files[path].content, count))
         self._remove(plan.removed)
-        self._write_list(text := dump_list(plan.written))
+        self._write_list(text := dump_list(plan.new_list))
         for line in self._report(plan, size):
             echo(line)
         return fingerprint(self._files, hashlib.sha256(text).hexdigest())

@@ -23,7 +23,7 @@ _TYPES = {"file": stat.S_IFREG, "folder": stat.S_IFDIR, "link": stat.S_IFLNK}
 # No file has this checksum. In the list, it makes the next run look at the file again.
 UNFINISHED = "unfinished"
 # The checksums with which cloudlet has written each path: two during a transfer.
-Written = Mapping[str, set[str]]
+FileList = Mapping[str, set[str]]
 
 
 class Obstacle(StrEnum):
@@ -52,8 +52,8 @@ _Verdict = _Action | Obstacle
 @dataclass(frozen=True, kw_only=True)
 class MirrorPlan:
     """The paths to change. ``blocking`` must be removed first, because a file replaces a folder or
-    the reverse. ``kept`` has a reason for each path, and ``written`` is the new list.
-    ``spared`` would have changed, had the caller not forbidden it."""
+    the reverse. ``kept`` has a reason for each path. ``spared`` would have changed, had the caller
+    not forbidden it. ``new_list`` is the volume's list after the transfer."""
 
     sent: Sequence[str]
     removed: Sequence[str]
@@ -61,7 +61,7 @@ class MirrorPlan:
     set_aside: Sequence[str]
     kept: Mapping[str, Obstacle]
     spared: Collection[str]
-    written: Written
+    new_list: FileList
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -70,8 +70,10 @@ class Comparison:
 
     wanted: Mapping[str, MirroredFile]
     present: Tree
-    written: Written
-    is_written: bool
+    old_list: FileList
+    """What cloudlet has sent to the volume so far."""
+    is_writable: bool
+    """Whether a service mounts the volume without ``:ro``."""
     adopts: bool = False
     has_filler: bool = False
     resets_rights: bool = False
@@ -88,7 +90,7 @@ class Comparison:
         due = (
             path for path, it in self.present.items() if not it.is_folder and self.may_differ(path)
         )
-        return sorted({*due, *(self.dropped() if self.is_written else ())})
+        return sorted({*due, *(self.dropped() if self.is_writable else ())})
 
     def plan(
         self, actual: Mapping[str, FileContent], spared: Collection[str], forced: Collection[str]
@@ -104,27 +106,27 @@ class Comparison:
             return False
         if file.kind == "folder":
             return not (old and old.is_folder)
-        if self.adopts or self.written.get(path) != {file.checksum} or (old and old.is_folder):
+        if self.adopts or self.old_list.get(path) != {file.checksum} or (old and old.is_folder):
             return True
         # A filler lists a new database without having replaced the old one.
-        if self.has_filler and file.content.is_sqlite and not self.is_written:
+        if self.has_filler and file.content.is_sqlite and not self.is_writable:
             return True
         # A service may remove a file of which the folder has no newer version.
-        return self.has_other_rights(path) if old else not self.is_written
+        return self.has_other_rights(path) if old else not self.is_writable
 
     def has_other_rights(self, path: str) -> bool:
         file, old = self.wanted[path], self.present[path]
         if file.kind != "file":
             return file.kind == "folder"
-        if self.is_written and not self.resets_rights:
+        if self.is_writable and not self.resets_rights:
             return bool(file.mode & ~old.mode & stat.S_IXUSR)
         return (file.mode, file.owner) != (old.permissions, old.owner)
 
     def _is_dropped(self, path: str) -> bool:
         if path in self.wanted and self.wanted[path].kind != "folder":
             return False
-        takes_all = self.adopts and not self.is_written and not path.startswith(".cloudlet-")
-        return takes_all or path in self.written
+        takes_all = self.adopts and not self.is_writable and not path.startswith(".cloudlet-")
+        return takes_all or path in self.old_list
 
 
 class _Planner:
@@ -160,7 +162,7 @@ class _Planner:
             set_aside=[path for path in changed if path in self._actual or path in self._dropped],
             kept={path: why for path, why in verdicts.items() if isinstance(why, Obstacle)},
             spared=set(paths_to(_Action.SPARE)),
-            written=self._new_list(verdicts),
+            new_list=self._new_list(verdicts),
         )
 
     def _verdict(self, path: str) -> _Verdict:
@@ -169,7 +171,7 @@ class _Planner:
         if path in self._outdated:
             return self._verdict_on_outdated(path)
         # In a writable volume, a service may be about to write into an empty folder.
-        if not self._comparison.is_written and self._is_emptied_folder(path):
+        if not self._comparison.is_writable and self._is_emptied_folder(path):
             return _Action.REMOVE
         return _Action.NOTHING
 
@@ -214,9 +216,9 @@ class _Planner:
         """Returns whether only the volume's file has changed, as when a service wrote it before its
         mount became read-only. Its other rights are then no reason to replace it."""
         comparison, file = self._comparison, self._wanted[path]
-        if comparison.is_written or comparison.adopts or file.content.is_sqlite:
+        if comparison.is_writable or comparison.adopts or file.content.is_sqlite:
             return False
-        return path in self._actual and comparison.written.get(path) == {file.checksum}
+        return path in self._actual and comparison.old_list.get(path) == {file.checksum}
 
     def _has_same_content(self, path: str) -> bool:
         return path in self._actual and self._actual[path].checksum == self._wanted[path].checksum
@@ -224,11 +226,11 @@ class _Planner:
     def _may_discard(self, path: str) -> bool:
         """Returns whether the volume's file may go. What a service has written may not."""
         comparison, content = self._comparison, self._actual.get(path)
-        if comparison.adopts or not comparison.is_written:
+        if comparison.adopts or not comparison.is_writable:
             return content is not None or path in self._dropped
         if path in self._forced:
             return True
-        return content is not None and content.checksum in comparison.written.get(path, ())
+        return content is not None and content.checksum in comparison.old_list.get(path, ())
 
     def _is_below_staying_file(self, path: str) -> bool:
         folder = posixpath.dirname(path)
@@ -253,7 +255,7 @@ class _Planner:
     @cached_property
     def _database_paths(self) -> set[str]:
         """The paths whose change would damage a database that a service may be writing."""
-        if not self._comparison.is_written:
+        if not self._comparison.is_writable:
             return set()
         sqlite = {path for path, content in self._actual.items() if content.is_sqlite}
         tree = {path: replace(entry_of(file), origin=path) for path, file in self._wanted.items()}
@@ -266,7 +268,7 @@ class _Planner:
     @cached_property
     def _has_database(self) -> bool:
         """Whether a service writes a database, whose rows may name any file, such as an upload."""
-        if not self._comparison.is_written:
+        if not self._comparison.is_writable:
             return False
         if self._database_paths:
             return True
@@ -275,8 +277,8 @@ class _Planner:
             for path, file in self._wanted.items()
         )
 
-    def _new_list(self, verdicts: Mapping[str, _Verdict]) -> Written:
-        old_list, new_list = self._comparison.written, dict[str, set[str]]()
+    def _new_list(self, verdicts: Mapping[str, _Verdict]) -> FileList:
+        old_list, new_list = self._comparison.old_list, dict[str, set[str]]()
         for path, verdict in verdicts.items():
             is_wanted_file = path in self._wanted and self._wanted[path].kind != "folder"
             if verdict is _Action.SPARE or (verdict is _Action.WAIT and is_wanted_file):

@@ -74,10 +74,10 @@ def _put_back(session: Session, volume: str, edit: MirrorEdit) -> Obstacles:
     transfer = MirrorTransfer(
         session, DataFolder(volume=volume, path=""), files, adopts=False, resets_rights=True
     )
-    written = transfer.comparison.written
-    others = written.keys() - edit["paths"]
+    old_list = transfer.comparison.old_list
+    others = old_list.keys() - edit["paths"]
     plan = transfer.plan(spared=others)
-    plan = replace(plan, written={**plan.written, **{it: written[it] for it in others}})
+    plan = replace(plan, new_list={**plan.new_list, **{it: old_list[it] for it in others}})
     transfer.run(plan, lambda _: None, lambda _: lambda _: None)
     return {path: why for path, why in transfer.obstacles(plan).items() if path not in others}
 

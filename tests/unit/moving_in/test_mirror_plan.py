@@ -31,9 +31,9 @@ def versions(words):
 
 
 def compare(folder, volume, listed, size=1, **more):
-    written = parse_list(dump_list(versions(listed)))
-    facts = {"wanted": files(folder), "present": tree(volume, size), "is_written": True}
-    return Comparison(written=written, **facts | more)
+    old_list = parse_list(dump_list(versions(listed)))
+    facts = {"wanted": files(folder), "present": tree(volume, size), "is_writable": True}
+    return Comparison(old_list=old_list, **facts | more)
 
 
 def planned(folder, volume, listed, spared=(), forced=(), **more):
@@ -42,7 +42,7 @@ def planned(folder, volume, listed, spared=(), forced=(), **more):
     return comparison.plan(actual, spared, forced)
 
 
-READ_ONLY, ADOPTS = {"is_written": False}, {"adopts": True}
+READ_ONLY, ADOPTS = {"is_writable": False}, {"adopts": True}
 REPLACED, REMOVED = {"sent": "a", "set_aside": "a"}, {"removed": "a", "set_aside": "a"}
 # The folder, the volume, what cloudlet has written there, more facts, and the plan.
 CASES = {
@@ -99,7 +99,7 @@ CASES = {
 def test_a_mirror_changes_only_its_own_files_and_sets_the_old_ones_aside(case):
     *sides, more, expected = CASES[case]
     plan = vars(planned(*sides, **more))
-    assert {key: " ".join(it) for key, it in plan.items() if it and key != "written"} == expected
+    assert {key: " ".join(it) for key, it in plan.items() if it and key != "new_list"} == expected
 
 
 @pytest.mark.parametrize(
@@ -117,16 +117,16 @@ def test_a_mirror_changes_only_its_own_files_and_sets_the_old_ones_aside(case):
 )
 def test_the_next_run_knows_what_is_still_to_do(case, listed):
     *sides, more, _ = CASES[case]
-    assert dump_list(planned(*sides, **more).written) == dump_list(versions(listed))
+    assert dump_list(planned(*sides, **more).new_list) == dump_list(versions(listed))
 
 
 @pytest.mark.parametrize(
-    ("mode", "is_written", "sent"),
+    ("mode", "is_writable", "sent"),
     [(0o600, False, ["a"]), (0o644, False, []), (0o600, True, []), (0o755, True, ["a"])],
 )
-def test_a_service_keeps_its_modes_unless_a_file_becomes_executable(mode, is_written, sent):
+def test_a_service_keeps_its_modes_unless_a_file_becomes_executable(mode, is_writable, sent):
     wanted = {"a": replace(files("a=1")["a"], mode=mode)}
-    assert planned("", "a=1", "a=1", wanted=wanted, is_written=is_written).sent == sent
+    assert planned("", "a=1", "a=1", wanted=wanted, is_writable=is_writable).sent == sent
 
 
 @pytest.mark.parametrize("had", ["", "a=older"])
