@@ -42,12 +42,19 @@ def _value(attr: Attr, prior: Any, config: Any, *, create: bool) -> Any:
     # The official plugin treats an empty block like a missing one, but not an empty list of
     # strings.
     absent = config is None or (config == [] and attr.block is not None)
-    if absent and attr.computed:
+    if not absent:
+        return _given_value(attr, prior, config, create=create)
+    if attr.computed:
         return UNKNOWN if create else prior
-    if absent and attr.default is not None:
-        config = attr.default
-    elif absent:
-        return prior if not create and is_zero(prior) and prior is not None else attr.empty()
+    if attr.default is not None:
+        return _given_value(attr, prior, attr.default, create=create)
+    if not create and prior is not None and is_zero(prior):
+        return prior
+    return attr.empty()
+
+
+def _given_value(attr: Attr, prior: Any, config: Any, *, create: bool) -> Any:
+    """Predicts an attribute that has a value, from the program or from its default."""
     if same_value(attr, prior, config) and prior is not None:
         return prior
     if attr.kind == "map" and has_unknown(config):
