@@ -105,16 +105,17 @@ def ensure_plugin(
     if own:
         _remove_broken_links(kept)
         _remove_incomplete(kept.parent)
-    launcher, stale = (kept, on_path) if own else (on_path, kept if _is_launcher(kept) else on_path)
-    if stale != launcher:
-        _remove(stale)
+        _remove(on_path)
+    launcher = kept if own else on_path
     if shutil.which(plugin.file, path=user_path(layout, given)) or _is_official(kept):
         _remove(launcher)
         return True
     if own and _adopt(plugin, home):
         return True
     if internet():
-        _remove(launcher)
+        _remove(on_path)
+        # Pulumi would take a stand-in for the installed plugin, even that of another project.
+        _remove(kept)
         if _install(layout, program, plugin, given):
             return True
         if own:

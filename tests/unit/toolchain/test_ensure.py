@@ -243,6 +243,17 @@ def test_a_home_of_the_users_own_is_not_written_to(machine: Machine) -> None:
     assert launchers.is_launcher(machine.layout.bin / COMMAND.file)
 
 
+def test_another_project_keeps_its_stand_ins_in_a_shell_with_its_variables(
+    machine: Machine,
+) -> None:
+    machine.ensure()
+    exported = machine.environment | {"PULUMI_HOME": str(machine.layout.pulumi_home)}
+    second = Layout(root=machine.layout.root.with_name("second"))
+    ensure.ensure(second, exported)
+    assert launchers.is_launcher(machine.stand_in())
+    assert launchers.is_launcher(second.bin / COMMAND.file)
+
+
 def test_pulumi_writes_no_log_of_each_command(machine: Machine) -> None:
     logs = machine.layout.pulumi_home / "logs"
     logs.mkdir(parents=True)
