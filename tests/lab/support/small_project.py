@@ -16,6 +16,8 @@ if command := os.environ.get("MEANWHILE"):
     assert not os.system(command)
 pulumi.export("kept", pulumi.Output.secret("in the state"))
 """
+# Without this setting, commands take the project for one with its own program.
+LAB = "config:\n  cloudlet:ssh: {user: cloudlet}\n"
 UP = "cloudlet pulumi up --yes --skip-preview --stack school"
 
 
@@ -40,7 +42,7 @@ def shell(folder, lines, **variables):
 class SmallProject:
     """Has the lab school, whose passphrase is `old`."""
 
-    def __init__(self, folder, lab="config:\n  cloudlet:routing: host\n"):
+    def __init__(self, folder, lab=LAB):
         self.folder, self.file = folder, folder / "Pulumi.school.yaml"
         released.lend_pulumi(folder)
         self.file.write_text(lab)

@@ -1,35 +1,28 @@
 """Commands that make the real Pulumi rewrite a lab's file. They need no phone."""
 
 import os
-import shutil
 import subprocess
 import sys
 
 import pytest
 
-from cloudlet.shipped_files import TEMPLATE
-from tests.lab.support import released
 from tests.lab.support.harness import ROOT
 from tests.lab.support.small_project import UP, SmallProject
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.ci
 ODD = ("TAG: 1.10", "UMASK: 022", "DAY: 2026-01-02", "BIG: 1e3", "FLAG: True")
 LAB = f"""\
 # Jürgen's lab
 config:
+  cloudlet:ssh: {{user: cloudlet}}
   cloudlet:stacks:
     app: {{file: app.yml, variables: &both {{{", ".join(ODD)}}}}}
     other: {{file: app.yml, variables: {{<<: *both, MORE: "1.0"}}}}
 """
-PROGRAM = "import pulumi\npulumi.export('kept', pulumi.Output.secret('in the state'))\n"
 
 
 def test_secrets_and_the_passphrase_change_and_no_other_value_does(tmp_path):
-    file = tmp_path / "Pulumi.school.yaml"
-    file.write_text(LAB)
-    shutil.copy(TEMPLATE / "Pulumi.yaml", tmp_path)
-    (tmp_path / "__main__.py").write_text(PROGRAM)
-    released.lend_pulumi(tmp_path)
+    file = SmallProject(tmp_path, LAB).file
 
     def cloudlet(words, passphrase, given=b"", status=0):
         own = {"PYTHONPATH": str(ROOT), "PULUMI_CONFIG_PASSPHRASE": passphrase}
