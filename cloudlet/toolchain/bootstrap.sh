@@ -232,9 +232,10 @@ may_have_engine() {
 	[ -n "${DOCKER_HOST-}" ] || [ -S /var/run/docker.sock ] || docker version >/dev/null 2>&1
 }
 
-# Only simulated phones use the simulator's SSH key.
+# As is_simulated in components/project/selection.py, which decides later if this misses an address.
 uses_simulated_phones() {
-	[ "${STACK:-dev}" = dev ] && grep -qs '^[^#]*\.cloudlet/labs/dev/' "${PULUMI_OPTION_CONFIG_FILE:-Pulumi.dev.yaml}"
+	local simulated_address="^[^#]*address[\"' ]*:[\"' ]*10\.21[34]\.1\."
+	[ "${STACK:-dev}" = dev ] && grep -qs "$simulated_address" "${PULUMI_OPTION_CONFIG_FILE:-Pulumi.dev.yaml}"
 }
 
 cannot_run_docker() {

@@ -207,15 +207,26 @@ def test_a_container_without_privileges_installs_nothing_for_simulated_phones(
 
 
 @pytest.mark.parametrize(
-    ("key", "needs_docker"),
-    [(".cloudlet/labs/dev/key", True), ("~/.ssh/key # was .cloudlet/labs/dev/key", False)],
+    ("phone", "key", "needs_docker"),
+    [
+        ("{address: 10.213.1.11}", ".cloudlet/labs/dev/key", True),
+        ("{address: 10.213.1.11}", "~/.ssh/key", True),
+        ('{"address": "10.214.1.11"}', "~/.ssh/key", True),
+        ("{address: 192.168.1.11}", ".cloudlet/labs/dev/key", False),
+        ("{address: 10.213.10.11} # was address: 10.213.1.11", "~/.ssh/key", False),
+    ],
 )
 def test_without_ssh_a_lab_named_dev_needs_docker_only_if_it_is_simulated(
-    bootstrap, tmp_path, key, needs_docker
+    bootstrap, tmp_path, phone, key, needs_docker
 ):
     bootstrap("packages")
     script = tmp_path / "cloudlet/toolchain/bootstrap.sh"
     script.write_text(script.read_text().replace("command -v ssh", "false"))
     (tmp_path / ".venv/bin/python").write_text('#!/bin/sh\necho "$*"\n')
-    (tmp_path / "Pulumi.dev.yaml").write_text(f"    privateKeyFile: {key}\n")
+    (tmp_path / "Pulumi.dev.yaml").write_text(
+        "config:\n"
+        "  cloudlet:engine: {registryMirror: 'http://10.213.1.2:5000'}\n"
+        f"  cloudlet:ssh: {{privateKeyFile: {key}}}\n"
+        f"  cloudlet:phones:\n    phone-1: {phone}\n"
+    )
     assert ("lab check" in bootstrap("up")) == needs_docker
