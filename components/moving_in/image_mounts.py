@@ -4,7 +4,7 @@ Only a new or edited service gets one, because it starts anyway. So an upgrade r
 and an unchanged `up` queries only a registry that has not answered yet.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
@@ -14,7 +14,7 @@ from components.compose import Service, StackSpec, image_volumes
 from components.compose.model import ImageVolumes
 from components.compose.report import one_line
 from components.compose.translation.filler import mark_of
-from components.images import build_context, dockerfile, image_lock
+from components.images import build_context, dockerfile_volumes, image_lock, legacy_volumes
 from components.remote.parallel import REGISTRY_LIMIT, map_all
 from components.services.fingerprints import content_name, spec_digest
 
@@ -25,6 +25,7 @@ _NONE = ImageVolumes(definition="none")
 # Recorded in place of the definition's hash, so that the next `up` asks again.
 _UNKNOWN = "unknown"
 Lookup = Callable[[str], list[str] | None]
+_DockerfileReader = Callable[[str, str, Mapping[str, str]], tuple[str, list[str]]]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -73,16 +74,19 @@ class ImageMounts:
         warn: Callable[[str], None],
         service: Service,
     ) -> ImageVolumes:
-        image, own = _origin(service, lock, folder)
-        contents = [spec.configs[it.source] for it in service.configs]
-        contents += [spec.secrets[it.source] for it in service.secrets]
-        now = ImageVolumes(
-            image=mark_of(service.name, " ".join([image, *own]).encode()),
-            definition=spec_digest(
-                replace(service, image=image), [*map(content_name, contents), *own]
-            ),
-        )
         last = self.last.services.get(f"{spec.name}_{service.name}")
+        image, own = _origin(service, lock, folder, dockerfile_volumes.volumes)
+        now = _hashes(spec, service, image, own)
+        same_images = {now.image}
+        legacy_origin = _origin(service, lock, folder, legacy_volumes.volumes)
+        if last and legacy_origin != (image, own):
+            # An older release may have misread this Dockerfile. The correction waits for an edit.
+            legacy = _hashes(spec, service, *legacy_origin)
+            same_images.add(legacy.image)
+            if last.image == legacy.image and last.definition in (legacy.definition, _UNKNOWN):
+                image, own = legacy_origin
+                now = legacy
+
         if last and last.definition in ("", now.definition):
             # A failed `up` may have moved the data, without recording the service's new mount.
             name = partial(image_volumes.volume_for, spec.name, service)
@@ -94,7 +98,7 @@ class ImageMounts:
             if declared is None:
                 now = replace(now, definition=_UNKNOWN)
             # The tag may have moved, while the service keeps its digest.
-            if last and (declared is None or last.image == now.image):
+            if last and (declared is None or last.image in same_images):
                 paths += last.paths
             elif declared is None and self.asks_registries:
                 # After `down`, or with a lost state, a phone may have data for these paths.
@@ -107,7 +111,19 @@ class ImageMounts:
         return replace(now, paths=tuple(image_volumes.uncovered(service, paths)))
 
 
-def _origin(service: Service, lock: image_lock.Lock, folder: Path) -> tuple[str, list[str]]:
+def _hashes(spec: StackSpec, service: Service, image: str, own: list[str]) -> ImageVolumes:
+    """Returns the service's record without paths. ``image`` and ``own`` are its :func:`_origin`."""
+    contents = [spec.configs[config.source] for config in service.configs]
+    contents += [spec.secrets[secret.source] for secret in service.secrets]
+    return ImageVolumes(
+        image=mark_of(service.name, " ".join([image, *own]).encode()),
+        definition=spec_digest(replace(service, image=image), [*map(content_name, contents), *own]),
+    )
+
+
+def _origin(
+    service: Service, lock: image_lock.Lock, folder: Path, read: _DockerfileReader
+) -> tuple[str, list[str]]:
     """Returns the image to look up, if any, and the paths that the service's Dockerfile adds."""
     if (build := service.build) is None:
         return image_lock.reference(lock, service.image), []
@@ -115,7 +131,5 @@ def _origin(service: Service, lock: image_lock.Lock, folder: Path) -> tuple[str,
     with suppress(OSError, RuntimeError, ValueError):
         file = folder / Path(build.context).expanduser() / build.dockerfile
         if file.is_file():
-            return dockerfile.volumes(
-                build_context.read_text(file, "replace"), build.target, build.args
-            )
+            return read(build_context.read_text(file, "replace"), build.target, build.args)
     return "", []

@@ -5,7 +5,8 @@ from dataclasses import replace
 import pytest
 from compose_app import ROLLOUT, ComposeApp
 
-from components.images import dockerfile
+from components.compose.model import ImageVolumes
+from components.images import dockerfile_volumes
 from components.moving_in import last_deployment
 from components.moving_in.image_mounts import ImageMounts
 
@@ -129,4 +130,49 @@ def test_only_the_built_stage_and_its_ancestors_count(target, expected):
         volume $HOME/c \\
             $UNKNOWN /e
     """
-    assert dockerfile.volumes(text, target, {"V": "17"}) == expected
+    assert dockerfile_volumes.volumes(text, target, {"V": "17"}) == expected
+
+
+@pytest.mark.parametrize(
+    ("lines", "paths"),
+    [
+        ("FROM db:1 AS a; ENV D=/a; FROM go; ENV D=/b; FROM a; VOLUME $D", ["/a"]),
+        ("ARG T=1; FROM go; ENV T=2; FROM db:$T", []),
+        ("ARG D=/a; FROM go; ARG D=/b; FROM db:1; ARG D; VOLUME $D", ["/a"]),
+        ('FROM db:1; ENV D="/a b" E=/c\\ d; VOLUME $D "$E"', ["/a b", "/c d"]),
+        ("FROM db:1; ARG D='/a b'; VOLUME [\"${D}/c\"]", ["/a b/c"]),
+        ("FROM db:1; ENV D /a b; VOLUME $D", ["/a b"]),
+        ('FROM db:1; ENV D=/a OPTIONS="-e D=/b"; VOLUME $D', ["/a"]),
+        ("FROM db:1; ENV D=/a; ENV D=/b E=$D; VOLUME $E", ["/a"]),
+        ("FROM db:1; ARG D=/a E=$D/b; VOLUME $E", ["/a/b"]),
+        ("FROM db:1; ENV D=/a; ARG D=/b; VOLUME $D", ["/b"]),
+    ],
+)
+def test_variables_have_the_scopes_and_quotes_of_buildkit(lines, paths):
+    assert dockerfile_volumes.volumes(lines.replace("; ", "\n"), "", {}) == ("db:1", paths)
+
+
+def test_a_path_keeps_its_volume_if_only_another_stage_sets_its_variable():
+    text = "FROM go\nENV D=/a\nFROM db:1\nVOLUME $D/b"
+    assert dockerfile_volumes.volumes(text, "", {}) == ("db:1", ["/a/b"])
+
+
+@pytest.mark.parametrize("definition", ["457d409507b76eac", "unknown"])
+def test_a_service_with_a_misread_path_is_not_restarted(app, definition):
+    deploy_with_misread_path(app, definition)
+    assert [targets(app.up([])) for _ in range(2)] == [["/my"]] * 2
+
+
+def test_an_edit_adds_the_right_path_and_keeps_the_misread_one(app):
+    deploy_with_misread_path(app, "457d409507b76eac")
+    for user in ("1", "1", "2"):
+        app.describe(build=".", user=user)
+        assert targets(app.up([])) == ["/my", "/my data"]
+
+
+def deploy_with_misread_path(app, definition):
+    """Gives the application the state that the release c323d354 wrote."""
+    app.describe(build=".")
+    app.write({"Dockerfile": b'FROM store:1\nENV D="/my data"\nVOLUME $D\n'})
+    stored = ImageVolumes(paths=("/my",), image="8cad0e92", definition=definition)
+    app.last = replace(app.last, services={"app_web": stored})
