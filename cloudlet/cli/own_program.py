@@ -46,8 +46,9 @@ def refuse_edit() -> None:
     name = _running_command()
     if name in INSTEAD:
         raise OperationError(
-            f"`{name}` edits a file that only deploy() reads, and your program does not call it. "
-            f"Instead, {INSTEAD[name]}, and run `pulumi up`"
+            f"`{name}` edits a file that only deploy() reads. If your program calls deploy(), "
+            "first write cloudlet:ssh into each Pulumi.<lab>.yaml. "
+            f"Otherwise, {INSTEAD[name]}, and run `pulumi up`"
         )
 
 

@@ -10,6 +10,7 @@ from recorder import run
 
 from cloudlet import Phone
 from cloudlet.cli import prepare
+from cloudlet.cli.own_program import refuse_edit
 from cloudlet.operations.errors import OperationError
 from cloudlet.simulator import configuration
 from cloudlet.simulator.topology import SimulatedLab
@@ -135,3 +136,15 @@ def test_a_project_from_pulumi_new_gets_its_first_lab_in_the_backend_of_labs(mon
 def test_an_own_program_that_has_run_gets_no_labs_file(deployed, monkeypatch):
     with pytest.raises(OperationError, match="pulumi stack init"):
         prepare_new_lab(monkeypatch)
+
+
+def test_secret_tells_the_writer_of_an_unfinished_labs_file_what_it_lacks(deployed):
+    DEV.write_text("config:\n  cloudlet:wifi: {ssid: attic}\n")
+    with click.Context(click.Group()) as context:
+        context.invoked_subcommand = "secret"
+        with pytest.raises(OperationError, match="write cloudlet:ssh into each"):
+            refuse_edit()
+    assert is_own_program()
+    DEV.write_text(f"{DEV.read_text()}  cloudlet:ssh: {{user: cloudlet}}\n")
+    begin_run()
+    assert not is_own_program()
