@@ -10,7 +10,7 @@
 #   list NAME [PHONE]          prints all copies, the newest first, as mark_behind does. Before
 #                              them, it prints `unread PLACE: REASON` for each place that it cannot read
 #   check NAME                 unpacks the newest copy of each place into a temporary folder, counts its files and
-#                              deletes them
+#                              deletes them. Its second line names the places that it cannot read
 #   bring NAME STACK [PHONE [TIME]]
 #                              stages the newest copy, or the one whose time begins so, for `volume_replace.sh commit`
 # shellcheck shell=sh
@@ -97,9 +97,9 @@ report() {
 
 list() { grep -v -e "$skipped" "$PLACE/places" | all_snapshots "$@" | mark_behind; }
 
-# choose NAME [PHONE [TIME]]: sets $chosen to the lines of list for one copy
+# choose NAME [PHONE [TIME]]: sets $chosen to the lines of list for one copy, and $unread to the unreadable places
 choose() {
-	local all unread
+	local all
 	[ -s "$PLACE/places" ] || die "cannot read the copies of $1: this phone has no list of their places"
 	all=$(list "$1" "${2-}")
 	chosen=$(printf '%s\n' "$all" | awk -v time="${3-}" '$1 != "unread" {
@@ -161,6 +161,7 @@ check() {
 	rm -f "$trial/files/.$IMAGES"
 	files=$(find "$trial" -type f -print0 | tr -dc '\000' | wc -c)
 	echo "$files $(du -sk "$trial/files" | cut -f 1) $(printf '%s\n' "$chosen" | head -n 1 | cut -d ' ' -f 1,2)"
+	printf '%s\n' "$unread"
 }
 
 bring() {

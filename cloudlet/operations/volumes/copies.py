@@ -156,11 +156,10 @@ def problems(every: int, copied: Iterable[LastCopy], now: float) -> Iterator[Pro
             # The phone does not retry, so the problem would never end.
             continue
         if one.failed:
-            what = "is missing on" if one.places else "failed:"
             yield Problem(
                 kind="copy-failed",
                 subject=one.volume,
-                message=f"{one.volume}: the backup from {ago(one.tried, now)} {what} {one.failed}; "
+                message=f"{one.volume}: the backup from {ago(one.tried, now)} {_failure(one)}; "
                 "remove the cause, and the phone retries automatically",
             )
         if now - one.made > 2 * every:
@@ -176,6 +175,10 @@ def problems(every: int, copied: Iterable[LastCopy], now: float) -> Iterator[Pro
                 message=f"{one.volume}: a new backup is late (cloudlet makes one every "
                 f"{format_duration(every)})" + ("" if one.failed else f"; {advice}"),
             )
+
+
+def _failure(one: LastCopy) -> str:
+    return f"is missing on {one.failed}" if one.places else f"failed: {one.failed}"
 
 
 def comparisons(
@@ -235,21 +238,29 @@ def check(lab: DeployedLab, echo: Callable[[str], None]) -> None:
     failed: list[str] = []
     for one in found:
         try:
-            echo(_test(lab, one))
+            for line in _test(lab, one):
+                echo(line)
         except PhoneError as error:
             failed.append(f"{one.volume}: {error}")
     if failed:
         raise OperationError("\n".join(failed))
 
 
-def _test(lab: DeployedLab, one: LastCopy) -> str:
+def _test(lab: DeployedLab, one: LastCopy) -> Iterator[str]:
+    """Yields the result, and a warning about the destinations that it does not cover."""
     if not one.phone and not one.used:
-        return f"{one.volume}: not tested, because the lab no longer uses this volume"
+        yield f"{one.volume}: not tested, because the lab no longer uses this volume"
+        return
     if not one.phone:
         raise PhoneError("not tested, because the phone that has this volume does not answer")
     printed = run(lab.hosts[one.phone], "check", one.volume, seconds=FILES_SECONDS)
-    files, kilobytes, made, _ = printed.split()
-    return (
+    result, _, unreadable = printed.strip().partition("\n")
+    files, kilobytes, made, _ = result.split()
+    yield (
         f"{one.volume}: the backup from {age(made, datetime.now(UTC))} ago is complete: {files} "
         f"files, {format_size(int(kilobytes) * 1024)}, unpacked on {one.phone} and deleted again"
     )
+    if unreadable:
+        yield f"warning: {one.volume}: not tested on {unreadable}"
+    if one.failed:
+        yield f"warning: {one.volume}: the last backup {_failure(one)}"

@@ -278,6 +278,24 @@ class TestReadingABackup:
         assert "MB free" in phone.fake.run(READ_SCRIPT, "check", DATA).stderr
         assert not any(" dump " in it for it in phone.fake.asked())
 
+    def test_for_a_test_names_a_nas_that_is_off_or_has_missed_the_backup(self, phone, monkeypatch):
+        monkeypatch.setattr(copies, "collect_reports", lambda _: {phone.name: phone.report()})
+        monkeypatch.setattr(
+            copies, "run", lambda host, *words, **_: phone.run(host, READ_SCRIPT, *words)
+        )
+
+        def warnings():
+            copies.check(Mock(hosts={phone.name: phone.host}), (told := []).append)
+            assert "is complete" in told[0]
+            return told[1:]
+
+        assert warnings() == []
+        phone.off("nas")
+        assert warnings() == [f"warning: {DATA}: not tested on nas: it does not answer"]
+        back_up(phone, 101).off()
+        (missed,) = warnings()
+        assert "is missing on nas" in missed
+
     @pytest.mark.parametrize("task", ["check", "bring"])
     def test_that_breaks_off_between_two_files_fills_no_sealed_volume(self, phone, task):
         self.seal()
