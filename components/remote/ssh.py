@@ -69,6 +69,10 @@ class AuthenticationError(PhoneError):
     """The phone refused the SSH key, and also the password if one was given."""
 
 
+class PrivateKeyError(PhoneError):
+    """This computer cannot use its SSH key, so no phone was contacted."""
+
+
 class HostKeyError(PhoneError):
     """The phone's host key differs from ``Host.host_key``. ``shown`` is the new key."""
 
@@ -319,11 +323,11 @@ def _authenticate(host: Host, password: str | None) -> Session:
 
 def load_key(path: str) -> paramiko.PKey:
     """Loads the private key from its file, or from ssh-agent if it has a passphrase. Raises
-    PhoneError."""
+    PrivateKeyError."""
     try:
         return paramiko.PKey.from_path(Path(path).expanduser())
     except FileNotFoundError:
-        raise PhoneError(
+        raise PrivateKeyError(
             f"{setting_name('ssh.privateKeyFile')}: {path} does not exist; make one with "
             "ssh-keygen -t ed25519"
         ) from None
@@ -331,9 +335,9 @@ def load_key(path: str) -> paramiko.PKey:
         try:
             return agent.key_for(path)
         except agent.AgentError as error:
-            raise PhoneError(str(error)) from None
+            raise PrivateKeyError(str(error)) from None
     except (paramiko.SSHException, ValueError, OSError):
-        raise PhoneError(
+        raise PrivateKeyError(
             f"{setting_name('ssh.privateKeyFile')}: {path} is not a readable private key"
         ) from None
 

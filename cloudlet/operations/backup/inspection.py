@@ -18,6 +18,7 @@ from components.remote.ssh import (
     HostKeyError,
     OtherLabError,
     PhoneError,
+    PrivateKeyError,
     connect,
 )
 from components.remote.swarm_api import cluster_id, swarm_state
@@ -53,11 +54,18 @@ def inspect_lab(lab: DeployedLab, backup: Backup) -> LabBeforeRestore:
     """Inspects the phones and the swarm before a restore. Changes nothing.
 
     Raises:
-        OperationError: a phone manages a swarm without quorum, which `recover` could still save.
+        OperationError: a phone manages a swarm without quorum, which `recover` could still save;
+            or this computer has no usable SSH key.
         OtherLabError: a phone belongs to a different lab.
     """
     late = "accepts a connection but does not answer; reboot it"
     answers = query_all(_presented_host_key, lab.hosts, PROBE_TIMEOUT_SECONDS, late)
+    for answer in answers.values():
+        if isinstance(answer, PrivateKeyError):
+            raise OperationError(
+                "without an SSH key, cloudlet cannot tell whether the lab runs, so it restored "
+                f"nothing on the phones. {answer}"
+            )
     shown = {name: key for name, key in answers.items() if not isinstance(key, PhoneError)}
     errors = {name: str(error) for name, error in answers.items() if name not in shown}
     new_keys = {

@@ -17,7 +17,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.moving_in.kept_files import Receipt
 from components.moving_in.receipts import Receipts
-from components.remote.ssh import Host, OtherLabError, PhoneError, UnreachableError
+from components.remote.ssh import Host, OtherLabError, PhoneError, UnreachableError, load_key
 from tests.unit.operations_samples import a_backup, host_key, lab
 
 PHONES = {"phone-1": "manager", "phone-2": "worker"}
@@ -257,6 +257,19 @@ def test_a_backup_that_does_not_apply_changes_nothing(
     with pytest.raises(OperationError) as caught:
         world.restore()
     assert message in str(caught.value)
+    assert (world.state, world.put, world.pinned) == ({}, [], {})
+
+
+@pytest.mark.parametrize("content", [None, "no key"], ids=["missing", "damaged"])
+def test_a_computer_without_a_usable_ssh_key_does_not_take_the_lab_for_lost(
+    world, monkeypatch, tmp_path, content
+):
+    key = tmp_path / "new-key"
+    if content:
+        key.write_text(content)
+    monkeypatch.setattr(inspection, "_presented_host_key", lambda _: load_key(str(key)))
+    with pytest.raises(OperationError, match=r"cannot tell whether the lab runs.*new-key"):
+        world.restore()
     assert (world.state, world.put, world.pinned) == ({}, [], {})
 
 
