@@ -2,7 +2,7 @@
 
 from collections.abc import Collection
 from contextlib import suppress
-from threading import Lock
+from threading import Lock, Semaphore
 from typing import Any
 
 from components.dynamic import echo
@@ -28,6 +28,8 @@ from . import addresses, reaching
 
 JOIN_TIMEOUT_SECONDS = 60.0
 READY_TIMEOUT_SECONDS = 60.0
+# Each join polls a manager. With 27 at once, a slow one no longer admits the phones in time.
+PARALLEL_JOINS = 4
 
 
 class _OpenJoins:
@@ -36,6 +38,7 @@ class _OpenJoins:
     def __init__(self) -> None:
         self.count = 0
         self.mutex = Lock()
+        self.turns = Semaphore(PARALLEL_JOINS)
 
 
 def join(
@@ -56,7 +59,7 @@ def join(
             in time; or the IP addresses of all managers have changed since they joined.
     """
     _refuse_moved_swarm(manager, props)
-    with engine(host) as phone:
+    with shared(_OpenJoins).turns, engine(host) as phone:
         state = swarm_state(phone)
         if state["NodeID"] and (listed := nodes_by_id(manager).get(state["NodeID"])):
             # A manager that is already in the Raft group must not leave: that could break the
@@ -88,7 +91,7 @@ def join(
             reaching.require_manager(host, remote)
         for _ in poll(JOIN_TIMEOUT_SECONDS, every=0.1):
             node_id = swarm_state(phone)["NodeID"]
-            node = nodes_by_id(manager).get(node_id)
+            node = nodes_by_id(manager).get(node_id) if node_id else None
             if node is not None and node["Status"]["State"] == "ready":
                 _end_join(manager)
                 return node_id

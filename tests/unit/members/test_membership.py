@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from concurrent.futures import ThreadPoolExecutor
+from threading import Event
 from typing import Any
 from unittest.mock import Mock
 
@@ -47,6 +49,24 @@ def test_a_join_that_takes_longer_than_docker_waits_for_it_is_waited_for(
 
     monkeypatch.setattr(fake_swarm.Engine, "post", late)
     assert swarm.nodes[PROVIDER.create(props("w2")).id].hostname == "w2"
+
+
+def test_many_phones_join_in_turns_and_a_failed_join_blocks_no_other(swarm, monkeypatch):
+    in_progress, counts = set(), []
+
+    def slow_failure(phone, _request):
+        in_progress.add(phone)
+        counts.append(len(in_progress))
+        Event().wait(0.05)
+        in_progress.remove(phone)
+        raise PhoneError("no answer")
+
+    monkeypatch.setattr(joining, "_request_join", slow_failure)
+    with ThreadPoolExecutor(12) as pool:
+        for number in range(12):
+            pool.submit(PROVIDER.create, props(f"new-{number}"))
+    assert len(counts) == 12
+    assert max(counts) <= joining.PARALLEL_JOINS
 
 
 def test_a_phone_joins_through_a_manager_that_this_run_does_not_demote(swarm: Swarm) -> None:
