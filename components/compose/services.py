@@ -295,6 +295,9 @@ def _extra_hosts(node: YamlNode) -> tuple[tuple[str, str], ...]:
             found.append((host, _without_brackets(entry.text())))
         return tuple(found)
     for item in node.written_items():
+        if item.is_mapping:
+            item.problem("must be text, not a mapping; write name=192.168.8.1, without a space")
+            continue
         text = item.text()
         host, separator, address = text.partition("=" if "=" in text else ":")
         if not separator or not host or not address:

@@ -33,6 +33,9 @@ def _long_value(service: Keys, key: str, folder: str) -> YamlNode:
     match key:
         case "depends_on" | "networks" if node.is_list:
             return node_like(node, {name.text(): node_like(name, None) for name in node.items()})
+        case "depends_on" if node.is_text:
+            node.problem(f"must be a list, not {node.shown}; write [{node.shown}]")
+            return node_like(node, {})
         case "dns" | "dns_search" | "tmpfs":
             return node_like(node, [item for item in items(service, key) if item.value != ""])
         case "env_file" | "label_file":

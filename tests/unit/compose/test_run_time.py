@@ -218,3 +218,17 @@ def test_the_plan_warns_of_a_file_that_expects_one_machine(web, db, words):
 def test_an_address_inside_the_container_is_no_warning():
     spec = ours(app("environment: {SEARCH: 'http://localhost:9200'}"))
     assert not [*one_machine.warnings(spec, ROUTES)]
+
+
+@pytest.mark.parametrize(
+    ("written", "advice"),
+    [
+        ("depends_on: db", 'write ["db"]'),
+        ("extra_hosts: [nas: 10.0.0.1]", "write name=192.168.8.1, without a space"),
+    ],
+)
+def test_a_miswritten_list_gets_one_error_with_the_right_form(written, advice):
+    with pytest.raises(ComposeError) as refusal:
+        ours(app(written))
+    (line,) = str(refusal.value).splitlines()
+    assert line.endswith(advice)
