@@ -2,13 +2,14 @@
 
 import json
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 
 from .dockerfile import instructions
 
-_VARIABLE = re.compile(r"\$(?:\{(\w+)\}|(\w+))")
+_VARIABLE = re.compile(r"\$(?:\{(?P<braced>\w+)(?::-(?P<default>[^${}]*))?\}|(?P<bare>\w+))")
+_HERE_DOCUMENT = re.compile(r"""\d*<<-?["']?(?P<end>[^<"']+)["']?""")
 _QUOTED = r"""\\(?P<escaped>.)|'(?P<single>[^']*)'|"(?P<double>(?:\\.|[^"\\])*)\""""
 _WORD = re.compile(rf"(?:{_QUOTED}|\S)+")
 _PART = re.compile(rf"{_QUOTED}|[^\\'\"]+")
@@ -25,9 +26,9 @@ class _Stage:
 
 def volumes(text: str, target: str, args: Mapping[str, str]) -> tuple[str, list[str]]:
     """Returns the base image of the stage ``target``, and the paths that VOLUME lines add to it.
-    It leaves out a name or path with a variable that the Dockerfile does not set."""
+    It leaves out a name or path with a variable that has neither a value nor a default."""
     reader = _StageReader(args)
-    for instruction in instructions(text):
+    for instruction in _without_here_documents(instructions(text)):
         reader.read(instruction)
     stage = reader.stages.get(target.lower(), reader.current)
     paths = [path for path in stage.volumes if path and "$" not in path]
@@ -70,7 +71,7 @@ class _StageReader:
             case [base, keyword, alias] if keyword.upper() == "AS":
                 name = alias.lower()
             case _:
-                # A line of a here-document, such as Python's `from a import b`.
+                # The builder reports this mistake.
                 return
         image = _evaluate(base, self._visible_in(self._global))
         parent = self.stages.get(image.lower(), _Stage(image=image))
@@ -108,6 +109,21 @@ class _StageReader:
         return self._of_any_stage | stage.variables
 
 
+def _without_here_documents(lines: list[str]) -> Iterator[str]:
+    """Omits the text of each ``<<END``, whose lines may look like instructions."""
+    awaited_ends: list[str] = []
+    for line in lines:
+        if awaited_ends:
+            if line.lstrip("\t") == awaited_ends[0]:
+                del awaited_ends[0]
+            continue
+        yield line
+        keyword, rest = _split_first_word(line)
+        if keyword.upper() in ("RUN", "COPY", "ADD"):
+            starts = map(_HERE_DOCUMENT.fullmatch, _words(rest))
+            awaited_ends = [start["end"] for start in starts if start]
+
+
 def _split_first_word(text: str) -> tuple[str, str]:
     first_word, *rest = text.strip().split(maxsplit=1) or [""]
     return first_word, "".join(rest)
@@ -126,10 +142,17 @@ def _listed(text: str) -> list[str]:
 
 
 def _evaluate(word: str, variables: Mapping[str, str]) -> str:
-    """Removes quotes, and replaces ``${NAME}`` and ``$NAME``. An unknown variable stays."""
+    """Removes quotes, and replaces ``$NAME``, ``${NAME}`` and ``${NAME:-default}``. An unknown
+    variable without a default stays."""
+
+    def value_of(use: re.Match[str]) -> str:
+        name = use["braced"] or use["bare"]
+        if use["default"] is not None:
+            return variables.get(name) or use["default"]
+        return variables.get(name, use[0])
 
     def expand(text: str) -> str:
-        return _VARIABLE.sub(lambda use: variables.get(use[1] or use[2], use[0]), text)
+        return _VARIABLE.sub(value_of, text)
 
     def evaluate_part(part: re.Match[str]) -> str:
         match part.lastgroup:

@@ -38,7 +38,7 @@ def _target_stage(text: str, target: str, args: Mapping[str, str]) -> _Stage:
     variables: dict[str, str] = {}
     stages: dict[str, _Stage] = {}
     current = _Stage()
-    for line in instructions(text):
+    for line in instructions(text, joint=" "):
         keyword, *words = _expanded(line, variables).split() or [""]
         operands = [word.strip("\"'") for word in words if not word.startswith("--")]
         match keyword.upper(), operands:

@@ -146,6 +146,11 @@ def test_only_the_built_stage_and_its_ancestors_count(target, expected):
         ("FROM db:1; ENV D=/a; ENV D=/b E=$D; VOLUME $E", ["/a"]),
         ("FROM db:1; ARG D=/a E=$D/b; VOLUME $E", ["/a/b"]),
         ("FROM db:1; ENV D=/a; ARG D=/b; VOLUME $D", ["/b"]),
+        ("ARG T; FROM db:${T:-1}; ARG D; VOLUME ${D:-/a}", ["/a"]),
+        ("FROM db:1; ENV D=/b E=; VOLUME ${D:-/a} ${E:-/c}", ["/b", "/c"]),
+        ("FROM db:1; VOLUME /a\\; b \\; /c", ["/ab", "/c"]),
+        ("FROM db:1; COPY <<A <<-'B' /; volume = 3; A; from x; \tB; VOLUME /a", ["/a"]),
+        ("FROM db:1; RUN echo '1 <<N' $((1<<N)); VOLUME /a", ["/a"]),
     ],
 )
 def test_variables_have_the_scopes_and_quotes_of_buildkit(lines, paths):
