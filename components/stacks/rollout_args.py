@@ -18,14 +18,9 @@ from components.remote.swarm_objects import ServiceSpec
 from components.services import spec_secrets
 from components.services.health_checks import seconds_to_install_check
 from components.services.listening import server_ports
-from components.services.spec_changes import (
-    KNOWN_SECRETS,
-    Legend,
-)
+from components.services.spec_changes import KNOWN_SECRETS, Legend
 
-from .rollout_props import (
-    LATE_TEXTS,
-)
+from .rollout_props import LATE_TEXTS
 
 # The inputs that reveal the numbers of a compose key, which may come from a secret.
 _DERIVED_INPUTS = {
