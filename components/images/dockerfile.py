@@ -43,13 +43,6 @@ def mistake(text: str, target: str) -> str:
     return f'has no stage "{target}" for target; write {how}'
 
 
-def instructions(text: str, *, joint: str = "") -> list[str]:
-    """Returns each instruction of a Dockerfile on one line, with ``joint`` for each line break."""
-    text = text.removeprefix("\ufeff").replace("\r\n", "\n")
-    text = _BLANK.sub("", _COMMENT.sub("", text))
-    return re.sub(r"\\" + _CONTINUED, joint, text).splitlines()
-
-
 def _directives(text: str) -> dict[str, str]:
     found: dict[str, str] = {}
     for line in text.splitlines():

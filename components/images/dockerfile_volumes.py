@@ -2,14 +2,14 @@
 
 import json
 import re
+from collections import deque
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 
-from .dockerfile import instructions
-
-_VARIABLE = re.compile(r"\$(?:\{(?P<braced>\w+)(?::-(?P<default>[^${}]*))?\}|(?P<bare>\w+))")
-_HERE_DOCUMENT = re.compile(r"""\d*<<-?["']?(?P<end>[^<"']+)["']?""")
+_VARIABLE = re.compile(r"\$(?:\{(\w+)\}|(\w+))")
+_WITH_DEFAULT = re.compile(r"\$\{(?P<name>\w+):-(?P<default>[^{}]*)\}")
+_HERE_DOCUMENT = re.compile(r"\d*<<-?(?P<end>[^<]+)")
 _QUOTED = r"""\\(?P<escaped>.)|'(?P<single>[^']*)'|"(?P<double>(?:\\.|[^"\\])*)\""""
 _WORD = re.compile(rf"(?:{_QUOTED}|\S)+")
 _PART = re.compile(rf"{_QUOTED}|[^\\'\"]+")
@@ -22,13 +22,15 @@ class _Stage:
     image: str = ""
     volumes: list[str] = field(default_factory=list[str])
     variables: dict[str, str] = field(default_factory=dict[str, str])
+    arguments: set[str] = field(default_factory=set[str])
+    """The names in the stage's own ARG lines, with or without a value."""
 
 
 def volumes(text: str, target: str, args: Mapping[str, str]) -> tuple[str, list[str]]:
     """Returns the base image of the stage ``target``, and the paths that VOLUME lines add to it.
-    It leaves out a name or path with a variable that has neither a value nor a default."""
+    It leaves out a name or path with a variable that the Dockerfile does not set."""
     reader = _StageReader(args)
-    for instruction in _without_here_documents(instructions(text)):
+    for instruction in _instructions(text):
         reader.read(instruction)
     stage = reader.stages.get(target.lower(), reader.current)
     paths = [path for path in stage.volumes if path and "$" not in path]
@@ -50,6 +52,7 @@ class _StageReader:
 
     def read(self, instruction: str) -> None:
         keyword, rest = _split_first_word(instruction)
+        rest = self._choose_defaults(rest, is_from=keyword.upper() == "FROM")
         match keyword.upper():
             case "FROM":
                 self._read_from(rest)
@@ -62,6 +65,21 @@ class _StageReader:
                 self.current.volumes.extend(_evaluate(path, variables) for path in _listed(rest))
             case _:
                 pass
+
+    def _choose_defaults(self, text: str, *, is_from: bool) -> str:
+        """Replaces ``${NAME:-default}`` by ``${NAME}`` or by the default."""
+        stage = self._global if is_from else self.current
+
+        def choose(use: re.Match[str]) -> str:
+            name = use["name"]
+            if stage.variables.get(name):
+                return "${" + name + "}"
+            if stage is self._global or name in stage.variables or name in stage.arguments:
+                return use["default"]
+            # The base image may set it.
+            return use[0]
+
+        return _WITH_DEFAULT.sub(choose, text)
 
     def _read_from(self, text: str) -> None:
         match [word for word in text.split() if not word.startswith("--")]:
@@ -82,6 +100,7 @@ class _StageReader:
         # In BuildKit, an ARG with a value also replaces an earlier ENV for the rest of the build.
         for word in _words(text):
             name, equals, default = word.partition("=")
+            self.current.arguments.add(name)
             if name in self._args:
                 self._set(name, self._args[name])
             elif equals:
@@ -109,19 +128,33 @@ class _StageReader:
         return self._of_any_stage | stage.variables
 
 
-def _without_here_documents(lines: list[str]) -> Iterator[str]:
-    """Omits the text of each ``<<END``, whose lines may look like instructions."""
-    awaited_ends: list[str] = []
-    for line in lines:
-        if awaited_ends:
-            if line.lstrip("\t") == awaited_ends[0]:
-                del awaited_ends[0]
+def _instructions(text: str) -> Iterator[str]:
+    """Yields each instruction on one line, without the text of its here-documents."""
+    lines = deque(text.removeprefix("\ufeff").replace("\r\n", "\n").split("\n"))
+    instruction = ""
+    while lines:
+        line = lines.popleft().rstrip()
+        if not line or line.lstrip().startswith("#"):
             continue
-        yield line
-        keyword, rest = _split_first_word(line)
-        if keyword.upper() in ("RUN", "COPY", "ADD"):
-            starts = map(_HERE_DOCUMENT.fullmatch, _words(rest))
-            awaited_ends = [start["end"] for start in starts if start]
+        instruction += line.removesuffix("\\")
+        if not line.endswith("\\"):
+            yield instruction
+            _skip_here_documents(instruction, lines)
+            instruction = ""
+    yield instruction
+
+
+def _skip_here_documents(instruction: str, lines: deque[str]) -> None:
+    """Removes the text of each ``<<END`` from ``lines``. Without such an end, it removes nothing,
+    so that no VOLUME gets lost."""
+    keyword, rest = _split_first_word(instruction)
+    if keyword.upper() not in ("RUN", "COPY", "ADD"):
+        return
+    for start in filter(None, map(_HERE_DOCUMENT.fullmatch, _words(rest))):
+        end = _evaluate(start["end"], {})
+        ends = (count for count, line in enumerate(lines, 1) if line.lstrip("\t") == end)
+        for _ in range(next(ends, 0)):
+            lines.popleft()
 
 
 def _split_first_word(text: str) -> tuple[str, str]:
@@ -142,17 +175,10 @@ def _listed(text: str) -> list[str]:
 
 
 def _evaluate(word: str, variables: Mapping[str, str]) -> str:
-    """Removes quotes, and replaces ``$NAME``, ``${NAME}`` and ``${NAME:-default}``. An unknown
-    variable without a default stays."""
-
-    def value_of(use: re.Match[str]) -> str:
-        name = use["braced"] or use["bare"]
-        if use["default"] is not None:
-            return variables.get(name) or use["default"]
-        return variables.get(name, use[0])
+    """Removes quotes, and replaces ``${NAME}`` and ``$NAME``. An unknown variable stays."""
 
     def expand(text: str) -> str:
-        return _VARIABLE.sub(value_of, text)
+        return _VARIABLE.sub(lambda use: variables.get(use[1] or use[2], use[0]), text)
 
     def evaluate_part(part: re.Match[str]) -> str:
         match part.lastgroup:

@@ -10,8 +10,8 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 
-from .dockerfile import instructions
-
+_COMMENT = re.compile(r"^[ \t]*#.*\n?", re.MULTILINE)
+_BLANK = re.compile(r"^[ \t]*\n", re.MULTILINE)
 _VARIABLE = re.compile(r"\$(?:\{(\w+)\}|(\w+))")
 
 
@@ -38,7 +38,7 @@ def _target_stage(text: str, target: str, args: Mapping[str, str]) -> _Stage:
     variables: dict[str, str] = {}
     stages: dict[str, _Stage] = {}
     current = _Stage()
-    for line in instructions(text, joint=" "):
+    for line in _instructions(text):
         keyword, *words = _expanded(line, variables).split() or [""]
         operands = [word.strip("\"'") for word in words if not word.startswith("--")]
         match keyword.upper(), operands:
@@ -59,6 +59,12 @@ def _target_stage(text: str, target: str, args: Mapping[str, str]) -> _Stage:
             case _:
                 pass
     return stages.get(target.lower(), current)
+
+
+def _instructions(text: str) -> list[str]:
+    text = text.removeprefix("\ufeff").replace("\r\n", "\n")
+    text = _BLANK.sub("", _COMMENT.sub("", text))
+    return re.sub(r"\\[ \t]*\n", " ", text).splitlines()
 
 
 def _expanded(line: str, variables: Mapping[str, str]) -> str:

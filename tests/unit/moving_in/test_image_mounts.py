@@ -151,6 +151,12 @@ def test_only_the_built_stage_and_its_ancestors_count(target, expected):
         ("FROM db:1; VOLUME /a\\; b \\; /c", ["/ab", "/c"]),
         ("FROM db:1; COPY <<A <<-'B' /; volume = 3; A; from x; \tB; VOLUME /a", ["/a"]),
         ("FROM db:1; RUN echo '1 <<N' $((1<<N)); VOLUME /a", ["/a"]),
+        ("FROM db:1; RUN echo $((1 <<N)); VOLUME /a", ["/a"]),
+        ("FROM db:1; RUN cat <<\\END; volume 3; END; VOLUME /a", ["/a"]),
+        ("FROM db:1; COPY <<END /motd; volume \\; END; VOLUME /a", ["/a"]),
+        ("FROM go; ENV D=/b; FROM db:1; ARG D; VOLUME ${D:-/a}", ["/a"]),
+        ('FROM db:1; ARG D A=/b; VOLUME ${D:-"/a"} ${D:-$A}', ["/a", "/b"]),
+        ("FROM db:1; VOLUME ${OF_BASE_IMAGE:-/a}", []),
     ],
 )
 def test_variables_have_the_scopes_and_quotes_of_buildkit(lines, paths):
