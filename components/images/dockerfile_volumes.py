@@ -52,23 +52,22 @@ class _StageReader:
 
     def read(self, instruction: str) -> None:
         keyword, rest = _split_first_word(instruction)
-        rest = self._choose_defaults(rest, is_from=keyword.upper() == "FROM")
         match keyword.upper():
             case "FROM":
-                self._read_from(rest)
+                self._read_from(self._choose_defaults(rest, self._global))
             case "ARG":
                 self._read_arg(rest)
             case "ENV":
-                self._read_env(rest)
+                self._read_env(self._choose_defaults(rest, self.current))
             case "VOLUME":
                 variables = self._visible_in(self.current)
-                self.current.volumes.extend(_evaluate(path, variables) for path in _listed(rest))
+                paths = _listed(self._choose_defaults(rest, self.current))
+                self.current.volumes.extend(_evaluate(path, variables) for path in paths)
             case _:
                 pass
 
-    def _choose_defaults(self, text: str, *, is_from: bool) -> str:
+    def _choose_defaults(self, text: str, stage: _Stage) -> str:
         """Replaces ``${NAME:-default}`` by ``${NAME}`` or by the default."""
-        stage = self._global if is_from else self.current
 
         def choose(use: re.Match[str]) -> str:
             name = use["name"]
@@ -99,7 +98,8 @@ class _StageReader:
     def _read_arg(self, text: str) -> None:
         # In BuildKit, an ARG with a value also replaces an earlier ENV for the rest of the build.
         for word in _words(text):
-            name, equals, default = word.partition("=")
+            written_name, equals, default = self._choose_defaults(word, self.current).partition("=")
+            name = _evaluate(written_name, self._visible_in(self.current))
             self.current.arguments.add(name)
             if name in self._args:
                 self._set(name, self._args[name])
@@ -112,7 +112,7 @@ class _StageReader:
         before_line = self._visible_in(self.current)
         first_word, rest = _split_first_word(text)
         if "=" not in first_word:
-            self._set(first_word, _evaluate(rest, before_line))
+            self._set(_evaluate(first_word, before_line), _evaluate(rest, before_line))
             return
         for word in _words(text):
             name, _, value = word.partition("=")
@@ -133,7 +133,7 @@ def _instructions(text: str) -> Iterator[str]:
     lines = deque(text.removeprefix("\ufeff").replace("\r\n", "\n").split("\n"))
     instruction = ""
     while lines:
-        line = lines.popleft().rstrip()
+        line = lines.popleft().rstrip(" \t")
         if not line or line.lstrip().startswith("#"):
             continue
         instruction += line.removesuffix("\\")

@@ -157,6 +157,8 @@ def test_only_the_built_stage_and_its_ancestors_count(target, expected):
         ("FROM go; ENV D=/b; FROM db:1; ARG D; VOLUME ${D:-/a}", ["/a"]),
         ('FROM db:1; ARG D A=/b; VOLUME ${D:-"/a"} ${D:-$A}', ["/a", "/b"]),
         ("FROM db:1; VOLUME ${OF_BASE_IMAGE:-/a}", []),
+        ('FROM db:1; ENV "N" D; ARG $N=/a; VOLUME $D', ["/a"]),
+        ("ARG A=db:1 B=${A:-other}; FROM $B", []),
     ],
 )
 def test_variables_have_the_scopes_and_quotes_of_buildkit(lines, paths):
