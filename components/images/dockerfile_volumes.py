@@ -133,8 +133,8 @@ def _instructions(text: str) -> Iterator[str]:
     lines = deque(text.removeprefix("\ufeff").replace("\r\n", "\n").split("\n"))
     instruction = ""
     while lines:
-        line = lines.popleft().rstrip(" \t")
-        if not line or line.lstrip().startswith("#"):
+        line = lines.popleft().rstrip(" \t\r")
+        if not line.strip() or line.lstrip().startswith("#"):
             continue
         instruction += line.removesuffix("\\")
         if not line.endswith("\\"):

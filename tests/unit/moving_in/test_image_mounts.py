@@ -159,6 +159,7 @@ def test_only_the_built_stage_and_its_ancestors_count(target, expected):
         ("FROM db:1; VOLUME ${OF_BASE_IMAGE:-/a}", []),
         ('FROM db:1; ENV "N" D; ARG $N=/a; VOLUME $D', ["/a"]),
         ("ARG A=db:1 B=${A:-other}; FROM $B", []),
+        ("FROM db:1; VOLUME /a \\\r\r; \f;  /b", ["/a", "/b"]),
     ],
 )
 def test_variables_have_the_scopes_and_quotes_of_buildkit(lines, paths):
