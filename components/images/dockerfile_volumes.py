@@ -2,17 +2,13 @@
 
 import json
 import re
-from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 
-_VARIABLE = re.compile(r"\$(?:\{(\w+)\}|(\w+))")
+from .dockerfile_syntax import escape_character, evaluate, instructions, split_first_word, words
+
 _WITH_DEFAULT = re.compile(r"\$\{(?P<name>\w+):-(?P<default>[^{}]*)\}")
-_HERE_DOCUMENT = re.compile(r"\d*<<-?(?P<end>[^<]+)")
-_QUOTED = r"""\\(?P<escaped>.)|'(?P<single>[^']*)'|"(?P<double>(?:\\.|[^"\\])*)\""""
-_WORD = re.compile(rf"(?:{_QUOTED}|\S)+")
-_PART = re.compile(rf"{_QUOTED}|[^\\'\"]+")
 
 
 @dataclass(frozen=True)
@@ -29,8 +25,8 @@ class _Stage:
 def volumes(text: str, target: str, args: Mapping[str, str]) -> tuple[str, list[str]]:
     """Returns the base image of the stage ``target``, and the paths that VOLUME lines add to it.
     It leaves out a name or path with a variable that the Dockerfile does not set."""
-    reader = _StageReader(args)
-    for instruction in _instructions(text):
+    reader = _StageReader(args, escape_character(text))
+    for instruction in instructions(text):
         reader.read(instruction)
     stage = reader.stages.get(target.lower(), reader.current)
     paths = [path for path in stage.volumes if path and "$" not in path]
@@ -42,8 +38,9 @@ def volumes(text: str, target: str, args: Mapping[str, str]) -> tuple[str, list[
 class _StageReader:
     """Collects the stages of a Dockerfile. ``args`` are the build's arguments."""
 
-    def __init__(self, args: Mapping[str, str]) -> None:
+    def __init__(self, args: Mapping[str, str], escape: str) -> None:
         self._args = args
+        self._escape = escape
         # It gets the ARG lines before the first FROM.
         self._global = _Stage()
         self._of_any_stage: dict[str, str] = {}
@@ -51,7 +48,7 @@ class _StageReader:
         self.current = self._global
 
     def read(self, instruction: str) -> None:
-        keyword, rest = _split_first_word(instruction)
+        keyword, rest = split_first_word(instruction)
         match keyword.upper():
             case "FROM":
                 self._read_from(self._choose_defaults(rest, self._global))
@@ -61,8 +58,8 @@ class _StageReader:
                 self._read_env(self._choose_defaults(rest, self.current))
             case "VOLUME":
                 variables = self._visible_in(self.current)
-                paths = _listed(self._choose_defaults(rest, self.current))
-                self.current.volumes.extend(_evaluate(path, variables) for path in paths)
+                paths = _listed(self._choose_defaults(rest, self.current), self._escape)
+                self.current.volumes.extend(self._evaluate(path, variables) for path in paths)
             case _:
                 pass
 
@@ -90,33 +87,36 @@ class _StageReader:
             case _:
                 # The builder reports this mistake.
                 return
-        image = _evaluate(base, self._visible_in(self._global))
+        image = self._evaluate(base, self._visible_in(self._global))
         parent = self.stages.get(image.lower(), _Stage(image=image))
         self.current = _Stage(parent.image, list(parent.volumes), dict(parent.variables))
         self.stages[name] = self.current
 
     def _read_arg(self, text: str) -> None:
         # In BuildKit, an ARG with a value also replaces an earlier ENV for the rest of the build.
-        for word in _words(text):
+        for word in words(text, self._escape):
             written_name, equals, default = self._choose_defaults(word, self.current).partition("=")
-            name = _evaluate(written_name, self._visible_in(self.current))
+            name = self._evaluate(written_name, self._visible_in(self.current))
             self.current.arguments.add(name)
             if name in self._args:
                 self._set(name, self._args[name])
             elif equals:
-                self._set(name, _evaluate(default, self._visible_in(self.current)))
+                self._set(name, self._evaluate(default, self._visible_in(self.current)))
             elif name in self._global.variables:
                 self._set(name, self._global.variables[name])
 
     def _read_env(self, text: str) -> None:
         before_line = self._visible_in(self.current)
-        first_word, rest = _split_first_word(text)
+        first_word, rest = split_first_word(text)
         if "=" not in first_word:
-            self._set(_evaluate(first_word, before_line), _evaluate(rest, before_line))
+            self._set(self._evaluate(first_word, before_line), self._evaluate(rest, before_line))
             return
-        for word in _words(text):
+        for word in words(text, self._escape):
             name, _, value = word.partition("=")
-            self._set(_evaluate(name, before_line), _evaluate(value, before_line))
+            self._set(self._evaluate(name, before_line), self._evaluate(value, before_line))
+
+    def _evaluate(self, word: str, variables: Mapping[str, str]) -> str:
+        return evaluate(word, variables, self._escape)
 
     def _set(self, name: str, value: str) -> None:
         self.current.variables[name] = value
@@ -128,65 +128,8 @@ class _StageReader:
         return self._of_any_stage | stage.variables
 
 
-def _instructions(text: str) -> Iterator[str]:
-    """Yields each instruction on one line, without the text of its here-documents."""
-    lines = deque(text.removeprefix("\ufeff").replace("\r\n", "\n").split("\n"))
-    instruction = ""
-    while lines:
-        line = lines.popleft().rstrip(" \t\r")
-        if not line.strip() or line.lstrip().startswith("#"):
-            continue
-        instruction += line.removesuffix("\\")
-        if not line.endswith("\\"):
-            yield instruction
-            _skip_here_documents(instruction, lines)
-            instruction = ""
-    yield instruction
-
-
-def _skip_here_documents(instruction: str, lines: deque[str]) -> None:
-    """Removes the text of each ``<<END`` from ``lines``. Without such an end, it removes nothing,
-    so that no VOLUME gets lost."""
-    keyword, rest = _split_first_word(instruction)
-    if keyword.upper() not in ("RUN", "COPY", "ADD"):
-        return
-    for start in filter(None, map(_HERE_DOCUMENT.fullmatch, _words(rest))):
-        end = _evaluate(start["end"], {})
-        ends = (count for count, line in enumerate(lines, 1) if line.lstrip("\t") == end)
-        for _ in range(next(ends, 0)):
-            lines.popleft()
-
-
-def _split_first_word(text: str) -> tuple[str, str]:
-    first_word, *rest = text.strip().split(maxsplit=1) or [""]
-    return first_word, "".join(rest)
-
-
-def _words(text: str) -> list[str]:
-    """Splits at the spaces that are neither quoted nor escaped. The words keep their quotes."""
-    return [word[0] for word in _WORD.finditer(text)]
-
-
-def _listed(text: str) -> list[str]:
+def _listed(text: str, escape: str) -> list[str]:
     with suppress(ValueError):
         if text.startswith("["):
             return [str(path) for path in json.loads(text)]
-    return _words(text)
-
-
-def _evaluate(word: str, variables: Mapping[str, str]) -> str:
-    """Removes quotes, and replaces ``${NAME}`` and ``$NAME``. An unknown variable stays."""
-
-    def expand(text: str) -> str:
-        return _VARIABLE.sub(lambda use: variables.get(use[1] or use[2], use[0]), text)
-
-    def evaluate_part(part: re.Match[str]) -> str:
-        match part.lastgroup:
-            case "escaped" | "single" as literal:
-                return part[literal]
-            case "double":
-                return expand(part["double"])
-            case _:
-                return expand(part[0])
-
-    return _PART.sub(evaluate_part, word)
+    return words(text, escape)

@@ -43,9 +43,13 @@ def test_a_number_beyond_the_last_stage_is_reported() -> None:
         "FROM busybox \\\n  AS \\\n  page\n",
         "FROM busybox \\\n# in between\n\n AS page # not a comment",
         "# escape=`\nFROM busybox `\n AS page\n",
+        "# check=skip=A, B\n# escape=`\nFROM busybox `\n AS page\n",
+        "# unknown=1\n# escape=`\nFROM busybox \\\n AS page\n",
+        "FROM busybox AS pa\\\nge\n",
         "ARG V=1\r\nFROM busybox:$V AS page\r\n",
         "\tFROM busybox AS page",
         "FROM busybox\nRUN <<END\ncat \\\nEND\nFROM busybox AS page\n",
+        "FROM a\nONBUILD COPY <<A /x\nRUN <<B\nA\nFROM b AS page\nRUN <<B\ntrue\nB\n",
         # It may be a program's text: who knows.
         "FROM busybox\nRUN <<END\nFROM x AS page\nEND\n",
         # Another language altogether.

@@ -166,6 +166,24 @@ def test_variables_have_the_scopes_and_quotes_of_buildkit(lines, paths):
     assert dockerfile_volumes.volumes(lines.replace("; ", "\n"), "", {}) == ("db:1", paths)
 
 
+@pytest.mark.parametrize(
+    ("lines", "paths"),
+    [
+        ("# escape=`; FROM `; db:1; VOLUME /a `; /b", ["/a", "/b"]),
+        ("# escape=`; FROM db:1; ENV D=C:\\; VOLUME /a\\b", ["/a\\b"]),
+        ('# escape=`; FROM db:1; ENV W="C:\\" D=/a` b E="/c"; VOLUME $D $E', ["/a b", "/c"]),
+        ("# escape=`; FROM db:1; RUN cat <<\\END; volume 3; END; VOLUME /a", ["/a"]),
+        ("\ufeff# check=skip=A, B\r; #ESCAPE = `\r; FROM db:1; VOLUME `; /a", ["/a"]),
+        ("# a comment; # escape=`; FROM db:1; VOLUME \\; /a", ["/a"]),
+        ("# unknown=1; # escape=`; FROM db:1; VOLUME \\; /a", ["/a"]),
+        ("; # escape=`; FROM db:1; VOLUME \\; /a", ["/a"]),
+        ("# escape=[; FROM db:1; VOLUME /a", ["/a"]),
+    ],
+)
+def test_an_escape_directive_at_the_top_replaces_the_backslash(lines, paths):
+    assert dockerfile_volumes.volumes(lines.replace("; ", "\n"), "", {}) == ("db:1", paths)
+
+
 def test_a_path_keeps_its_volume_if_only_another_stage_sets_its_variable():
     text = "FROM go\nENV D=/a\nFROM db:1\nVOLUME $D/b"
     assert dockerfile_volumes.volumes(text, "", {}) == ("db:1", ["/a/b"])
