@@ -9,6 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
+from typing import NamedTuple
 
 from components.compose import Service, StackSpec, image_volumes
 from components.compose.model import ImageVolumes
@@ -77,15 +78,13 @@ class ImageMounts:
         last = self.last.services.get(f"{spec.name}_{service.name}")
         image, own = _origin(service, lock, folder, dockerfile_volumes.volumes)
         now = _hashes(spec, service, image, own)
-        same_images = {now.image}
-        legacy_origin = _origin(service, lock, folder, legacy_volumes.volumes)
-        if last and legacy_origin != (image, own):
+        is_same_image = last is not None and last.image == now.image
+        differs = last and last.definition and replace(last, paths=()) != now
+        if last and differs and (legacy := _legacy_reading(spec, service, lock, folder, last)):
+            is_same_image = True
             # An older release may have misread this Dockerfile. The correction waits for an edit.
-            legacy = _hashes(spec, service, *legacy_origin)
-            same_images.add(legacy.image)
-            if last.image == legacy.image and last.definition in (legacy.definition, _UNKNOWN):
-                image, own = legacy_origin
-                now = legacy
+            if last.definition in (legacy.hashes.definition, _UNKNOWN):
+                image, own, now = legacy
 
         if last and last.definition in ("", now.definition):
             # A failed `up` may have moved the data, without recording the service's new mount.
@@ -98,7 +97,7 @@ class ImageMounts:
             if declared is None:
                 now = replace(now, definition=_UNKNOWN)
             # The tag may have moved, while the service keeps its digest.
-            if last and (declared is None or last.image in same_images):
+            if last and (declared is None or is_same_image):
                 paths += last.paths
             elif declared is None and self.asks_registries:
                 # After `down`, or with a lost state, a phone may have data for these paths.
@@ -109,6 +108,25 @@ class ImageMounts:
                     "each path under volumes"
                 )
         return replace(now, paths=tuple(image_volumes.uncovered(service, paths)))
+
+
+class _Reading(NamedTuple):
+    """A service's :func:`_origin` and its :func:`_hashes`."""
+
+    image: str
+    own: list[str]
+    hashes: ImageVolumes
+
+
+def _legacy_reading(
+    spec: StackSpec, service: Service, lock: image_lock.Lock, folder: Path, last: ImageVolumes
+) -> _Reading | None:
+    """Returns what older releases read in the Dockerfile, if that is the image of ``last``."""
+    if service.build is None:
+        return None
+    image, own = _origin(service, lock, folder, legacy_volumes.volumes)
+    hashes = _hashes(spec, service, image, own)
+    return _Reading(image, own, hashes) if hashes.image == last.image else None
 
 
 def _hashes(spec: StackSpec, service: Service, image: str, own: list[str]) -> ImageVolumes:

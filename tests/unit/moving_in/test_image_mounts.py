@@ -6,7 +6,7 @@ import pytest
 from compose_app import ROLLOUT, ComposeApp
 
 from components.compose.model import ImageVolumes
-from components.images import dockerfile_volumes
+from components.images import dockerfile_volumes, legacy_volumes
 from components.moving_in import last_deployment
 from components.moving_in.image_mounts import ImageMounts
 
@@ -200,6 +200,13 @@ def test_an_edit_adds_the_right_path_and_keeps_the_misread_one(app):
     for user in ("1", "1", "2"):
         app.describe(build=".", user=user)
         assert targets(app.up([])) == ["/my", "/my data"]
+
+
+def test_a_new_or_unchanged_service_needs_no_legacy_reader(app, monkeypatch):
+    monkeypatch.setattr(legacy_volumes, "volumes", lambda *_: pytest.fail("read twice"))
+    app.describe(build=".")
+    app.write({"Dockerfile": b"FROM store:1\nVOLUME /own\n"})
+    assert [targets(app.up([])) for _ in range(2)] == [["/own"]] * 2
 
 
 def deploy_with_misread_path(app, definition):
