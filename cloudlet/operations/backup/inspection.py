@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
+from typing import Any
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import (
@@ -10,6 +11,7 @@ from cloudlet.operations.labs import (
 from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.nodes import list_nodes_from
 from components.project.hints import hint
+from components.project.program_terms import by_form
 from components.remote.engine_api import engine
 from components.remote.parallel import query_all
 from components.remote.ssh import (
@@ -55,7 +57,7 @@ def inspect_lab(lab: DeployedLab, backup: Backup) -> LabBeforeRestore:
 
     Raises:
         OperationError: a phone manages a swarm without quorum, which `recover` could still save;
-            or this computer has no usable SSH key.
+            or this computer has no usable SSH key, or one that the lab's own phones refuse.
         OtherLabError: a phone belongs to a different lab.
     """
     late = "accepts a connection but does not answer; reboot it"
@@ -91,9 +93,36 @@ def inspect_lab(lab: DeployedLab, backup: Backup) -> LabBeforeRestore:
             )
     known = len(state["deployment"].get("resources") or ())
     blank = [name for name, it in swarms.items() if isinstance(it, AuthenticationError)]
+    if blank and not alive:
+        _require_access_to_known_phones(lab, backup, state, {name: shown[name] for name in blank})
     return LabBeforeRestore(
         shown=shown, new_keys=new_keys, unreachable=errors, alive=alive, known=known, blank=blank
     )
+
+
+def _require_access_to_known_phones(
+    lab: DeployedLab, backup: Backup, state: Mapping[str, Any], refusing: Mapping[str, str]
+) -> None:
+    """Raises OperationError if a phone that was not replaced refuses the SSH key.
+    ``refusing`` has the host key of each phone that refuses it."""
+    # The lab's file and the state's outputs may already have the host key of a blank phone.
+    recorded = {
+        *state_edits.host_keys(backup.state).items(),
+        *state_edits.contacted_host_keys(state).items(),
+    }
+    for name, key in refusing.items():
+        if (name, key) in recorded:
+            install = by_form(
+                lab="install this one over USB, with "
+                f"`{hint('adopt', phone=name, stack=backup.stack)}` and so on",
+                program="add this one to their ~/.ssh/authorized_keys",
+            )
+            raise OperationError(
+                f"{name} has its recorded host key, but refuses the SSH key "
+                f"{lab.hosts[name].key_file}. cloudlet cannot tell whether the lab runs or has "
+                "newer data, so it restored nothing on the phones. Use a key that the phones "
+                f"accept, or {install}; then restore again"
+            )
 
 
 def with_host_keys(hosts: Mapping[str, Host], keys: Mapping[str, str]) -> dict[str, Host]:

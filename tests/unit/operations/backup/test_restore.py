@@ -17,8 +17,15 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.moving_in.kept_files import Receipt
 from components.moving_in.receipts import Receipts
-from components.remote.ssh import Host, OtherLabError, PhoneError, UnreachableError, load_key
-from tests.unit.operations_samples import a_backup, host_key, lab
+from components.remote.ssh import (
+    AuthenticationError,
+    Host,
+    OtherLabError,
+    PhoneError,
+    UnreachableError,
+    load_key,
+)
+from tests.unit.operations_samples import a_backup, host_key, lab, state_of
 
 PHONES = {"phone-1": "manager", "phone-2": "worker"}
 NEW = "ssh-ed25519 AAAA-new"
@@ -271,6 +278,50 @@ def test_a_computer_without_a_usable_ssh_key_does_not_take_the_lab_for_lost(
     with pytest.raises(OperationError, match=r"cannot tell whether the lab runs.*new-key"):
         world.restore()
     assert (world.state, world.put, world.pinned) == ({}, [], {})
+
+
+def refuse_key(world, monkeypatch, *phones):
+    def swarm_of(host):
+        if host.name in phones:
+            raise AuthenticationError(f"{host.name} does not accept the key")
+        return world.swarms.get(host.name, "")
+
+    monkeypatch.setattr(inspection, "_swarm_of", swarm_of)
+
+
+@pytest.mark.parametrize("recorded_in", ["backup", "state"])
+def test_a_lab_whose_manager_refuses_a_new_ssh_key_is_not_taken_for_lost(
+    world, monkeypatch, recorded_in
+):
+    if recorded_in == "state":
+        world.shown["phone-1"] = NEW
+        contact = next(it for it in state_of("phone-1") if it["urn"].endswith("-contact"))
+        world.resources = [contact | {"outputs": {"host_key": NEW}}]
+    refuse_key(world, monkeypatch, *PHONES)
+    with pytest.raises(OperationError, match=r"whether the lab runs.*make adopt PHONE=phone-1"):
+        world.restore()
+    assert (world.state, world.put, world.let_in) == ({}, [], {})
+
+
+def test_a_surviving_worker_that_refuses_the_key_is_not_taken_for_blank(world, monkeypatch):
+    world.shown["phone-1"] = NEW
+    refuse_key(world, monkeypatch, *PHONES)
+    with pytest.raises(OperationError, match="make adopt PHONE=phone-2"):
+        world.restore()
+
+
+def test_blank_phones_are_restored_although_they_refuse_the_key(world, monkeypatch):
+    world.shown = {"phone-1": NEW, "phone-2": "ssh-ed25519 AAAA-other"}
+    refuse_key(world, monkeypatch, *PHONES)
+    world.restore()
+    assert [host.host_key for host in world.put] == [NEW]
+
+
+def test_one_manager_that_accepts_the_key_shows_that_the_lab_runs(world, monkeypatch):
+    world.swarms = {"phone-2": "ours"}
+    refuse_key(world, monkeypatch, "phone-1")
+    world.restore()
+    assert (world.put, world.refreshed) == ([], 1)
 
 
 def test_a_phone_of_another_lab_is_refused_before_the_state_is_replaced(world, monkeypatch):
