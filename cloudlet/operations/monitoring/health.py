@@ -34,6 +34,16 @@ from . import (
 )
 from .task_reports import TaskReport
 
+# The problems of a service that can keep the pages of its stack from answering.
+_OUTAGES = (
+    "service-missing",
+    "service-lacks-tasks",
+    "service-restarts",
+    "service-scaled-down",
+    "service-unhealthy",
+    "name-lost",
+)
+
 
 @dataclass(frozen=True, kw_only=True)
 class HealthReport:
@@ -145,7 +155,14 @@ def _dns(seen: HealthReport) -> Iterable[Problem]:
 
 def _pages(seen: HealthReport) -> Iterable[Problem]:
     found, off = seen.running or running.NOTHING, seen.cluster.out_of_service
-    return page_problems.of_pages(seen.lab.pages, seen.pages, found, off)
+    stacks = {**seen.recorded.stacks, **{it.name: it.stack for it in found.services}}
+    broken = sorted({it.subject for it in (*_services(seen), *_dns(seen)) if it.kind in _OUTAGES})
+    causes = {
+        title: [it for it in broken if stacks.get(it) == stack]
+        for title, service in page_problems.services_by_page(seen.lab, found).items()
+        if (stack := stacks.get(service))
+    }
+    return page_problems.of_pages(seen.lab.pages, seen.pages, found, off, causes)
 
 
 def _copies(seen: HealthReport) -> Iterable[Problem]:

@@ -17,6 +17,7 @@ from cloudlet.operations.plain_file import HIDDEN
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.services.running import SwarmSnapshot
 from cloudlet.program import web_pages
+from components.names import site
 from components.names.login import USER
 from components.project.hints import hint
 from components.remote import logins, pace
@@ -57,34 +58,57 @@ def probe_pages(lab: DeployedLab) -> dict[str, str]:
     return {title: str(answers.get(title, _TIMED_OUT)) for title in jobs}
 
 
+def services_by_page(lab: DeployedLab, running: SwarmSnapshot) -> dict[str, str]:
+    """Maps each web UI's title to its service, if a label or a hostname names one."""
+    found = _labelled(running)
+    if names := lab.configured.names:
+        by_address = {
+            site.link(names.host(name, lab.configured.name), name, at_localhost): target.service
+            for name, target in names.targets.items()
+            for at_localhost in (False, True)
+        }
+        found |= {title: by_address[it] for title, it in lab.pages.items() if it in by_address}
+    return found
+
+
+def _labelled(running: SwarmSnapshot) -> dict[str, str]:
+    return {title: service.name for service in running.services for title in service.pages}
+
+
 def of_pages(
     pages: Mapping[str, str],
     faults: Mapping[str, str],
     running: SwarmSnapshot,
     off: Collection[str] = (),
+    causes: Mapping[str, Sequence[str]] | None = None,
 ) -> Iterator[Problem]:
     """Yields a problem for each service's web UI that fails. ``pages`` maps a UI's title to its
-    URL, and ``faults`` maps the title to its error. ``off`` has the phones that seem to be off."""
-    services = {title: service.name for service in running.services for title in service.pages}
+    URL, and ``faults`` maps the title to its error. ``off`` has the phones that seem to be off.
+    ``causes`` maps the title to the services of its stack that are known not to work."""
+    services, causes = _labelled(running), causes or {}
     for title, fault in faults.items():
         if fault == _NO_MANAGER:
             text = f'cloudlet cannot check the page "{title}" at {pages[title]}, because {fault}'
             yield Problem(kind="page-silent", subject=title, message=text)
         elif fault:
-            advice = _advice(fault, services.get(title, ""), running, off)
+            advice = _advice(fault, services.get(title, ""), running, off, causes.get(title, ()))
             text = f'the page "{title}" does not answer at {pages[title]}: {fault}; {advice}'
             yield Problem(kind="page-silent", subject=title, message=text)
 
 
-def _advice(fault: str, service: str, running: SwarmSnapshot, off: Collection[str]) -> str:
+def _advice(
+    fault: str, service: str, running: SwarmSnapshot, off: Collection[str], causes: Sequence[str]
+) -> str:
     """Returns what to do about a page's ``fault``. ``service`` is empty if it is not known."""
-    if not service:
-        advice = f"`{hint('ps')}` shows whether its service runs"
-        return f"{advice}. If so, it {_MUST_LISTEN}" if fault in _NOBODY_LISTENS else advice
     tasks = running.of(service)
     phones = sorted({running.phone_of(task) for task in tasks})
     if phones and all(phone in off for phone in phones):
         return f"its service is on {' and '.join(phones)}"
+    if causes:
+        return f"first solve the problem of {' and '.join(causes)}"
+    if not service:
+        advice = f"`{hint('ps')}` shows whether its service runs"
+        return f"{advice}. If so, it {_MUST_LISTEN}" if fault in _NOBODY_LISTENS else advice
     advice = (
         f"`{hint('logs', service=service)}` shows what its service prints, and "
         f"`{hint('restart', service=service)}` restarts it"

@@ -24,8 +24,11 @@ from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services.running import SwarmService, SwarmSnapshot, Task
+from components.config.names import Names, Target
+from components.names import site
 from components.phones.survey import Survey
 from components.remote.ssh import PhoneError, UnreachableError
+from tests.unit import swarm_answers
 from tests.unit.operations_samples import lab as lab_of
 from tests.unit.operations_samples import manager, node, phone, seen
 
@@ -239,3 +242,33 @@ def test_status_says_how_to_start_a_stopped_simulated_phone(tmp_path, is_stopped
     )
     printed = health_report.text(looked, [])
     assert ("`make on PHONE=phone-2` switches one on." in printed) == is_stopped
+
+
+@pytest.mark.parametrize("by", ["port", "hostname", "localhost"])
+@pytest.mark.parametrize("database", ["shop_db", "wiki_db"])
+def test_a_server_is_not_told_where_to_listen_while_its_own_database_is_down(
+    tmp_path, by, database
+):
+    web, db = swarm_answers.service("shop_web"), swarm_answers.service(database)
+    names = Names(
+        targets={"buy": Target.of("shop_web:80")}, domain="", authority=None, certificate=None
+    )
+    deployed = lab_of(tmp_path, {"phone-1": "manager", "phone-2": "worker"})
+    address = site.link(names.host("buy", deployed.configured.name), "buy", by == "localhost")
+    if by == "port":
+        web["Spec"]["Labels"]["cloudlet.page.80"], address = "Shop", "http://10.0.0.1:80"
+    configured = replace(deployed.configured, names=names)
+    looked = HealthReport(
+        lab=replace(deployed, configured=configured, pages={"Shop": address}),
+        recorded=RecordedState(outputs={"swarmId": "s"}),
+        cluster=lab().cluster,
+        running=swarm_answers.swarm(
+            [web, db], [swarm_answers.task(web), swarm_answers.task(db, 2, "pending")]
+        ),
+        reports={},
+        pages={"Shop": "it reports the error 502"},
+        copied=[],
+    )
+    (text,) = [it.message for it in health.problems(looked) if it.kind == "page-silent"]
+    assert ("must listen" in text) is (database == "wiki_db")
+    assert (f"first solve the problem of {database}" in text) is (database == "shop_db")
