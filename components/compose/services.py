@@ -4,6 +4,7 @@ import ipaddress
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+from components.project.plan_data import PLACEHOLDER
 from components.project.program_terms import by_form
 
 from . import secret_marks
@@ -292,7 +293,7 @@ def _extra_hosts(node: YamlNode) -> tuple[tuple[str, str], ...]:
     found: list[tuple[str, str]] = []
     if not node.is_list:
         for host, entry in sorted(node.entries().items()):
-            found.append((host, _without_brackets(entry.text())))
+            found.append((host, _host_address(entry, entry.text())))
         return tuple(found)
     for item in node.written_items():
         if item.is_mapping:
@@ -303,12 +304,24 @@ def _extra_hosts(node: YamlNode) -> tuple[tuple[str, str], ...]:
         if not separator or not host or not address:
             item.problem(f"{item.shown} is not a host with an address; write name=192.168.8.1")
             continue
-        found.append((host, _without_brackets(address)))
+        found.append((host, _host_address(item, address)))
     return tuple(found)
 
 
-def _without_brackets(address: str) -> str:
-    return address[1:-1] if address.startswith("[") and address.endswith("]") else address
+def _host_address(node: YamlNode, written: str) -> str:
+    """Returns an extra host's address without brackets. Reports an invalid one at ``node``."""
+    address = written[1:-1] if written.startswith("[") and written.endswith("]") else written
+    # Swarm splits "ADDRESS NAME" at blanks, and skips a line that has only a name.
+    words = address.split()
+    if words and words[0] != "host-gateway" and PLACEHOLDER not in address:
+        try:
+            ipaddress.ip_address(words[0])
+        except ValueError:
+            node.problem(
+                f"{node.shown} gives the host no valid IP address; write the name first, "
+                "then an address such as 192.168.8.1, or host-gateway"
+            )
+    return address
 
 
 def _ulimits(node: YamlNode) -> tuple[Ulimit, ...]:
