@@ -4,7 +4,7 @@ import os
 import sys
 
 from cloudlet.make import dollars
-from cloudlet.make.checks import check
+from cloudlet.make.checks import check, warnings
 from cloudlet.make.targets import MakeCall, UsageError, command
 
 
@@ -20,6 +20,8 @@ def main(target: str) -> int:
         return 2
     if target == "--check" or not (words := command(target, make)):
         return 0
+    for warning in warnings(target, make):
+        print(f"warning: {warning}", file=sys.stderr)
     if "DEBUG" in make.given:
         os.environ["CLOUDLET_DEBUG"] = "1" if make.is_yes("DEBUG") else ""
     if target in ("up", "preview", "refresh"):

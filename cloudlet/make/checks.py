@@ -92,6 +92,18 @@ def check(target: str, make: MakeCall) -> None:
         command(target, make)
 
 
+def warnings(target: str, make: MakeCall) -> list[str]:
+    """Returns a warning for each variable that only other targets take. It is no error, because a
+    script may pass the same variables to several targets."""
+    known = {name for other in TARGETS for name in _variables_of(other)}
+    used = {name for goal in (target, *make.goals) for name in _variables_of(goal)}
+    own = [name for name in _variables_of(target) if name not in _COMMON.split()]
+    advice = f"it has {' '.join(own)}" if own else "leave it out"
+    # Scripts pass YES to any target, in case it asks.
+    ignored = [name for name in make.typed if name in known - used - {"YES"}]
+    return [f"`make {target}` ignores {name}; {advice}" for name in ignored]
+
+
 def _check_lab(target: str, make: MakeCall) -> None:
     """Refuses a make call that would act on another lab, or on more of it, than the user means."""
     _require_lab_name(make)

@@ -1,18 +1,27 @@
 """make refuses a variable that is close to one of the target's own, and accepts unrelated ones."""
 
+import os
+import sys
+
 import pytest
 
+from cloudlet.make.__main__ import main
 from cloudlet.make.checks import check
 from cloudlet.make.targets import TARGETS, MakeCall, UsageError
 
 
-def make(line, level="1"):
+def environment_of(line, level):
     goals = [word for word in line.split() if "=" not in word]
     variables = dict(word.split("=") for word in line.split() if "=" in word)
     about = {"STACK": "dev", "GOALS": " ".join(goals), "VARIABLES": " ".join(variables)}
     environment = {f"FROM_MAKE_{name}": value for name, value in about.items()}
-    for goal in goals:
-        check(goal, MakeCall(environment | variables | {"MAKELEVEL": level}))
+    return environment | variables | {"MAKELEVEL": level}
+
+
+def make(line, level="1"):
+    call = MakeCall(environment_of(line, level))
+    for goal in call.goals:
+        check(goal, call)
 
 
 def refusal(line, level="1"):
@@ -76,3 +85,26 @@ def test_a_users_makefile_may_have_a_similar_variable_whose_value_it_passes_on(l
 )
 def test_a_common_variable_is_no_typo(line):
     assert not refusal(line)
+
+
+@pytest.mark.parametrize(
+    ("line", "level", "warning"),
+    [
+        ("ps APP=x", "1", "`make ps` ignores APP; it has SERVICE JSON WIDE"),
+        ("backup-test VOLUME=x", "1", "`make backup-test` ignores VOLUME; leave it out"),
+        ("ps APP=x", "2", ""),
+        ("add up APP=x", "1", ""),
+        ("ps SERVICE=x STACK=dev CI=1 YES=1", "1", ""),
+    ],
+)
+def test_a_variable_of_another_target_gets_one_warning_and_the_command_runs(
+    line, level, warning, monkeypatch, capsys
+):
+    monkeypatch.setattr("cloudlet.cli.main", lambda: 0)
+    monkeypatch.setattr(os, "environ", os.environ | environment_of(line, level))
+    monkeypatch.setattr(sys, "argv", ["cloudlet"])
+    assert main("--check") == 0
+    for goal in MakeCall(os.environ).goals:
+        assert main(goal) == 0
+        assert sys.argv[1] == goal
+    assert capsys.readouterr().err == (warning and f"warning: {warning}\n")
