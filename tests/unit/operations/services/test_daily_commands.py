@@ -127,7 +127,10 @@ def test_a_wrong_name_is_one_sentence(sent, capsys, typed: str, message: str) ->
     ("typed", "words"),
     [
         ("shop_web", ["--tail=100 --follow", "shop_web"]),
-        ("shop --no-follow --tail 5", ["--tail=5", "shop_db", "shop_web"]),
+        (
+            "shop --no-follow --tail 5",
+            ["--tail=5", "2-shop_db-task", "1-shop_web-task 2-shop_web-task"],
+        ),
         ("-f db --since 2d", ["--tail=all --since=48h --follow", "shop_db"]),
         ("db --since 2027-01-15T08:00Z -n 0", ["--tail=0 --since=1800000000 --follow", "shop_db"]),
     ],

@@ -86,3 +86,11 @@ def test_a_log_ends_with_the_newest_task_and_skips_old_ones_on_a_phone_that_is_o
     tasks = [at(1, "running", "running"), at(5, "failed"), at(9, "failed")]
     found = swarm([WEB], [*tasks, at(7, "failed", phone=2)], state="down")
     assert logs._in_order("shop_web", found) == ["old:t9", "old:t5", "t1"]
+
+
+@pytest.mark.parametrize(
+    ("state", "phone"), [("running", 2), ("orphaned", 3)], ids=["off", "removed"]
+)
+def test_a_log_skips_the_task_whose_end_a_dead_phone_has_never_reported(state, phone):
+    found = swarm([WEB], [at(1, "running", "running"), at(7, state, phone=phone)], state="down")
+    assert logs._in_order("shop_web", found) == ["t1"]
