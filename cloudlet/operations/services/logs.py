@@ -44,7 +44,7 @@ def _in_order(service: str, found: running.SwarmSnapshot) -> list[str]:
     Docker mixes the lines of all tasks, and stops at an old task that it cannot read, such as one
     of a removed phone. So a service is read task by task, and its newest lines come last.
     """
-    ended = [task for task in found.ended if task.service == service]
+    earlier = [task for task in (*found.ended, *found.other_tasks) if task.service == service]
     ready = {node.id for node in found.nodes if node.state == "ready"}
-    old = [f"old:{task.id}" for task in ended if task.container and task.node in ready]
+    old = [f"old:{task.id}" for task in earlier if task.container and task.node in ready]
     return old + [task.id for task in found.of(service) if task.container]

@@ -121,6 +121,8 @@ class SwarmSnapshot:
     nodes: Sequence[SwarmNode] = ()
     ended: Sequence[Task] = ()
     """The tasks in Swarm's history, oldest first."""
+    other_tasks: Sequence[Task] = ()
+    """The rest: tasks that are stopping or lost their phone, and a job's starting ones."""
 
     def on(self, node: str) -> dict[str, list[Task]]:
         there: dict[str, list[Task]] = {}
@@ -197,6 +199,12 @@ def parse(
         ],
         nodes=known,
         ended=sorted(ended, key=lambda task: task.since),
+        other_tasks=[
+            _task(service["Spec"]["Name"], task)
+            for service in containers
+            for task in own[service["ID"]]
+            if not (is_wanted(task) or _is_working(task) or has_ended(task))
+        ],
     )
 
 

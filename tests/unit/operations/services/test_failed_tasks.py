@@ -94,3 +94,11 @@ def test_a_log_ends_with_the_newest_task_and_skips_old_ones_on_a_phone_that_is_o
 def test_a_log_skips_the_task_whose_end_a_dead_phone_has_never_reported(state, phone):
     found = swarm([WEB], [at(1, "running", "running"), at(7, state, phone=phone)], state="down")
     assert logs._in_order("shop_web", found) == ["t1"]
+
+
+@pytest.mark.parametrize(
+    ("state", "desired"), [("running", "shutdown"), ("running", "remove"), ("starting", "complete")]
+)
+def test_a_log_includes_a_stopping_task_and_a_jobs_starting_task(state, desired):
+    found = swarm([WEB], [at(1, "running", "running"), at(5, state, desired), at(9, "failed")])
+    assert logs._in_order("shop_web", found) == ["old:t9", "old:t5", "t1"]
