@@ -175,7 +175,7 @@ def assess(
         watched_seconds=_watched_seconds(spec) if is_blocked else 0.0,
         failed=_errors(spec, tasks, rolled_back=state in _ROLLED_BACK),
         given_up=state in ("", "completed") and any(map(is_given_up, newest)),
-        waiting=_scheduling_error(spec, tasks),
+        waiting=_scheduling_error(spec, tasks, down),
         stop_message=_stop_message(state, service),
     )
 
@@ -255,16 +255,25 @@ def _ends_as_intended(
     return is_periodic(spec) and len(newest) >= desired
 
 
-def _scheduling_error(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> str:
+def _scheduling_error(spec: ServiceSpec, tasks: Sequence[TaskObject], down: Collection[str]) -> str:
+    # A phone that is down never reports that its task has stopped.
+    reachable = [task for task in tasks if task.get("NodeID") not in down]
     for task in _current_tasks(spec, tasks):
         reason = task["Status"].get("Err")
         if task["Status"]["State"] != "pending" or not reason:
             continue
-        if _HOST_PORT in reason and any(map(_is_stopping, tasks)):
+        if has_port_conflict(task) and any(map(_is_stopping, reachable)):
             # The old task may keep the port for its whole stop_grace_period.
             continue
         return _with_ports(reason, spec)
     return ""
+
+
+def has_port_conflict(task: TaskObject) -> bool:
+    """Returns whether the task should run, but waits for a host port that is in use."""
+    status = task["Status"]
+    is_pending = status["State"] == "pending" and task["DesiredState"] in ("running", COMPLETED)
+    return is_pending and _HOST_PORT in status.get("Err", "")
 
 
 def _is_stopping(task: TaskObject) -> bool:

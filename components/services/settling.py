@@ -11,9 +11,9 @@ from components.project.polling import poll
 from components.remote.engine_api import Engine, NoLeaderError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of
-from components.remote.swarm_objects import ServiceObject, TaskObject
+from components.remote.swarm_objects import NodeObject, ServiceObject, TaskObject
 from components.run import shared
-from components.services.convergence import assess
+from components.services.convergence import assess, update_state
 from components.services.task_records import restarts_within, tasks_by_service
 
 SETTLE_TIMEOUT_SECONDS = 60.0
@@ -37,8 +37,10 @@ def await_tasks(manager: Engine, only: Collection[str] | None = None) -> None:
         try:
             if not (services := manager.get("/services", status=True)):
                 return
-            unknown = _unknown_nodes(manager)
-            lacking = services_lacking_tasks(services, manager.get("/tasks"))
+            nodes = manager.get("/nodes")
+            unknown = _unknown_nodes(nodes)
+            down = {node["ID"] for node in nodes if node["Status"]["State"] == "down"}
+            lacking = services_lacking_tasks(services, manager.get("/tasks"), down)
         except NoLeaderError:
             stable_polls = 0
             continue
@@ -60,24 +62,24 @@ def await_tasks(manager: Engine, only: Collection[str] | None = None) -> None:
         )
 
 
-def _unknown_nodes(manager: Engine) -> set[str]:
+def _unknown_nodes(nodes: Sequence[NodeObject]) -> set[str]:
     """Returns the names of the phones that have not yet reported to a new leader.
 
     Swarm gives them no task, so a service seems unschedulable. It also lists their tasks as
     running, even those that a reboot has ended. Nodes without a hostname are left out: they never
     registered, so they have no tasks, and after a failed join they never report.
     """
-    nodes = [node for node in manager.get("/nodes") if node["Description"].get("Hostname")]
-    return {name_of(node) for node in nodes if node["Status"]["State"] == "unknown"}
+    named = [node for node in nodes if node["Description"].get("Hostname")]
+    return {name_of(node) for node in named if node["Status"]["State"] == "unknown"}
 
 
 def services_lacking_tasks(
-    services: Collection[ServiceObject], tasks: Sequence[TaskObject]
+    services: Collection[ServiceObject], tasks: Sequence[TaskObject], down: Collection[str] = ()
 ) -> set[str]:
     """Returns the names of the services that lack tasks and can still get them.
 
     ``services`` and ``tasks`` are the responses of ``GET /services?status=true`` and
-    ``GET /tasks``.
+    ``GET /tasks``. ``down`` has the ids of unreachable nodes.
     """
     found: set[str] = set()
     grouped = tasks_by_service(tasks)
@@ -85,8 +87,9 @@ def services_lacking_tasks(
         if not {"Replicated", "Global"} & service["Spec"]["Mode"].keys():
             continue
         own = grouped[service["ID"]]
-        progress = assess(service, own)
-        is_blocked = progress.updating or progress.stop_message or progress.waiting
+        progress = assess(service, own, down)
+        is_updating = update_state(service) == "updating"
+        is_blocked = is_updating or progress.stop_message or progress.waiting
         # During its restart delay, Swarm does not count a global service's task as desired.
         restarts = any(restarts_within(task, SETTLE_TIMEOUT_SECONDS) for task in own)
         if not is_blocked and (restarts or progress.running < progress.desired):

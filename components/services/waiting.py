@@ -34,6 +34,7 @@ from .convergence import (
     Progress,
     assess,
     first_start_seconds,
+    has_port_conflict,
     retry_hint,
     update_state,
 )
@@ -113,7 +114,9 @@ def progress_of(manager: Engine, name: str, *, ignores_update: bool = False) -> 
     tasks = manager.get("/tasks", filters={"service": [name]})
     progress = assess(service, tasks)
     is_held_up = progress.updating and progress.running == progress.desired
-    if not is_held_up and _UNAVAILABLE not in progress.waiting:
+    # Without the nodes, a dead phone's task seems to be stopping, which hides a port conflict.
+    conflicts = [task["Status"].get("Err", "") for task in tasks if has_port_conflict(task)]
+    if not is_held_up and not any(_UNAVAILABLE in it for it in (progress.waiting, *conflicts)):
         return progress
     nodes = nodes_by_id(manager).items()
     down = {key for key, node in nodes if node["Status"]["State"] == "down"}

@@ -42,6 +42,7 @@ class Manager(Engine):
         self.asked = 0
         self.unheard_for = 0
         self.leaderless_for = 0
+        self.state = "ready"
         self.described = {"Hostname": "phone"}
 
     def get(self, path: str, **_query: Any) -> Any:
@@ -49,7 +50,7 @@ class Manager(Engine):
             self.leaderless_for -= 1
             raise NoLeaderError("phone-1", 503, "no leader")
         if path == "/nodes":
-            state = "unknown" if self.asked < self.unheard_for else "ready"
+            state = "unknown" if self.asked < self.unheard_for else self.state
             spec = {"Labels": {"cloudlet.phone": "phone-2"}}
             return [
                 {"ID": "n", "Spec": spec, "Description": self.described, "Status": {"State": state}}
@@ -164,3 +165,13 @@ def test_a_volumes_label_does_not_wait_for_a_broken_service_without_that_volume(
     manager = Manager([service("web", 1), service("db", 1)], [task("db", "running")])
     settling.await_tasks(manager, ["db"])
     assert not capsys.readouterr().out
+
+
+@pytest.mark.parametrize(("state", "waits"), [("ready", True), ("down", False)])
+def test_a_port_is_waited_for_only_if_the_old_task_can_stop(state, waits):
+    old = task("web", "running", desired="shutdown") | {"NodeID": "n"}
+    new = task("web", "pending", error="host-mode port already in use on 1 node")
+    manager = Manager([service("web", 1)], [old, new])
+    manager.state = state
+    settling.await_tasks(manager)
+    assert (manager.asked > settling.STABLE_POLLS) == waits

@@ -10,6 +10,7 @@ from cloudlet.operations.monitoring.service_problems import TaskFailure, of_serv
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import failed_tasks, logs, ps
 from components.remote.ssh import PhoneError
+from components.services.waiting import progress_of
 from tests.unit.swarm_answers import NOW, service, swarm, task, time
 
 KILLED = "task: non-zero exit (137)"
@@ -102,3 +103,21 @@ def test_a_log_skips_the_task_whose_end_a_dead_phone_has_never_reported(state, p
 def test_a_log_includes_a_stopping_task_and_a_jobs_starting_task(state, desired):
     found = swarm([WEB], [at(1, "running", "running"), at(5, state, desired), at(9, "failed")])
     assert logs._in_order("shop_web", found) == ["old:t9", "old:t5", "t1"]
+
+
+PORT_IN_USE = "host-mode port already in use on 1 node"
+NO_NODE = f"no suitable node (1 node not available for new tasks; {PORT_IN_USE})"
+
+
+@pytest.mark.parametrize(
+    ("state", "error", "shown", "requests"),
+    [("down", NO_NODE, NO_NODE, 3), ("ready", NO_NODE, "", 3), ("ready", PORT_IN_USE, "", 2)],
+    ids=["off", "drained", "stopping"],
+)
+def test_a_dead_phones_task_hides_no_port_conflict(state, error, shown, requests):
+    tasks = [task(WEB, 1, "pending", error=error), at(9, "running", phone=2)]
+    assert swarm([WEB], tasks, state=state).services[0].waiting == shown
+    node = {"ID": "id-phone-2", "Status": {"State": state}, "Description": {"Hostname": "phone-2"}}
+    manager = Mock(get=Mock(side_effect=[[WEB], tasks, [node]]))
+    assert progress_of(manager, "shop_web").waiting == shown
+    assert manager.get.call_count == requests
