@@ -16,6 +16,7 @@ from .task_records import (
     created_at,
     is_completed,
     is_given_up,
+    is_lost,
     is_serving,
     is_wanted,
     iteration,
@@ -66,6 +67,7 @@ class Progress:
     - ``tasks`` has all listed tasks by id, including the ended ones in Swarm's history.
     - ``failed`` maps the ids of failed tasks to their errors, oldest first. The service may have
       recovered since. ``given_up``: its restart policy does not restart one of them.
+    - ``lost``: a task has lost its phone, and the restart policy does not replace it.
     - ``waiting`` is the scheduler's reason if a task cannot be scheduled.
     - ``stop_message`` is set if Swarm has paused the update, or rolls it back.
     - ``watched_seconds`` is the extra time for which cloudlet watches the tasks: the update's
@@ -91,6 +93,7 @@ class Progress:
     watched_seconds: float = 0.0
     failed: Mapping[str, str] = field(default_factory=dict[str, str])
     given_up: bool = False
+    lost: bool = False
     waiting: str = ""
     stop_message: str = ""
 
@@ -175,6 +178,7 @@ def assess(
         watched_seconds=_watched_seconds(spec) if is_blocked else 0.0,
         failed=_errors(spec, tasks, rolled_back=state in _ROLLED_BACK),
         given_up=state in ("", "completed") and any(map(is_given_up, newest)),
+        lost=state in ("", "completed") and any(is_lost(task, down) for task in newest),
         waiting=_scheduling_error(spec, tasks, down),
         stop_message=_stop_message(state, service),
     )

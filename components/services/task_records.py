@@ -104,14 +104,24 @@ def restarts_within(task: TaskObject, seconds: float) -> bool:
 
 
 def is_given_up(task: TaskObject) -> bool:
-    """Returns whether the task failed or lost its node, and Swarm does not replace it. Swarm
-    creates any replacement at the moment when it shuts the old task down."""
+    """Returns whether the task is known to have failed or stopped, and Swarm does not replace it.
+    Swarm creates any replacement at the moment when it shuts the old task down."""
     state = task["Status"]["State"]
     # A global service's task has no slot, and needs no replacement on a drained phone.
-    return (
-        (state in FAILED or (state == "shutdown" and bool(task.get("Slot"))))
-        and task["DesiredState"] == "shutdown"
-        and (_restart_condition(task) == "none" or bool(_policy(task).get("MaxAttempts")))
+    has_stopped = state in FAILED or (state == "shutdown" and bool(task.get("Slot")))
+    return has_stopped and _is_not_replaced(task)
+
+
+def is_lost(task: TaskObject, down: Container[str]) -> bool:
+    """Returns whether a replica's last task is on a node that is ``down`` or removed, and Swarm
+    does not replace it. The task may still run or have completed, so repeating it is not safe."""
+    is_cut_off = task["Status"]["State"] == "orphaned" or task.get("NodeID", "") in down
+    return is_cut_off and not has_ended(task) and bool(task.get("Slot")) and _is_not_replaced(task)
+
+
+def _is_not_replaced(task: TaskObject) -> bool:
+    return task["DesiredState"] == "shutdown" and (
+        _restart_condition(task) == "none" or bool(_policy(task).get("MaxAttempts"))
     )
 
 

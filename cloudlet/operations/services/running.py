@@ -277,7 +277,7 @@ def _service(
         changed=seconds_of(service["UpdatedAt"]),
         waiting=progress.waiting,
         error=_present_error(tasks, progress.failed),
-        given_up=progress.given_up,
+        given_up=progress.given_up or progress.lost,
         rollback_failed=update.get("State") == "rollback_paused",
         keeps_image_volumes=unnamed_data.can_be_kept(spec),
         writes_volume=any(map(_is_writable_volume, mounts)) or any(map(_is_guard, ports)),

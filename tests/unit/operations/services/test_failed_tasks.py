@@ -10,7 +10,7 @@ from cloudlet.operations.monitoring.service_problems import TaskFailure, of_serv
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import failed_tasks, logs, ps
 from components.remote.ssh import PhoneError
-from components.services.waiting import progress_of
+from components.services.waiting import progress_of, resume
 from tests.unit.swarm_answers import NOW, service, swarm, task, time
 
 KILLED = "task: non-zero exit (137)"
@@ -121,3 +121,23 @@ def test_a_dead_phones_task_hides_no_port_conflict(state, error, shown, requests
     manager = Mock(get=Mock(side_effect=[[WEB], tasks, [node]]))
     assert progress_of(manager, "shop_web").waiting == shown
     assert manager.get.call_count == requests
+
+
+@pytest.mark.parametrize(
+    ("state", "phone_state", "shown"),
+    [
+        ("running", "down", "failed"),
+        ("starting", "down", "failed"),
+        ("orphaned", "down", "failed"),
+        ("running", "ready", "starting"),
+        ("complete", "down", "done"),
+    ],
+)
+def test_a_task_lost_with_its_phone_is_reported_but_not_repeated(state, phone_state, shown):
+    once = service("shop_web", restart="none")
+    tasks = [at(9, state, of=once, phone=2)]
+    found = swarm([once], tasks, state=phone_state)
+    assert ps.records(found, RecordedState())[0]["state"] == shown
+    manager = Mock(get=Mock(side_effect=[once, [once], tasks]))
+    resume(manager, "shop_web", as_seen=False, rolls_back=False)
+    manager.post.assert_not_called()
