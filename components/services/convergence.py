@@ -34,7 +34,7 @@ _UNASSIGNED = ("new", "pending")
 # Docker's default interval of a health check.
 _CHECK_INTERVAL = 30 * SECOND
 CHECK_TIMEOUT = 30 * SECOND
-_CHECK_RETRIES = 3
+CHECK_RETRIES = 3
 # Swarm's default time to watch an updated task.
 _MONITOR = 5 * SECOND
 # Part of the scheduler's error if a task needs a host port that is in use.
@@ -361,7 +361,7 @@ def start_seconds(service: ServiceObject) -> float:
     if not check or check.get("Test") == ["NONE"]:
         return 0.0
     probe = (check.get("Interval") or _CHECK_INTERVAL) + (check.get("Timeout") or CHECK_TIMEOUT)
-    retries = 0 if check.get("Retries") == ENDLESS else check.get("Retries") or _CHECK_RETRIES
+    retries = 0 if check.get("Retries") == ENDLESS else check.get("Retries") or CHECK_RETRIES
     return ((check.get("StartPeriod") or 0) + retries * probe) / SECOND
 
 

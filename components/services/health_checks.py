@@ -24,7 +24,7 @@ from components.remote.swarm_objects import (
     TaskSpec,
 )
 
-from .convergence import CHECK_TIMEOUT
+from .convergence import CHECK_RETRIES, CHECK_TIMEOUT
 from .log_excerpt import SEARCHED_LINES, excerpt
 from .log_stream import log_lines, read_log
 from .task_records import container_id, created_at, is_serving
@@ -56,6 +56,8 @@ class FailedCheck:
     output: str
     test: Sequence[str] = ()
     log: Sequence[str] = ()
+    has_no_retries_left: bool = False
+    """Whether the check has failed so often in a row that Swarm stops the container."""
 
     @property
     def lacks_its_program(self) -> bool:
@@ -112,7 +114,14 @@ def _read(client: Engine, container: str) -> FailedCheck | None:
         output=runs[-1].get("Output") or "",
         test=_test(details.get("Config")),
         log=log,
+        # The health status cannot tell: Docker calls each stopped container unhealthy.
+        has_no_retries_left=health.get("FailingStreak", 0) >= _retries(details.get("Config") or {}),
     )
+
+
+def _retries(config: Mapping[str, Any]) -> int:
+    check: Mapping[str, Any] = config.get("Healthcheck") or {}
+    return check.get("Retries") or CHECK_RETRIES
 
 
 def has_health_check(manager: Engine, service: ServiceObject) -> bool:
