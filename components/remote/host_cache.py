@@ -27,11 +27,26 @@ def remember(phone: Mapping[str, Any] | Unknown) -> None:
     shared(_HostCache)[host.name] = host
 
 
+def remember_all(hosts: Mapping[str, Host]) -> None:
+    """Caches the phones of a command, which runs no resources."""
+    shared(_HostCache).update(hosts)
+
+
 def all_hosts(manager: Engine) -> Mapping[str, Host]:
     """Returns the cached SSH settings of a swarm's phones, by name. A run may have two swarms."""
     cached = shared(_HostCache).copy()
     members = [*map(name_of, nodes_by_id(manager).values())] if cached else []
     return {name: host for name, host in cached.items() if name in members}
+
+
+def ready_hosts(manager: Engine) -> dict[str, Host]:
+    """Returns the known SSH settings of the phones that Swarm calls ready, by node id."""
+    known = {manager.phone: manager.host, **shared(_HostCache)}
+    return {
+        key: known[name_of(node)]
+        for key, node in nodes_by_id(manager).items()
+        if node["Status"]["State"] == "ready" and name_of(node) in known
+    }
 
 
 def clear() -> None:

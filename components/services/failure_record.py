@@ -12,10 +12,10 @@ from components.remote.swarm_objects import TaskObject
 from . import out_of_memory
 from .convergence import Progress
 from .explanation import explain
-from .health_checks import UNHEALTHY, FailedCheck, Prober, last_failed_check
+from .health_checks import FailedCheck, Prober, last_failed_check
 from .log_excerpt import SEARCHED_LINES, excerpt
 from .log_stream import read_log
-from .task_records import COMPLETED, container_id, created_at
+from .task_records import UNHEALTHY, container_id, created_at
 from .verdict import Failures
 
 HEALTH_POLL_SECONDS = 3.0
@@ -79,8 +79,6 @@ class FailureRecord:
         return [task for task in failed if task["ID"] not in self._earlier]
 
     def _add_failure(self, task: TaskObject, error: str) -> None:
-        if self._was_stopped_as_unhealthy(task):
-            error = UNHEALTHY
         self.errors[task["ID"]] = error
         self._last_failed = task
         if UNHEALTHY in error:
@@ -89,13 +87,6 @@ class FailureRecord:
         else:
             # The task ended by itself, so its health check is not to blame.
             self._check = None
-
-    def _was_stopped_as_unhealthy(self, task: TaskObject) -> bool:
-        """Swarm records no error if the unhealthy container exits with 0 on its stop signal."""
-        if task["Status"]["State"] != COMPLETED:
-            return False
-        check = last_failed_check(self.manager, [task])
-        return check is not None and check.has_no_retries_left
 
     def _is_check_due(self) -> bool:
         return clock.now() - self._check_read_at >= HEALTH_POLL_SECONDS

@@ -14,7 +14,7 @@ from components.compose.units import SECOND
 from components.project.polling import clock, wait_until
 from components.remote.engine_api import Engine, engine
 from components.remote.exec_output import start_attached
-from components.remote.host_cache import engine_of_node, host_of_node
+from components.remote.host_cache import engine_of_node, host_of_node, ready_hosts
 from components.remote.ssh import PhoneError
 from components.remote.swarm_objects import (
     ContainerSpec,
@@ -24,13 +24,12 @@ from components.remote.swarm_objects import (
     TaskSpec,
 )
 
-from .convergence import CHECK_RETRIES, CHECK_TIMEOUT
+from . import unhealthy_exits
+from .convergence import CHECK_TIMEOUT
 from .log_excerpt import SEARCHED_LINES, excerpt
 from .log_stream import log_lines, read_log
 from .task_records import container_id, created_at, is_serving
 
-# The error of a task that Swarm stopped because of its health check.
-UNHEALTHY = "unhealthy container"
 _LOGIN_TIMEOUT_SECONDS = 10.0
 _MAX_TASKS = 3
 _MAX_LINES = 5
@@ -56,8 +55,6 @@ class FailedCheck:
     output: str
     test: Sequence[str] = ()
     log: Sequence[str] = ()
-    has_no_retries_left: bool = False
-    """Whether the check has failed so often in a row that Swarm stops the container."""
 
     @property
     def lacks_its_program(self) -> bool:
@@ -90,6 +87,16 @@ def seconds_to_install_check(service: Service) -> float | None:
     return (service.healthcheck.start_period or 0) / SECOND
 
 
+def checked_tasks(manager: Engine, service: str = "") -> list[TaskObject]:
+    """Returns the tasks of a service, or of all. A task that Swarm has stopped as unhealthy has the
+    state "failed", whatever its exit code."""
+    query = {"filters": {"service": [service]}} if service else {}
+    tasks = manager.get("/tasks", **query)
+    if not any(map(unhealthy_exits.is_possible, tasks)):
+        return tasks
+    return unhealthy_exits.as_failed(tasks, ready_hosts(manager))
+
+
 def last_failed_check(manager: Engine, tasks: Sequence[TaskObject]) -> FailedCheck | None:
     """Returns the failed check of the newest unhealthy one of ``tasks``, if its phone has it."""
     for task in sorted(filter(container_id, tasks), key=created_at, reverse=True)[:_MAX_TASKS]:
@@ -114,14 +121,7 @@ def _read(client: Engine, container: str) -> FailedCheck | None:
         output=runs[-1].get("Output") or "",
         test=_test(details.get("Config")),
         log=log,
-        # The health status cannot tell: Docker calls each stopped container unhealthy.
-        has_no_retries_left=health.get("FailingStreak", 0) >= _retries(details.get("Config") or {}),
     )
-
-
-def _retries(config: Mapping[str, Any]) -> int:
-    check: Mapping[str, Any] = config.get("Healthcheck") or {}
-    return check.get("Retries") or CHECK_RETRIES
 
 
 def has_health_check(manager: Engine, service: ServiceObject) -> bool:

@@ -15,6 +15,9 @@ from components.remote.swarm_objects import (
 # Swarm's states for a failed task, and for one that exited with 0.
 FAILED = ("failed", "rejected")
 COMPLETED = "complete"
+# Part of the error of a task that Swarm stopped because of its health check.
+UNHEALTHY = "unhealthy container"
+_UNHEALTHY_EXIT = f"{UNHEALTHY}, which exited with 0 when Swarm stopped it"
 
 
 def tasks_by_service(tasks: Iterable[TaskObject]) -> dict[str, list[TaskObject]]:
@@ -88,6 +91,11 @@ def created_at(task: TaskObject) -> str:
     return task.get("CreatedAt", "").rstrip("Z")
 
 
+def as_unhealthy_exit(task: TaskObject) -> TaskObject:
+    """Returns a completed task as failed, because Swarm has stopped it (``unhealthy_exits.py``)."""
+    return {**task, "Status": {**task["Status"], "State": "failed", "Err": _UNHEALTHY_EXIT}}
+
+
 def is_completed(task: TaskObject, *, job: bool) -> bool:
     """Returns whether the task exited with 0 and Swarm does not restart it."""
     return task["Status"]["State"] == COMPLETED and (job or _restart_condition(task) != "any")
@@ -106,6 +114,8 @@ def restarts_within(task: TaskObject, seconds: float) -> bool:
 def is_given_up(task: TaskObject) -> bool:
     """Returns whether the task is known to have failed or stopped, and Swarm does not replace it.
     Swarm creates any replacement at the moment when it shuts the old task down."""
+    if task["Status"].get("Err") == _UNHEALTHY_EXIT and not _restarts_after_success(task):
+        return True
     state = task["Status"]["State"]
     # A global service's task has no slot, and needs no replacement on a drained phone.
     has_stopped = state in FAILED or (state == "shutdown" and bool(task.get("Slot")))
@@ -117,6 +127,11 @@ def is_lost(task: TaskObject, down: Container[str]) -> bool:
     does not replace it. The task may still run or have completed, so repeating it is not safe."""
     is_cut_off = task["Status"]["State"] == "orphaned" or task.get("NodeID", "") in down
     return is_cut_off and not has_ended(task) and bool(task.get("Slot")) and _is_not_replaced(task)
+
+
+def _restarts_after_success(task: TaskObject) -> bool:
+    is_of_job = task["DesiredState"] == COMPLETED
+    return _restart_condition(task) == "any" and not is_of_job
 
 
 def _is_not_replaced(task: TaskObject) -> bool:

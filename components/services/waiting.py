@@ -42,6 +42,7 @@ from .convergence import start_seconds as healthy_after
 from .explanation import explain
 from .failure_record import FailureRecord
 from .health_checks import (
+    checked_tasks,
     has_health_check,
     hidden_test,
 )
@@ -111,7 +112,7 @@ def progress_of(manager: Engine, name: str, *, ignores_update: bool = False) -> 
     if ignores_update:
         service = service.copy()
         service.pop("UpdateStatus", None)
-    tasks = manager.get("/tasks", filters={"service": [name]})
+    tasks = checked_tasks(manager, name)
     progress = assess(service, tasks)
     is_held_up = progress.updating and progress.running == progress.desired
     # Without the nodes, a dead phone's task seems to be stopping, which hides a port conflict.
@@ -324,7 +325,7 @@ def resume(manager: Engine, name: str, *, as_seen: bool, rolls_back: bool) -> No
         return
     if state == "paused" or (as_seen and state in _ROLLED_BACK):
         # Resending the same spec does not restart a task that its restart policy has given up.
-        last = last_of_replicas(service["Spec"], manager.get("/tasks", filters={"service": [name]}))
+        last = last_of_replicas(service["Spec"], checked_tasks(manager, name))
         change = force_update if any(map(is_given_up, last)) else _no_change
         update_spec(manager, f"/services/{name}", change, even_unchanged=True)
     elif state in _ROLLED_BACK:

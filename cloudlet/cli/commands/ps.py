@@ -27,7 +27,7 @@ def run(service: str | None, as_json: bool, wide: bool, stack: str) -> None:
     from cloudlet.operations.services import foreign, ps, running, service_lookup
 
     reach = prepare.reach(stack)
-    _, swarm = running.ask_manager(reach.managers)
+    _, swarm = running.ask_manager(reach.managers, phones=reach.hosts)
     chosen = None
     if service:
         chosen = {match.name for match in service_lookup.services(service, swarm, reach.recorded)}

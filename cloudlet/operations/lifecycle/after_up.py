@@ -91,7 +91,7 @@ def warnings(lab: CheckedLab) -> list[str]:
     if not lab.recorded.stacks:
         return []
     try:
-        _, found = running.ask_manager(lab.managers, TIMEOUT_SECONDS)
+        _, found = running.ask_manager(lab.managers, TIMEOUT_SECONDS, phones=lab.hosts)
         if not any(service_problems.of_services(found, lab.recorded)):
             return []
         # Only the phones have the tasks' errors, and a healthy lab should not wait for them.

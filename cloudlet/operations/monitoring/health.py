@@ -111,7 +111,7 @@ def _collect(lab: RecordedLab) -> HealthReport:
 
 def _swarm(lab: DeployedLab) -> tuple[SwarmSnapshot | None, Mapping[str, TaskReport | PhoneError]]:
     try:
-        _, found = running.ask_manager(lab.managers, status.SLOW_TIMEOUT_SECONDS)
+        _, found = running.ask_manager(lab.managers, status.SLOW_TIMEOUT_SECONDS, phones=lab.hosts)
     except OperationError:
         return None, {}
     reports = in_background(partial(task_reports.collect, lab.hosts, found))

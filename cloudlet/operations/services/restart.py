@@ -4,6 +4,7 @@ from collections.abc import Callable
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import RecordedLab
+from components.remote import host_cache
 from components.remote.engine_api import engine
 from components.remote.swarm_api import force_update, update_spec
 from components.services.waiting import wait_converged
@@ -19,7 +20,8 @@ def restart(lab: RecordedLab, name: str, echo: Callable[[str], None]) -> None:
         OperationError: there is no such service, or it has no tasks.
         PhoneError: the new tasks do not start; the services after this one are not restarted.
     """
-    manager, found = running.ask_manager(lab.managers)
+    manager, found = running.ask_manager(lab.managers, phones=lab.hosts)
+    host_cache.remember_all(lab.hosts)
     chosen = service_lookup.services(name, found, lab.recorded)
     service_lookup.refuse_stopped(chosen[0])
     if any(service.stack == name != service.name for service in chosen):

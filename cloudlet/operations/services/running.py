@@ -23,7 +23,7 @@ from components.remote.swarm_objects import (
     ServiceSpec,
     TaskObject,
 )
-from components.services import out_of_memory, unnamed_data
+from components.services import out_of_memory, unhealthy_exits, unnamed_data
 from components.services.convergence import assess
 from components.services.docker_spec import constraints_of, is_remote_mount
 from components.services.jobs import JobState, state_of
@@ -123,6 +123,8 @@ class SwarmSnapshot:
     """The tasks in Swarm's history, oldest first."""
     other_tasks: Sequence[Task] = ()
     """The rest: tasks that are stopping or lost their phone, and a job's starting ones."""
+    service_objects: Sequence[ServiceObject] = field(default=(), compare=False, repr=False)
+    task_objects: Sequence[TaskObject] = field(default=(), compare=False, repr=False)
 
     def on(self, node: str) -> dict[str, list[Task]]:
         there: dict[str, list[Task]] = {}
@@ -156,11 +158,24 @@ NOTHING = SwarmSnapshot(services=(), tasks=())
 
 
 def ask_manager(
-    managers: Sequence[Host], seconds: float = LIST_TIMEOUT_SECONDS
+    managers: Sequence[Host],
+    seconds: float = LIST_TIMEOUT_SECONDS,
+    *,
+    phones: Mapping[str, Host] | None = None,
 ) -> tuple[Host, SwarmSnapshot]:
     """Returns the first manager that answers, and its view of the swarm. Raises OperationError if
-    no manager answers."""
-    return first_answer(managers, read_from, seconds, "list the services")
+    no manager answers. ``phones`` are asked which completed tasks were stopped as unhealthy."""
+    manager, found = first_answer(managers, read_from, seconds, "list the services")
+    return manager, _with_unhealthy_exits(found, phones or {})
+
+
+def _with_unhealthy_exits(found: SwarmSnapshot, phones: Mapping[str, Host]) -> SwarmSnapshot:
+    ready = (node for node in found.nodes if node.state == "ready")
+    hosts = {node.id: phones[node.phone] for node in ready if node.phone in phones}
+    tasks = unhealthy_exits.as_failed(found.task_objects, hosts)
+    if tasks == [*found.task_objects]:
+        return found
+    return parse(found.service_objects, tasks, found.nodes)
 
 
 def read_from(host: Host, seconds: float = LIST_TIMEOUT_SECONDS) -> SwarmSnapshot:
@@ -183,28 +198,26 @@ def parse(
     down = {node.id for node in known if node.state == "down"}
     absent = {node.id for node in known if not node.joined}
     found = (_service(service, own[service["ID"]], down, absent) for service in containers)
-    ended = [
-        _task(service["Spec"]["Name"], task)
-        for service in containers
-        for task in own[service["ID"]]
-        if has_ended(task)
-    ]
+    current: list[Task] = []
+    ended: list[Task] = []
+    others: list[Task] = []
+    for service in containers:
+        for task in own[service["ID"]]:
+            parsed = _task(service["Spec"]["Name"], task)
+            if is_wanted(task) or _is_working(task):
+                current.append(parsed)
+            elif has_ended(task):
+                ended.append(parsed)
+            else:
+                others.append(parsed)
     return SwarmSnapshot(
         services=sorted(found, key=lambda service: service.name),
-        tasks=[
-            _task(service["Spec"]["Name"], task)
-            for service in containers
-            for task in own[service["ID"]]
-            if is_wanted(task) or _is_working(task)
-        ],
+        tasks=current,
         nodes=known,
         ended=sorted(ended, key=lambda task: task.since),
-        other_tasks=[
-            _task(service["Spec"]["Name"], task)
-            for service in containers
-            for task in own[service["ID"]]
-            if not (is_wanted(task) or _is_working(task) or has_ended(task))
-        ],
+        other_tasks=others,
+        service_objects=services,
+        task_objects=tasks,
     )
 
 

@@ -64,6 +64,8 @@ class RunningLab:
         return Registries(mirror=configured.engine.registry_mirror, logins=configured.logins)
 
     def manager(self) -> AbstractContextManager[Engine]:
+        # Only a task's own phone has the results of its health check.
+        host_cache.remember_all(self.lab.hosts)
         return any_manager(self.lab.managers, self.lab.swarm_id)
 
     def own_lock(self) -> StackLock:
@@ -238,8 +240,6 @@ class RunningLab:
             undo = f"; Ctrl-C and `{hint('update', app=self.stack, undo=True)}` roll it back"
             watched = " and ".join(["its tasks", *update.pages])
             self.echo(f"watching {self.stack} for {self.seconds:.0f} s: {watched}")
-        for host in self.lab.hosts.values():
-            host_cache.remember(host.to_inputs())
         with self._step("watching its tasks"):
             return watching.watch(
                 self.lab, names, update.pages, rules, lambda it: self.echo(f"waiting: {it}{undo}")

@@ -17,6 +17,7 @@ from components.remote.engine_api import Engine, EngineError, engine
 from components.remote.swarm_api import inspect_service, name_of, nodes_by_id, update_spec
 from components.services import holds, job_runs, one_time, stopping, task_history, updating
 from components.services.convergence import assess
+from components.services.health_checks import checked_tasks
 from components.services.holds import Hold
 from components.services.task_records import last_of_each, tasks_by_service
 from components.services.verdict import PULL_TIMEOUT_SECONDS
@@ -39,7 +40,7 @@ class RunningService:
 def read(manager: Engine) -> dict[str, RunningService]:
     """Returns the services of all stacks, by name."""
     nodes, homes = _ready_nodes(manager), in_swarm.homes(manager)
-    all_tasks = tasks_by_service(manager.get("/tasks"))
+    all_tasks = tasks_by_service(checked_tasks(manager))
     found: dict[str, RunningService] = {}
     for service in manager.get("/services", status=True):
         spec = service["Spec"]

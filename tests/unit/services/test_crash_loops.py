@@ -416,28 +416,3 @@ def test_status_misses_no_task_on_the_node_of_a_failed_join() -> None:
     manager = global_app({})
     seen = swarm_answers.swarm(manager.get("/services"), manager.get("/tasks"), joined=False)
     assert [(it.running, it.wanted) for it in seen.services] == [(1, 1)]
-
-
-@pytest.mark.parametrize(
-    ("streak", "retries", "is_blamed"), [(2, 2, True), (3, 0, True), (2, 0, False), (0, 1, False)]
-)
-def test_a_server_that_docker_stops_as_unhealthy_is_not_said_to_end_by_itself(
-    clock, streak, retries, is_blamed
-):
-    manager = unhealthy(clock, output="no database")
-    listed, container = manager.answers["/tasks"], manager.answers["/containers/c/json"]
-    container["State"]["Health"]["FailingStreak"] = streak
-    container["Config"] = {"Healthcheck": {"Retries": retries}}
-
-    def with_exit_code_0(*arguments):
-        tasks = listed(*arguments)
-        for ended in tasks[:-1]:
-            ended["Status"] |= {"State": "complete", "Err": ""}
-        return tasks
-
-    manager.answers["/tasks"] = with_exit_code_0
-    with pytest.raises(PhoneError) as failure:
-        converging.wait_converged(manager, "app")
-    assert ("the service exits with 0" not in str(failure.value)) == is_blamed
-    if is_blamed:
-        assert "its health check printed:\n  no database" in str(failure.value)

@@ -138,6 +138,7 @@ def test_a_task_lost_with_its_phone_is_reported_but_not_repeated(state, phone_st
     tasks = [at(9, state, of=once, phone=2)]
     found = swarm([once], tasks, state=phone_state)
     assert ps.records(found, RecordedState())[0]["state"] == shown
-    manager = Mock(get=Mock(side_effect=[once, [once], tasks]))
+    node = {"ID": "id-phone-2", "Status": {"State": phone_state}}
+    manager = Mock(get=Mock(side_effect=[once, [once], tasks, [node]]))
     resume(manager, "shop_web", as_seen=False, rolls_back=False)
     manager.post.assert_not_called()

@@ -1,0 +1,179 @@
+"""A server that exits with 0 when Swarm stops it as unhealthy has failed, and has not completed."""
+
+from contextlib import nullcontext
+
+import pytest
+from fake_manager import Manager
+
+from cloudlet.operations.monitoring import service_problems
+from cloudlet.operations.recorded import RecordedState
+from cloudlet.operations.services import ps, running
+from cloudlet.operations.updates import services as update_services
+from cloudlet.operations.updates.trial import HealthSample, Rules, Trial, judge
+from components.compose.model import ENDLESS
+from components.remote import host_cache
+from components.remote.ssh import Host, UnreachableError
+from components.services import unhealthy_exits, waiting
+from tests.unit import swarm_answers
+
+NAME = "shop_web"
+HOSTS = {
+    name: Host(name=name, host="127.0.0.9", port=22, user="u", key_file="k")
+    for name in ("phone-1", "phone-2")
+}
+
+
+class Swarm:
+    """One service, whose only task has exited with 0 on phone-2."""
+
+    def __init__(self, monkeypatch):
+        self.service = swarm_answers.service(NAME, restart="on-failure")
+        self.template = self.service["Spec"]["TaskTemplate"]
+        self.task = swarm_answers.task(self.service, 2, "complete", desired="shutdown")
+        self.health = {"FailingStreak": 3, "Log": [{"ExitCode": 1, "Output": "no database"}]}
+        self.container = {"State": {"Health": self.health}, "Config": {}}
+        self.phone = Manager(**{f"containers__{NAME}-2__json": self.container})
+        self.nodes = [
+            {
+                "ID": f"id-{name}",
+                "Spec": {"Labels": {"cloudlet.phone": name}},
+                "Status": {"State": "ready"},
+            }
+            for name in ("phone-1", "phone-2")
+        ]
+        self.manager = Manager(
+            services=[self.service],
+            tasks=lambda _: [self.task],
+            nodes=self.nodes,
+            info={"SystemTime": swarm_answers.time(0)},
+            **{f"services__{NAME}": self.service},
+        )
+        self.manager.host = HOSTS["phone-1"]
+        self.asked = []
+        self.is_reachable = True
+        host_cache.remember_all(HOSTS)
+        monkeypatch.setattr(unhealthy_exits, "engine", self._connect)
+        monkeypatch.setattr(host_cache, "engine", lambda _host: nullcontext(self.phone))
+        monkeypatch.setattr(running, "read_from", self._read)
+
+    def _connect(self, host):
+        self.asked.append(host.name)
+        if not self.is_reachable:
+            raise UnreachableError(f"{host.name} does not answer")
+        return nullcontext(self.phone)
+
+    def _read(self, *_):
+        state = self.nodes[1]["Status"]["State"]
+        return swarm_answers.swarm([self.service], [self.task], state=state)
+
+    def progress(self):
+        return waiting.progress_of(self.manager, NAME)
+
+    def snapshot(self):
+        return running.ask_manager([HOSTS["phone-1"]], phones=HOSTS)[1]
+
+    def state_in_ps(self):
+        return ps.records(self.snapshot(), RecordedState(), {})[0]["state"]
+
+
+@pytest.fixture
+def swarm(monkeypatch, clock):
+    return Swarm(monkeypatch)
+
+
+@pytest.mark.parametrize("condition", ["on-failure", "none"])
+def test_up_fails_with_what_the_health_check_printed(swarm, condition):
+    swarm.template["RestartPolicy"]["Condition"] = condition
+    with pytest.raises(waiting.ServiceFailedError) as failure:
+        waiting.wait_converged(swarm.manager, NAME)
+    assert "its last task failed: unhealthy container, which exited with 0" in str(failure.value)
+    assert "Swarm does not start the task again" in str(failure.value)
+    assert "its health check printed:\n  no database" in str(failure.value)
+
+
+def test_an_update_that_swarm_has_paused_does_not_count_as_completed(swarm):
+    swarm.service["UpdateStatus"] = {"State": "paused", "Message": "early termination"}
+    with pytest.raises(waiting.ServiceFailedError, match="the update was paused"):
+        waiting.wait_converged(swarm.manager, NAME)
+
+
+@pytest.mark.parametrize("condition", ["on-failure", "any"])
+def test_a_job_fails_at_once_because_swarm_does_not_repeat_it(swarm, clock, condition):
+    swarm.service["Spec"]["Mode"] = {"ReplicatedJob": {}}
+    swarm.template["RestartPolicy"]["Condition"] = condition
+    swarm.task["DesiredState"] = "complete"
+    began = clock.now
+    with pytest.raises(waiting.ServiceFailedError, match="0 of 1 tasks have completed"):
+        waiting.wait_converged(swarm.manager, NAME)
+    assert clock.now - began < 1
+
+
+def test_a_server_that_swarm_restarts_is_not_said_to_end_by_itself(swarm):
+    swarm.template["RestartPolicy"]["Condition"] = "any"
+    progress = swarm.progress()
+    assert not progress.given_up
+    assert [*progress.failed.values()] == [
+        "unhealthy container, which exited with 0 when Swarm stopped it"
+    ]
+
+
+@pytest.mark.parametrize("update", [None, {"State": "paused"}])
+def test_the_next_up_starts_the_server_again(swarm, update):
+    swarm.service |= {"UpdateStatus": update, "Version": {"Index": 1}}
+    waiting.resume(swarm.manager, NAME, as_seen=False, rolls_back=False)
+    assert [body["TaskTemplate"].get("ForceUpdate") for _, body, _ in swarm.manager.sent] == [1]
+
+
+def test_an_update_of_the_image_fails_its_trial(swarm):
+    seen = HealthSample(at=0, services={NAME: swarm.progress()})
+    trial = judge(Rules(healthy_seconds=0, timeout_seconds=60), Trial(), seen)
+    assert trial.fault == f"{NAME} has failed"
+
+
+def test_an_update_does_not_take_the_server_for_a_completed_migration(swarm):
+    assert not update_services.read(swarm.manager)[NAME].has_ended
+
+
+def test_ps_and_status_report_the_failure(swarm):
+    assert swarm.state_in_ps() == "failed"
+    [problem] = service_problems.of_services(swarm.snapshot(), RecordedState())
+    assert "runs 0 of 1 tasks: its last task failed with: unhealthy container" in problem.message
+    assert f"restart SERVICE={NAME}" in problem.message or f"restart {NAME}" in problem.message
+
+
+@pytest.mark.parametrize(
+    ("streak", "retries", "has_failed"), [(2, 2, True), (3, 0, True), (2, 0, False), (0, 1, False)]
+)
+def test_a_task_that_ends_with_retries_left_has_completed(swarm, streak, retries, has_failed):
+    swarm.health["FailingStreak"] = streak
+    swarm.container["Config"] = {"Healthcheck": {"Retries": retries}}
+    assert swarm.progress().done != has_failed
+
+
+def test_a_task_whose_container_is_deleted_has_completed(swarm):
+    swarm.phone.answers.clear()
+    assert swarm.progress().done
+
+
+def test_a_phone_is_asked_once_about_a_task_but_again_if_it_did_not_answer(swarm):
+    swarm.is_reachable = False
+    assert swarm.progress().done
+    swarm.is_reachable = True
+    assert swarm.progress().given_up
+    assert swarm.progress().given_up
+    assert swarm.asked == ["phone-2", "phone-2"]
+
+
+def test_nothing_waits_for_a_phone_that_is_down(swarm):
+    swarm.nodes[1]["Status"]["State"] = "down"
+    assert swarm.progress().done
+    assert swarm.state_in_ps() == "done"
+    assert swarm.asked == []
+
+
+@pytest.mark.parametrize("check", [{"Test": ["NONE"]}, {"Retries": ENDLESS}])
+def test_no_phone_is_asked_about_a_task_that_its_check_cannot_stop(swarm, check):
+    swarm.template["ContainerSpec"]["Healthcheck"] = check
+    assert swarm.progress().done
+    assert swarm.state_in_ps() == "done"
+    assert swarm.asked == []
