@@ -8,6 +8,7 @@ _BACKSLASH = "\\"
 _DIRECTIVE = re.compile(r"#\s*(?P<name>[a-z]+)\s*=\s*(?P<value>.+)")
 _KNOWN_DIRECTIVES = ("syntax", "escape", "check")
 _HERE_DOCUMENT = re.compile(r"\d*<<-?(?P<end>[^<]+)")
+_SPACED_HERE_DOCUMENT = re.compile(r"<<\s+")
 _VARIABLE = re.compile(r"\$(?:\{(\w+)\}|(\w+))")
 
 
@@ -56,8 +57,11 @@ def _skip_here_documents(instruction: str, lines: deque[str]) -> None:
     """Removes the text of each ``<<END`` from ``lines``. Without such an end, it removes nothing,
     so that no VOLUME gets lost."""
     keyword, rest = split_first_word(instruction)
+    if keyword.upper() == "ONBUILD":
+        keyword, rest = split_first_word(rest)
     if keyword.upper() not in ("RUN", "COPY", "ADD"):
         return
+    rest = _SPACED_HERE_DOCUMENT.sub("<<", rest)
     # These words follow the shell's rules, whatever the escape directive says.
     for start in filter(None, map(_HERE_DOCUMENT.fullmatch, words(rest, _BACKSLASH))):
         end = evaluate(start["end"], {}, _BACKSLASH)
