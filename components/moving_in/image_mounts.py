@@ -76,16 +76,7 @@ class ImageMounts:
         service: Service,
     ) -> ImageVolumes:
         last = self.last.services.get(f"{spec.name}_{service.name}")
-        image, own = _origin(service, lock, folder, dockerfile_volumes.volumes)
-        now = _hashes(spec, service, image, own)
-        is_same_image = last is not None and last.image == now.image
-        differs = last and last.definition and replace(last, paths=()) != now
-        if last and differs and (legacy := _legacy_reading(spec, service, lock, folder, last)):
-            is_same_image = True
-            # An older release may have misread this Dockerfile. The correction waits for an edit.
-            if last.definition in (legacy.hashes.definition, _UNKNOWN):
-                image, own, now = legacy
-
+        (image, own, now), is_same_image = _choose_reading(spec, service, lock, folder, last)
         if last and last.definition in ("", now.definition):
             # A failed `up` may have moved the data, without recording the service's new mount.
             name = partial(image_volumes.volume_for, spec.name, service)
@@ -118,15 +109,33 @@ class _Reading(NamedTuple):
     hashes: ImageVolumes
 
 
-def _legacy_reading(
-    spec: StackSpec, service: Service, lock: image_lock.Lock, folder: Path, last: ImageVolumes
-) -> _Reading | None:
-    """Returns what older releases read in the Dockerfile, if that is the image of ``last``."""
-    if service.build is None:
-        return None
-    image, own = _origin(service, lock, folder, legacy_volumes.volumes)
-    hashes = _hashes(spec, service, image, own)
-    return _Reading(image, own, hashes) if hashes.image == last.image else None
+def _choose_reading(
+    spec: StackSpec,
+    service: Service,
+    lock: image_lock.Lock,
+    folder: Path,
+    last: ImageVolumes | None,
+) -> tuple[_Reading, bool]:
+    """Returns the reading that applies to the service, and whether it has the image of ``last``."""
+
+    def read_with(reader: _DockerfileReader) -> _Reading:
+        image, own = _origin(service, lock, folder, reader)
+        return _Reading(image, own, _hashes(spec, service, image, own))
+
+    present = read_with(dockerfile_volumes.volumes)
+    if last is None:
+        return present, False
+    is_same_image = last.image == present.hashes.image
+    is_as_recorded = replace(last, paths=()) == present.hashes
+    if service.build is None or not last.definition or is_as_recorded:
+        return present, is_same_image
+
+    legacy = read_with(legacy_volumes.volumes)
+    if legacy.hashes.image != last.image:
+        return present, is_same_image
+    # An older release may have misread this Dockerfile. The correction waits for an edit.
+    is_edited = last.definition not in (legacy.hashes.definition, _UNKNOWN)
+    return present if is_edited else legacy, True
 
 
 def _hashes(spec: StackSpec, service: Service, image: str, own: list[str]) -> ImageVolumes:
