@@ -1,6 +1,6 @@
 """Finds out what is left of a lab's phones and swarm, before a backup file is restored."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -62,12 +62,7 @@ def inspect_lab(lab: DeployedLab, backup: Backup) -> LabBeforeRestore:
     """
     late = "accepts a connection but does not answer; reboot it"
     answers = query_all(_presented_host_key, lab.hosts, PROBE_TIMEOUT_SECONDS, late)
-    for answer in answers.values():
-        if isinstance(answer, PrivateKeyError):
-            raise OperationError(
-                "without an SSH key, cloudlet cannot tell whether the lab runs, so it restored "
-                f"nothing on the phones. {answer}"
-            )
+    _require_ssh_key(answers.values())
     shown = {name: key for name, key in answers.items() if not isinstance(key, PhoneError)}
     errors = {name: str(error) for name, error in answers.items() if name not in shown}
     new_keys = {
@@ -76,28 +71,45 @@ def inspect_lab(lab: DeployedLab, backup: Backup) -> LabBeforeRestore:
     # Replaced phones count, too: since the backup they may have joined a lab that still runs.
     hosts = {name: lab.hosts[name].with_host_key(key) for name, key in shown.items()}
     swarms = query_all(_swarm_of, hosts, SWARM_TIMEOUT_SECONDS)
-    for answer in (*answers.values(), *swarms.values()):
-        if isinstance(answer, OtherLabError):
-            raise answer
+    _refuse_other_labs([*answers.values(), *swarms.values()])
     state = lab.stack.read_state()
     # After `down` and `up`, the lab runs with a different swarm.
     alive = bool({backup.swarm_id, state_edits.swarm_id(state)} - {""} & {*swarms.values()})
+    known = len(state["deployment"].get("resources") or ())
+    blank = [name for name, it in swarms.items() if isinstance(it, AuthenticationError)]
+    # If the swarm runs elsewhere, a manager without a leader is only partitioned from it.
+    if not alive:
+        _refuse_lost_quorum(backup, swarms)
+        _require_access_to_known_phones(lab, backup, state, {name: shown[name] for name in blank})
+    return LabBeforeRestore(
+        shown=shown, new_keys=new_keys, unreachable=errors, alive=alive, known=known, blank=blank
+    )
+
+
+def _require_ssh_key(answers: Iterable[str | PhoneError]) -> None:
+    for answer in answers:
+        if isinstance(answer, PrivateKeyError):
+            raise OperationError(
+                "without an SSH key, cloudlet cannot tell whether the lab runs, so it restored "
+                f"nothing on the phones. {answer}"
+            )
+
+
+def _refuse_other_labs(answers: Iterable[str | PhoneError]) -> None:
+    for answer in answers:
+        if isinstance(answer, OtherLabError):
+            raise answer
+
+
+def _refuse_lost_quorum(backup: Backup, swarms: Mapping[str, str | PhoneError]) -> None:
     for name, swarm in swarms.items():
-        # If the swarm runs elsewhere, a manager without a leader is only partitioned from it.
-        if swarm == LEADERLESS and not alive:
+        if swarm == LEADERLESS:
             raise OperationError(
                 f"{name} still manages a swarm that has lost its quorum. This swarm is newer "
                 "than the backup. To keep this swarm, run "
                 f"`{hint('recover', phone=name, stack=backup.stack)}`; to use the backup instead, "
                 f"run `docker swarm leave --force` on {name}"
             )
-    known = len(state["deployment"].get("resources") or ())
-    blank = [name for name, it in swarms.items() if isinstance(it, AuthenticationError)]
-    if blank and not alive:
-        _require_access_to_known_phones(lab, backup, state, {name: shown[name] for name in blank})
-    return LabBeforeRestore(
-        shown=shown, new_keys=new_keys, unreachable=errors, alive=alive, known=known, blank=blank
-    )
 
 
 def _require_access_to_known_phones(
@@ -105,6 +117,8 @@ def _require_access_to_known_phones(
 ) -> None:
     """Raises OperationError if a phone that was not replaced refuses the SSH key.
     ``refusing`` has the host key of each phone that refuses it."""
+    if not refusing:
+        return
     # The lab's file and the state's outputs may already have the host key of a blank phone.
     recorded = {
         *state_edits.host_keys(backup.state).items(),
