@@ -154,6 +154,8 @@ def _dns(seen: HealthReport) -> Iterable[Problem]:
 
 
 def _pages(seen: HealthReport) -> Iterable[Problem]:
+    if not any(seen.pages.values()):
+        return ()
     found, off = seen.running or running.NOTHING, seen.cluster.out_of_service
     stacks = {**seen.recorded.stacks, **{it.name: it.stack for it in found.services}}
     broken = sorted({it.subject for it in (*_services(seen), *_dns(seen)) if it.kind in _OUTAGES})
