@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
@@ -187,6 +187,11 @@ def has_joined(node: NodeObject) -> bool:
 def nodes_by_id(client: Engine) -> dict[str, NodeObject]:
     """Returns the objects of ``GET /nodes`` by node id."""
     return {node["ID"]: node for node in client.get("/nodes")}
+
+
+def down_node_ids(nodes: Iterable[NodeObject]) -> set[str]:
+    """Returns the ids of the nodes that the managers cannot reach."""
+    return {node["ID"] for node in nodes if node["Status"]["State"] == "down"}
 
 
 def name_of(node: NodeObject) -> str:

@@ -9,7 +9,7 @@ from components.project.hints import hint
 from components.project.polling import poll
 from components.project.spans import format_duration
 from components.remote.engine_api import Engine
-from components.remote.swarm_api import inspect_service, nodes_by_id, update_spec
+from components.remote.swarm_api import down_node_ids, inspect_service, update_spec
 from components.remote.swarm_objects import ServiceSpec
 
 from . import jobs
@@ -33,7 +33,7 @@ def state(manager: Engine, spec: ServiceSpec) -> jobs.JobState | None:
     """Returns a deployed job's state; ``None`` for any other service."""
     if not jobs.schedule_of(spec):
         return None
-    down = [key for key, it in nodes_by_id(manager).items() if it["Status"]["State"] == "down"]
+    down = down_node_ids(manager.get("/nodes"))
     return jobs.state_of(spec, manager.get("/tasks", filters={"service": [spec["Name"]]}), down)
 
 

@@ -10,7 +10,7 @@ from components.dynamic import echo
 from components.project.polling import poll
 from components.remote.engine_api import Engine, NoLeaderError
 from components.remote.ssh import PhoneError
-from components.remote.swarm_api import name_of
+from components.remote.swarm_api import down_node_ids, name_of
 from components.remote.swarm_objects import NodeObject, ServiceObject, TaskObject
 from components.run import shared
 from components.services.convergence import assess, update_state
@@ -39,8 +39,7 @@ def await_tasks(manager: Engine, only: Collection[str] | None = None) -> None:
                 return
             nodes = manager.get("/nodes")
             unknown = _unknown_nodes(nodes)
-            down = {node["ID"] for node in nodes if node["Status"]["State"] == "down"}
-            lacking = services_lacking_tasks(services, manager.get("/tasks"), down)
+            lacking = services_lacking_tasks(services, manager.get("/tasks"), down_node_ids(nodes))
         except NoLeaderError:
             stable_polls = 0
             continue
@@ -88,6 +87,7 @@ def services_lacking_tasks(
             continue
         own = grouped[service["ID"]]
         progress = assess(service, own, down)
+        # Not `progress.updating`, which is false if the update only waits for a phone that is down.
         is_updating = update_state(service) == "updating"
         is_blocked = is_updating or progress.stop_message or progress.waiting
         # During its restart delay, Swarm does not count a global service's task as desired.

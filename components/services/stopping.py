@@ -16,7 +16,7 @@ from components.remote.engine_api import (
 )
 from components.remote.parallel import map_all
 from components.remote.ssh import Host, PhoneError
-from components.remote.swarm_api import inspect_service, nodes_by_id, update_spec
+from components.remote.swarm_api import down_node_ids, inspect_service, nodes_by_id, update_spec
 from components.remote.swarm_objects import ServiceObject, ServiceSpec, TaskObject, TaskSpec
 
 from . import job_runs, jobs, task_history
@@ -125,7 +125,7 @@ class _TaskShutdown:
     def _reachable_tasks(self) -> list[TaskObject]:
         nodes = nodes_by_id(self._manager)
         # The managers report tasks on a dead phone as running, as long as it is down.
-        down = {key for key, node in nodes.items() if node["Status"]["State"] == "down"}
+        down = down_node_ids(nodes.values())
         tasks = self._manager.get("/tasks", filters={"service": [self._service]})
         return [task for task in tasks if task.get("NodeID") not in down]
 

@@ -19,6 +19,7 @@ from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import (
     CONFLICT_PAUSES,
+    down_node_ids,
     force_update,
     has_joined,
     inspect_service,
@@ -119,10 +120,9 @@ def progress_of(manager: Engine, name: str, *, ignores_update: bool = False) -> 
     conflicts = [task["Status"].get("Err", "") for task in tasks if has_port_conflict(task)]
     if not is_held_up and not any(_UNAVAILABLE in it for it in (progress.waiting, *conflicts)):
         return progress
-    nodes = nodes_by_id(manager).items()
-    down = {key for key, node in nodes if node["Status"]["State"] == "down"}
-    absent = {key for key, node in nodes if not has_joined(node)}
-    return assess(service, tasks, down, absent)
+    nodes = manager.get("/nodes")
+    absent = {node["ID"] for node in nodes if not has_joined(node)}
+    return assess(service, tasks, down_node_ids(nodes), absent)
 
 
 def _with_task_counts(manager: Engine, name: str) -> ServiceObject:
