@@ -1,6 +1,7 @@
 """Caches each phone's SSH settings during a run, for requests to a specific phone's Docker.
 
 The ``Membership`` resources fill the cache, and Pulumi processes them before any service.
+A command that runs without Pulumi calls :func:`remember_all`.
 """
 
 from collections.abc import Mapping
@@ -28,7 +29,7 @@ def remember(phone: Mapping[str, Any] | Unknown) -> None:
 
 
 def remember_all(hosts: Mapping[str, Host]) -> None:
-    """Caches the phones of a command, which runs no resources."""
+    """Caches the SSH settings of these phones, by name."""
     shared(_HostCache).update(hosts)
 
 
@@ -55,7 +56,7 @@ def clear() -> None:
 
 
 def host_of(name: str) -> Host | None:
-    """Returns the phone's SSH settings; ``None`` if no resource of this run has cached them."""
+    """Returns the phone's SSH settings; ``None`` if they are not cached."""
     return shared(_HostCache).get(name)
 
 

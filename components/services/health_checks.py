@@ -89,12 +89,12 @@ def seconds_to_install_check(service: Service) -> float | None:
 
 def checked_tasks(manager: Engine, service: str = "") -> list[TaskObject]:
     """Returns the tasks of a service, or of all. A task that Swarm has stopped as unhealthy has the
-    state "failed", whatever its exit code."""
+    state "failed", whatever its exit code, if its phone is in the host cache and answers."""
     query = {"filters": {"service": [service]}} if service else {}
     tasks = manager.get("/tasks", **query)
-    if not any(map(unhealthy_exits.is_possible, tasks)):
+    if not any(map(unhealthy_exits.is_suspect, tasks)):
         return tasks
-    return unhealthy_exits.as_failed(tasks, ready_hosts(manager))
+    return unhealthy_exits.mark(tasks, ready_hosts(manager))
 
 
 def last_failed_check(manager: Engine, tasks: Sequence[TaskObject]) -> FailedCheck | None:
@@ -190,7 +190,7 @@ class Prober:
 def _probe(manager: Engine, task: TaskObject, *, with_output: bool) -> FailedCheck | None:
     host = host_of_node(manager, task.get("NodeID", ""))
     if host is None:
-        # The host cache is filled only during `up`, and lacks replaced phones.
+        # The host cache lacks replaced phones, and those that `--target` skips.
         return None
     seconds = (
         task["Spec"]["ContainerSpec"].get("Healthcheck", {}).get("Timeout") or CHECK_TIMEOUT

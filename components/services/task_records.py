@@ -17,7 +17,7 @@ FAILED = ("failed", "rejected")
 COMPLETED = "complete"
 # Part of the error of a task that Swarm stopped because of its health check.
 UNHEALTHY = "unhealthy container"
-_UNHEALTHY_EXIT = f"{UNHEALTHY}, which exited with 0 when Swarm stopped it"
+UNHEALTHY_EXIT = f"{UNHEALTHY}, which exited with 0 when Swarm stopped it"
 
 
 def tasks_by_service(tasks: Iterable[TaskObject]) -> dict[str, list[TaskObject]]:
@@ -93,7 +93,7 @@ def created_at(task: TaskObject) -> str:
 
 def as_unhealthy_exit(task: TaskObject) -> TaskObject:
     """Returns a completed task as failed, because Swarm has stopped it (``unhealthy_exits.py``)."""
-    return {**task, "Status": {**task["Status"], "State": "failed", "Err": _UNHEALTHY_EXIT}}
+    return {**task, "Status": {**task["Status"], "State": "failed", "Err": UNHEALTHY_EXIT}}
 
 
 def is_completed(task: TaskObject, *, job: bool) -> bool:
@@ -114,7 +114,7 @@ def restarts_within(task: TaskObject, seconds: float) -> bool:
 def is_given_up(task: TaskObject) -> bool:
     """Returns whether the task is known to have failed or stopped, and Swarm does not replace it.
     Swarm creates any replacement at the moment when it shuts the old task down."""
-    if task["Status"].get("Err") == _UNHEALTHY_EXIT and not _restarts_after_success(task):
+    if task["Status"].get("Err") == UNHEALTHY_EXIT and not _restarts_after_success(task):
         return True
     state = task["Status"]["State"]
     # A global service's task has no slot, and needs no replacement on a drained phone.

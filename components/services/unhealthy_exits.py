@@ -1,8 +1,8 @@
 """Finds the tasks that Swarm has stopped as unhealthy, but reports as complete.
 
 Swarm's executor reports a failed health check only if the container then exits with an error, and
-many servers exit with 0 on their stop signal. The task's phone has the fact for as long as it keeps
-the stopped container. See ``Wait`` in
+many servers exit with 0 on their stop signal. The task's phone has the check's results for as long
+as it keeps the stopped container. See ``Wait`` in
 https://github.com/moby/moby/blob/master/daemon/cluster/executor/container/controller.go
 """
 
@@ -24,11 +24,12 @@ from .task_records import COMPLETED, as_unhealthy_exit, container_id
 TIMEOUT_SECONDS = 5.0
 
 
-class _Answers(dict[str, bool]):
-    """Whether each task was unhealthy, by its id. A rollout polls the same tasks many times."""
+class _Answers(dict[str, bool | None]):
+    """Whether each task was unhealthy, by its id. A rollout polls the same tasks many times.
+    The value is ``None`` while a phone is asked, so that only one poll waits for a silent phone."""
 
 
-def is_possible(task: TaskObject) -> bool:
+def is_suspect(task: TaskObject) -> bool:
     """Returns whether the task has completed, and may have a health check that can stop it. A check
     in the image is not part of the task's spec."""
     if task["Status"]["State"] != COMPLETED or not container_id(task):
@@ -38,14 +39,15 @@ def is_possible(task: TaskObject) -> bool:
     return not is_disabled and check.get("Retries") != ENDLESS
 
 
-def as_failed(tasks: Sequence[TaskObject], hosts: Mapping[str, Host]) -> list[TaskObject]:
-    """Returns the tasks, with the state "failed" for each one that was stopped as unhealthy.
-    ``hosts`` are the phones to ask, by node id."""
+def mark(tasks: Sequence[TaskObject], hosts: Mapping[str, Host]) -> list[TaskObject]:
+    """Asks the phones, and returns the tasks with the state "failed" for each one that was stopped
+    as unhealthy. ``hosts`` are the phones to ask, by node id."""
     answers = shared(_Answers)
     by_node: dict[str, list[TaskObject]] = {}
-    for task in filter(is_possible, tasks):
+    for task in filter(is_suspect, tasks):
         node = task.get("NodeID", "")
         if task["ID"] not in answers and node in hosts:
+            answers[task["ID"]] = None
             by_node.setdefault(node, []).append(task)
     if by_node:
         jobs = {node: partial(_ask, hosts[node], own, answers) for node, own in by_node.items()}
@@ -54,9 +56,14 @@ def as_failed(tasks: Sequence[TaskObject], hosts: Mapping[str, Host]) -> list[Ta
 
 
 def _ask(host: Host, tasks: Sequence[TaskObject], answers: _Answers) -> None:
-    with engine(host) as phone:
+    try:
+        with engine(host) as phone:
+            for task in tasks:
+                answers[task["ID"]] = _was_unhealthy(phone, container_id(task))
+    finally:
         for task in tasks:
-            answers[task["ID"]] = _was_unhealthy(phone, container_id(task))
+            if answers[task["ID"]] is None:
+                del answers[task["ID"]]
 
 
 def _was_unhealthy(phone: Engine, container: str) -> bool:

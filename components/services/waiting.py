@@ -6,7 +6,7 @@ This module polls Docker. ``verdict.py`` decides when a rollout has succeeded or
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
@@ -15,8 +15,9 @@ from functools import cached_property
 from components.project.errors import CloudletError
 from components.project.polling import Deadline, clock, wait_until
 from components.project.retries import attempts
+from components.remote import host_cache
 from components.remote.engine_api import Engine, EngineError
-from components.remote.ssh import PhoneError
+from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import (
     CONFLICT_PAUSES,
     down_node_ids,
@@ -105,6 +106,8 @@ class Startup:
     """Whether other services may connect to this one, and fail until it is ready."""
     check_start_period: float = float("inf")
     """The ``start_period`` of the compose file's own health check, in seconds."""
+    runs_hidden_check: bool = True
+    """Whether to wait for a health check that is hidden from Swarm."""
 
 
 def progress_of(manager: Engine, name: str, *, ignores_update: bool = False) -> Progress:
@@ -189,6 +192,19 @@ def wait_converged(
         _wait(observer, goal, echo, StatusLine(name, show))
 
 
+def wait_restarted(
+    manager: Engine, name: str, phones: Mapping[str, Host], *, ignores_earlier_update: bool = False
+) -> None:
+    """Works like :func:`wait_converged`, for a command that restarts services without Pulumi.
+
+    ``phones`` have the results of health checks. A check that is hidden from Swarm does not run,
+    because it may need a service that the command restarts next.
+    """
+    host_cache.remember_all(phones)
+    startup = Startup(runs_hidden_check=False)
+    wait_converged(manager, name, ignores_earlier_update=ignores_earlier_update, startup=startup)
+
+
 def _tolerates_failures(service: ServiceObject) -> bool:
     config = service["Spec"].get("UpdateConfig") or {}
     return bool(config.get("MaxFailureRatio"))
@@ -271,13 +287,15 @@ class _Observer:
             work.server = self.service["Spec"]
         has_stopped = update_state(self.service) in ("paused", *_ROLLED_BACK)
         self._ignores_update = ignores_earlier_update and has_stopped
+        template = self.service["Spec"]["TaskTemplate"]
+        self._runs_check = startup.runs_hidden_check and bool(hidden_test(template))
         self._placed: frozenset[tuple[str, str]] = frozenset()
 
     def observe(self, goal: Goal) -> RolloutSample:
         """Polls the service once, and tells the run's other rollouts whether it keeps failing."""
         progress = progress_of(self.manager, self.name, ignores_update=self._ignores_update)
         self.failures.add(progress)
-        if progress.converged and hidden_test(self.service["Spec"]["TaskTemplate"]):
+        if progress.converged and self._runs_check:
             progress = self.failures.probe(progress)
         listeners = self._port_probe.observe(progress)
         seen = RolloutSample(

@@ -346,7 +346,7 @@ class Computer:
             self.sleep(every)
         return True
 
-    def wait_converged(self, *_, **__):
+    def wait_restarted(self, *_, **__):
         if not self.wait_until(self.lab.swarm.serving, 60):
             raise PhoneError(f"{SERVICE} does not start")
 

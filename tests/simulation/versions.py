@@ -118,7 +118,7 @@ class Versions:
             self._manager()
             self.start(files.version, is_held=is_held)
             if not is_held:
-                self._computer.wait_converged()
+                self._computer.wait_restarted()
 
     def start(self, version, *, is_held=False):
         if version != self._accepting:

@@ -48,7 +48,7 @@ class Wiring:
                 name: self._method(name)
                 for name in (
                     *("confirm", "engine", "any_manager", "manager_of"),
-                    *("wait_until", "wait_converged"),
+                    *("wait_until", "wait_restarted"),
                 )
             },
         }

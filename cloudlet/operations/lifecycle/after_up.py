@@ -94,8 +94,8 @@ def warnings(lab: CheckedLab) -> list[str]:
         _, found = running.ask_manager(lab.managers, TIMEOUT_SECONDS, phones=lab.hosts)
         if not any(service_problems.of_services(found, lab.recorded)):
             return []
-        # Only the phones have the tasks' errors, and a healthy lab should not wait for them.
-        failures = task_reports.failures(task_reports.collect(lab.hosts, found))
+        # Only the phones have the tasks' errors, and a healthy lab should not wait for their logs.
+        failures = task_reports.failures(task_reports.collect(lab.hosts, found), found)
         found = failed_tasks.with_causes(lab.hosts, found, failed_tasks.newest(found))
         lines = [it.message for it in service_problems.of_services(found, lab.recorded, failures)]
     except OperationError as error:

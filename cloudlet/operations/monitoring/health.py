@@ -125,7 +125,7 @@ def _phones(seen: HealthReport) -> Iterable[Problem]:
 
 def _services(seen: HealthReport) -> Iterator[Problem]:
     if seen.running is not None:
-        failures = task_reports.failures(seen.reports)
+        failures = task_reports.failures(seen.reports, seen.running)
         yield from service_problems.of_stacks(
             seen.lab.configured.stacks, seen.running, seen.recorded
         )

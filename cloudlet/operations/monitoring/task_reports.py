@@ -18,6 +18,7 @@ from components.remote.parallel import gather
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
 from components.services import unnamed_data
+from components.services.task_records import UNHEALTHY_EXIT
 
 from .service_problems import TaskFailure
 
@@ -58,10 +59,30 @@ def collect(
     return {name: answers.get(name) or PhoneError(f"{name} {late}") for name in jobs}
 
 
-def failures(reports: Mapping[str, TaskReport | PhoneError]) -> list[TaskFailure]:
+def failures(
+    reports: Mapping[str, TaskReport | PhoneError], running: SwarmSnapshot
+) -> list[TaskFailure]:
     """Returns the failed tasks of all phones that gave a report."""
-    answered = (report for report in reports.values() if isinstance(report, TaskReport))
-    return [failure for report in answered for failure in report.failures]
+    found: list[TaskFailure] = []
+    for phone, report in reports.items():
+        if isinstance(report, TaskReport):
+            found += [*report.failures, *_unhealthy_exits(phone, report.now, running)]
+    return found
+
+
+def _unhealthy_exits(phone: str, now: float, running: SwarmSnapshot) -> Iterator[TaskFailure]:
+    """Yields the failures that Docker does not log, because their tasks exited with 0."""
+    ids = {service.name: service.id for service in running.services}
+    for task in running.ended:
+        is_recent = now - task.since < MAX_FAILURE_AGE_SECONDS
+        if task.error == UNHEALTHY_EXIT and running.phone_of(task) == phone and is_recent:
+            yield TaskFailure(
+                service_id=ids[task.service],
+                phone=phone,
+                at=task.since,
+                ago=now - task.since,
+                error=task.error,
+            )
 
 
 def dns_queries(running: SwarmSnapshot, node: str) -> list[str]:

@@ -4,10 +4,9 @@ from collections.abc import Callable
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import RecordedLab
-from components.remote import host_cache
 from components.remote.engine_api import engine
 from components.remote.swarm_api import force_update, update_spec
-from components.services.waiting import wait_converged
+from components.services.waiting import wait_restarted
 from components.volumes import unnamed
 
 from . import run_job, running, service_lookup
@@ -21,7 +20,6 @@ def restart(lab: RecordedLab, name: str, echo: Callable[[str], None]) -> None:
         PhoneError: the new tasks do not start; the services after this one are not restarted.
     """
     manager, found = running.ask_manager(lab.managers, phones=lab.hosts)
-    host_cache.remember_all(lab.hosts)
     chosen = service_lookup.services(name, found, lab.recorded)
     service_lookup.refuse_stopped(chosen[0])
     if any(service.stack == name != service.name for service in chosen):
@@ -38,5 +36,5 @@ def restart(lab: RecordedLab, name: str, echo: Callable[[str], None]) -> None:
                 continue
             unnamed.refuse_stop(client, lab.hosts, [service.name], lab.configured.compose_stacks)
             update_spec(client, f"/services/{service.id}", force_update)
-            wait_converged(client, service.name)
+            wait_restarted(client, service.name, lab.hosts)
         echo(f"{service.name} {'has completed' if service.job else 'runs again'}")

@@ -125,6 +125,7 @@ class SwarmSnapshot:
     """The rest: tasks that are stopping or lost their phone, and a job's starting ones."""
     service_objects: Sequence[ServiceObject] = field(default=(), compare=False, repr=False)
     task_objects: Sequence[TaskObject] = field(default=(), compare=False, repr=False)
+    """Docker's responses, which are parsed again if a phone corrects a task's state."""
 
     def on(self, node: str) -> dict[str, list[Task]]:
         there: dict[str, list[Task]] = {}
@@ -172,7 +173,7 @@ def ask_manager(
 def _with_unhealthy_exits(found: SwarmSnapshot, phones: Mapping[str, Host]) -> SwarmSnapshot:
     ready = (node for node in found.nodes if node.state == "ready")
     hosts = {node.id: phones[node.phone] for node in ready if node.phone in phones}
-    tasks = unhealthy_exits.as_failed(found.task_objects, hosts)
+    tasks = unhealthy_exits.mark(found.task_objects, hosts)
     if tasks == [*found.task_objects]:
         return found
     return parse(found.service_objects, tasks, found.nodes)

@@ -16,7 +16,7 @@ from components.project.polling import wait_until
 from components.project.program_terms import lab_source
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import any_manager, name_of, nodes_by_id
-from components.services.waiting import wait_converged
+from components.services.waiting import wait_restarted
 from components.volumes import advice, in_swarm, inventory, on_phones, standby
 from components.volumes.decision import DataState, VolumeVerdict, decide, successor
 from components.volumes.locating import Copy, Kind, VolumeScan
@@ -266,5 +266,5 @@ def _await(lab: DeployedLab, protected: Protected, target: str, echo: Print) -> 
         standby.wait(lab.hosts, protected.stack, lambda now: now.serves(manager))
         echo(f"{target} has {', '.join(protected.volumes)}")
         for service in in_swarm.services_to_await(manager, protected.volumes):
-            wait_converged(manager, service, ignores_earlier_update=True)
+            wait_restarted(manager, service, lab.hosts, ignores_earlier_update=True)
             echo(f"{service} runs on {target}")

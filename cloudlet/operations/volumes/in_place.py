@@ -9,7 +9,7 @@ from cloudlet.operations.lifecycle import state_edits
 from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.project.program_terms import lab_source
-from components.services.waiting import ServiceFailedError, wait_converged
+from components.services.waiting import ServiceFailedError, wait_restarted
 from components.volumes import image_records, in_swarm, inventory, on_phones, replacing
 from components.volumes.decision import DataState, decide
 from components.volumes.replacing import NoRoomError, VolumeReplacement
@@ -172,7 +172,7 @@ class _VolumeServices:
         self.lab.stack.replace_state(state)
         for service in started:
             with self.found.manager() as manager:
-                wait_converged(manager, service, ignores_earlier_update=True)
+                wait_restarted(manager, service, self.found.hosts, ignores_earlier_update=True)
 
     def next_steps(self) -> str:
         if not self.may_be_stopped:

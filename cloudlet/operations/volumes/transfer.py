@@ -18,7 +18,7 @@ from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service, name_of, nodes_by_id
-from components.services.waiting import ServiceFailedError, wait_converged
+from components.services.waiting import ServiceFailedError, wait_restarted
 from components.volumes import choosing, in_swarm, on_phones, origins, replacing, stores
 from components.volumes.locating import Copy, Kind
 from components.volumes.replacing import NoRoomError, VolumeReplacement
@@ -243,7 +243,7 @@ class _Handover(Move):
         for service in services:
             with self.found.manager() as manager:
                 if self._may_start(manager, service):
-                    wait_converged(manager, service, ignores_earlier_update=True)
+                    wait_restarted(manager, service, self.found.hosts, ignores_earlier_update=True)
                     self.echo(f"{service} runs on {self.target}")
                 else:
                     self.echo(

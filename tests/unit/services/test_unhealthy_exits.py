@@ -1,11 +1,12 @@
 """A server that exits with 0 when Swarm stops it as unhealthy has failed, and has not completed."""
 
+import threading
 from contextlib import nullcontext
 
 import pytest
 from fake_manager import Manager
 
-from cloudlet.operations.monitoring import service_problems
+from cloudlet.operations.monitoring import service_problems, task_reports
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import ps, running
 from cloudlet.operations.updates import services as update_services
@@ -177,3 +178,55 @@ def test_no_phone_is_asked_about_a_task_that_its_check_cannot_stop(swarm, check)
     assert swarm.progress().done
     assert swarm.state_in_ps() == "done"
     assert swarm.asked == []
+
+
+def test_a_silent_phone_delays_only_the_first_poll(swarm, monkeypatch):
+    released = threading.Event()
+
+    def hang(host):
+        swarm.asked.append(host.name)
+        released.wait(30)
+        return nullcontext(swarm.phone)
+
+    monkeypatch.setattr(unhealthy_exits, "engine", hang)
+    monkeypatch.setattr(unhealthy_exits, "TIMEOUT_SECONDS", 0.05)
+    try:
+        assert [swarm.progress().done for _ in range(3)] == [True] * 3
+        assert swarm.asked == ["phone-2"]
+    finally:
+        released.set()
+
+
+def test_a_command_such_as_move_notices_it_on_any_phone(swarm):
+    host_cache.clear()
+    with pytest.raises(waiting.ServiceFailedError, match="unhealthy container"):
+        waiting.wait_restarted(swarm.manager, NAME, HOSTS)
+
+
+def test_such_a_command_does_not_wait_for_a_check_that_only_up_runs(swarm):
+    """The check may need a service that the command starts next."""
+    swarm.template["ContainerSpec"]["Healthcheck"] = {
+        "Test": ["NONE", "CMD", "false"],
+        "Retries": ENDLESS,
+    }
+    swarm.task = swarm_answers.task(swarm.service, 2)
+    waiting.wait_restarted(swarm.manager, NAME, HOSTS)
+    assert swarm.phone.sent == []
+
+
+def test_status_reports_a_server_that_keeps_becoming_unhealthy(swarm, monkeypatch):
+    swarm.template["RestartPolicy"]["Condition"] = "any"
+    ended = [
+        swarm_answers.task(swarm.service, 2, "complete", desired="shutdown", ago=ago)
+        | {"ID": f"ended-{ago}"}
+        for ago in (150, 90, 30)
+    ]
+    tasks = [*ended, swarm_answers.task(swarm.service, 2, ago=25)]
+    monkeypatch.setattr(
+        running, "read_from", lambda *_: swarm_answers.swarm([swarm.service], tasks)
+    )
+    found = swarm.snapshot()
+    reports = {"phone-2": task_reports.TaskReport(now=swarm_answers.NOW, failures=(), found={})}
+    failures = task_reports.failures(reports, found)
+    [problem] = service_problems.of_services(found, RecordedState(), failures)
+    assert "3 tasks failed, the last one on phone-2 with: unhealthy container" in problem.message

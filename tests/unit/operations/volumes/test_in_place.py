@@ -112,7 +112,9 @@ def lab(tmp_path, monkeypatch):
     monkeypatch.setattr(on_phones, "users", lambda _: {})
     monkeypatch.setattr(on_phones, "unmanaged_users", lambda *_: [])
     monkeypatch.setattr(on_phones, "stack_of", lambda *_: "app")
-    monkeypatch.setattr(in_place, "wait_converged", lambda _, name, **__: made.awaited.append(name))
+    monkeypatch.setattr(
+        in_place, "wait_restarted", lambda _, name, _phones, **__: made.awaited.append(name)
+    )
     return made
 
 
@@ -171,7 +173,7 @@ def test_after_an_interruption_the_same_command_starts_the_services(lab, monkeyp
 
 
 def test_the_newer_data_stays_listed_if_a_service_does_not_start(lab, monkeypatch):
-    monkeypatch.setattr(in_place, "wait_converged", partial(fail, ServiceFailedError("it dies")))
+    monkeypatch.setattr(in_place, "wait_restarted", partial(fail, ServiceFailedError("it dies")))
     with pytest.raises(OperationError, match="it dies\nThe service does not start"):
         lab.put_back()
     assert "present" in map(lab.rows, listed(lab.phone))
