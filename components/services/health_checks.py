@@ -31,6 +31,8 @@ from .log_stream import log_lines, read_log
 from .task_records import container_id, created_at, is_serving
 
 _LOGIN_TIMEOUT_SECONDS = 10.0
+# Long enough for a slow phone, because without its answer, a failed rollout may succeed.
+_ANSWER_TIMEOUT_SECONDS = 30.0
 _MAX_TASKS = 3
 _MAX_LINES = 5
 _MAX_LINE_LENGTH = 300
@@ -94,7 +96,7 @@ def checked_tasks(manager: Engine, service: str = "") -> list[TaskObject]:
     tasks = manager.get("/tasks", **query)
     if not any(map(unhealthy_exits.is_suspect, tasks)):
         return tasks
-    return unhealthy_exits.mark(tasks, ready_hosts(manager))
+    return unhealthy_exits.mark(tasks, ready_hosts(manager), _ANSWER_TIMEOUT_SECONDS)
 
 
 def last_failed_check(manager: Engine, tasks: Sequence[TaskObject]) -> FailedCheck | None:

@@ -8,6 +8,7 @@ https://github.com/moby/moby/blob/master/daemon/cluster/executor/container/contr
 
 from collections.abc import Mapping, Sequence
 from functools import partial
+from itertools import chain
 from typing import Any
 
 from components.compose.model import ENDLESS
@@ -20,13 +21,10 @@ from components.run import shared
 from .convergence import CHECK_RETRIES
 from .task_records import COMPLETED, as_unhealthy_exit, container_id
 
-# Without an answer, a task stays as Swarm reports it.
-TIMEOUT_SECONDS = 5.0
 
-
-class _Answers(dict[str, bool | None]):
-    """Whether each task was unhealthy, by its id. A rollout polls the same tasks many times.
-    The value is ``None`` while a phone is asked, so that only one poll waits for a silent phone."""
+class _Answers(dict[str, bool]):
+    """Whether each task was unhealthy, by its id. A rollout polls the same tasks many times, and
+    must not wait for a silent phone each time, so no task is asked about twice."""
 
 
 def is_suspect(task: TaskObject) -> bool:
@@ -39,31 +37,29 @@ def is_suspect(task: TaskObject) -> bool:
     return not is_disabled and check.get("Retries") != ENDLESS
 
 
-def mark(tasks: Sequence[TaskObject], hosts: Mapping[str, Host]) -> list[TaskObject]:
+def mark(
+    tasks: Sequence[TaskObject], hosts: Mapping[str, Host], seconds: float
+) -> list[TaskObject]:
     """Asks the phones, and returns the tasks with the state "failed" for each one that was stopped
-    as unhealthy. ``hosts`` are the phones to ask, by node id."""
+    as unhealthy. ``hosts`` are the phones to ask, by node id. A task stays as Swarm reports it if
+    its phone does not answer within ``seconds``."""
     answers = shared(_Answers)
     by_node: dict[str, list[TaskObject]] = {}
     for task in filter(is_suspect, tasks):
         node = task.get("NodeID", "")
         if task["ID"] not in answers and node in hosts:
-            answers[task["ID"]] = None
             by_node.setdefault(node, []).append(task)
-    if by_node:
-        jobs = {node: partial(_ask, hosts[node], own, answers) for node, own in by_node.items()}
-        gather(jobs, TIMEOUT_SECONDS)
+    jobs = {node: partial(_ask, hosts[node], own, answers) for node, own in by_node.items()}
+    gather(jobs, seconds)
+    for task in chain(*by_node.values()):
+        answers.setdefault(task["ID"], False)
     return [as_unhealthy_exit(task) if answers.get(task["ID"]) else task for task in tasks]
 
 
 def _ask(host: Host, tasks: Sequence[TaskObject], answers: _Answers) -> None:
-    try:
-        with engine(host) as phone:
-            for task in tasks:
-                answers[task["ID"]] = _was_unhealthy(phone, container_id(task))
-    finally:
+    with engine(host) as phone:
         for task in tasks:
-            if answers[task["ID"]] is None:
-                del answers[task["ID"]]
+            answers[task["ID"]] = _was_unhealthy(phone, container_id(task))
 
 
 def _was_unhealthy(phone: Engine, container: str) -> bool:

@@ -197,8 +197,8 @@ def wait_restarted(
 ) -> None:
     """Works like :func:`wait_converged`, for a command that restarts services without Pulumi.
 
-    ``phones`` have the results of health checks. A check that is hidden from Swarm does not run,
-    because it may need a service that the command restarts next.
+    It adds the lab's ``phones`` to the host cache, to read their health checks' results. A check
+    that is hidden from Swarm does not run, because it may need a service that is restarted next.
     """
     host_cache.remember_all(phones)
     startup = Startup(runs_hidden_check=False)
@@ -287,8 +287,8 @@ class _Observer:
             work.server = self.service["Spec"]
         has_stopped = update_state(self.service) in ("paused", *_ROLLED_BACK)
         self._ignores_update = ignores_earlier_update and has_stopped
-        template = self.service["Spec"]["TaskTemplate"]
-        self._runs_check = startup.runs_hidden_check and bool(hidden_test(template))
+        self._is_check_hidden = bool(hidden_test(self.service["Spec"]["TaskTemplate"]))
+        self._runs_check = self._is_check_hidden and startup.runs_hidden_check
         self._placed: frozenset[tuple[str, str]] = frozenset()
 
     def observe(self, goal: Goal) -> RolloutSample:
@@ -316,6 +316,8 @@ class _Observer:
 
     @cached_property
     def _has_health_check(self) -> bool:
+        if self._is_check_hidden:
+            return self._runs_check
         return has_health_check(self.manager, self.service)
 
     def finds_task_that_ended_well(self, seen: RolloutSample, *, is_last_poll: bool) -> bool:

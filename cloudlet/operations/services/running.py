@@ -35,6 +35,8 @@ from components.services.task_records import (
     unrecovered,
 )
 
+PHONE_TIMEOUT_SECONDS = 5.0
+
 
 @dataclass(frozen=True, kw_only=True)
 class Task:
@@ -123,9 +125,9 @@ class SwarmSnapshot:
     """The tasks in Swarm's history, oldest first."""
     other_tasks: Sequence[Task] = ()
     """The rest: tasks that are stopping or lost their phone, and a job's starting ones."""
+    # Docker's two responses, which are parsed again if a phone corrects a task's state.
     service_objects: Sequence[ServiceObject] = field(default=(), compare=False, repr=False)
     task_objects: Sequence[TaskObject] = field(default=(), compare=False, repr=False)
-    """Docker's responses, which are parsed again if a phone corrects a task's state."""
 
     def on(self, node: str) -> dict[str, list[Task]]:
         there: dict[str, list[Task]] = {}
@@ -173,7 +175,7 @@ def ask_manager(
 def _with_unhealthy_exits(found: SwarmSnapshot, phones: Mapping[str, Host]) -> SwarmSnapshot:
     ready = (node for node in found.nodes if node.state == "ready")
     hosts = {node.id: phones[node.phone] for node in ready if node.phone in phones}
-    tasks = unhealthy_exits.mark(found.task_objects, hosts)
+    tasks = unhealthy_exits.mark(found.task_objects, hosts, PHONE_TIMEOUT_SECONDS)
     if tasks == [*found.task_objects]:
         return found
     return parse(found.service_objects, tasks, found.nodes)

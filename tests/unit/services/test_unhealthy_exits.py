@@ -14,10 +14,11 @@ from cloudlet.operations.updates.trial import HealthSample, Rules, Trial, judge
 from components.compose.model import ENDLESS
 from components.remote import host_cache
 from components.remote.ssh import Host, UnreachableError
-from components.services import unhealthy_exits, waiting
+from components.services import health_checks, unhealthy_exits, waiting
 from tests.unit import swarm_answers
 
 NAME = "shop_web"
+HIDDEN_CHECK = {"Test": ["NONE", "CMD", "false"], "Retries": ENDLESS}
 HOSTS = {
     name: Host(name=name, host="127.0.0.9", port=22, user="u", key_file="k")
     for name in ("phone-1", "phone-2")
@@ -156,13 +157,11 @@ def test_a_task_whose_container_is_deleted_has_completed(swarm):
     assert swarm.progress().done
 
 
-def test_a_phone_is_asked_once_about_a_task_but_again_if_it_did_not_answer(swarm):
-    swarm.is_reachable = False
-    assert swarm.progress().done
-    swarm.is_reachable = True
-    assert swarm.progress().given_up
-    assert swarm.progress().given_up
-    assert swarm.asked == ["phone-2", "phone-2"]
+@pytest.mark.parametrize("is_reachable", [True, False])
+def test_a_phone_delays_only_the_first_poll(swarm, is_reachable):
+    swarm.is_reachable = is_reachable
+    assert [swarm.progress().given_up for _ in range(3)] == [is_reachable] * 3
+    assert swarm.asked == ["phone-2"]
 
 
 def test_nothing_waits_for_a_phone_that_is_down(swarm):
@@ -180,7 +179,7 @@ def test_no_phone_is_asked_about_a_task_that_its_check_cannot_stop(swarm, check)
     assert swarm.asked == []
 
 
-def test_a_silent_phone_delays_only_the_first_poll(swarm, monkeypatch):
+def test_a_phone_that_hangs_delays_only_the_first_poll(swarm, monkeypatch):
     released = threading.Event()
 
     def hang(host):
@@ -189,7 +188,7 @@ def test_a_silent_phone_delays_only_the_first_poll(swarm, monkeypatch):
         return nullcontext(swarm.phone)
 
     monkeypatch.setattr(unhealthy_exits, "engine", hang)
-    monkeypatch.setattr(unhealthy_exits, "TIMEOUT_SECONDS", 0.05)
+    monkeypatch.setattr(health_checks, "_ANSWER_TIMEOUT_SECONDS", 0.05)
     try:
         assert [swarm.progress().done for _ in range(3)] == [True] * 3
         assert swarm.asked == ["phone-2"]
@@ -205,13 +204,21 @@ def test_a_command_such_as_move_notices_it_on_any_phone(swarm):
 
 def test_such_a_command_does_not_wait_for_a_check_that_only_up_runs(swarm):
     """The check may need a service that the command starts next."""
-    swarm.template["ContainerSpec"]["Healthcheck"] = {
-        "Test": ["NONE", "CMD", "false"],
-        "Retries": ENDLESS,
-    }
+    swarm.template["ContainerSpec"]["Healthcheck"] = HIDDEN_CHECK
     swarm.task = swarm_answers.task(swarm.service, 2)
     waiting.wait_restarted(swarm.manager, NAME, HOSTS)
     assert swarm.phone.sent == []
+
+
+def test_a_check_that_has_not_run_does_not_hide_a_crash_on_startup(swarm, clock):
+    swarm.template["ContainerSpec"]["Healthcheck"] = HIDDEN_CHECK
+    swarm.template["RestartPolicy"]["Condition"] = "none"
+    started = swarm_answers.task(swarm.service, 2)
+    crashed = swarm_answers.task(swarm.service, 2, "failed", desired="shutdown", error="exit (1)")
+    crashes_at = clock.now + 0.7
+    swarm.manager.answers["/tasks"] = lambda _: [started if clock.now < crashes_at else crashed]
+    with pytest.raises(waiting.ServiceFailedError, match=r"exit \(1\)"):
+        waiting.wait_restarted(swarm.manager, NAME, HOSTS)
 
 
 def test_status_reports_a_server_that_keeps_becoming_unhealthy(swarm, monkeypatch):
