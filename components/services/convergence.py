@@ -48,6 +48,8 @@ ENDS = (
 _NO_LONGER_FITS = "no longer meets constraints"
 # The states of an update that has neither completed nor been rolled back.
 IN_PROGRESS = ("updating", "paused")
+# The states of a failed update on which Swarm no longer works.
+STOPPED = ("paused", "rollback_completed", "rollback_paused")
 _ROLLED_BACK = ("rollback_completed", "rollback_paused", "rollback_started")
 
 
@@ -194,6 +196,16 @@ def update_state(service: ServiceObject) -> str:
     """Returns the state of the service's last update; empty if that replaced no task."""
     status = service.get("UpdateStatus") or {}
     return status.get("State", "")
+
+
+def without_stopped_update(service: ServiceObject) -> ServiceObject:
+    """Drops the status of an update that Swarm has paused or rolled back. Swarm reports it until
+    the next update, and :func:`assess` would describe that update instead of the present tasks."""
+    if update_state(service) not in STOPPED:
+        return service
+    service = service.copy()
+    service.pop("UpdateStatus", None)
+    return service
 
 
 def _is_job(spec: ServiceSpec) -> bool:

@@ -33,6 +33,7 @@ from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from .activity import Work, busy, idle_seconds, seconds_since_needed_server
 from .convergence import (
     IN_PROGRESS,
+    STOPPED,
     Progress,
     assess,
     first_start_seconds,
@@ -285,7 +286,7 @@ class _Observer:
         self._work = work
         if startup.may_serve:
             work.server = self.service["Spec"]
-        has_stopped = update_state(self.service) in ("paused", *_ROLLED_BACK)
+        has_stopped = update_state(self.service) in STOPPED
         self._ignores_update = ignores_earlier_update and has_stopped
         self._is_check_hidden = bool(hidden_test(self.service["Spec"]["TaskTemplate"]))
         self._runs_check = self._is_check_hidden and startup.runs_hidden_check

@@ -24,7 +24,7 @@ from components.remote.swarm_objects import (
     TaskObject,
 )
 from components.services import out_of_memory, unhealthy_exits, unnamed_data
-from components.services.convergence import assess
+from components.services.convergence import assess, without_stopped_update
 from components.services.docker_spec import constraints_of, is_remote_mount
 from components.services.jobs import JobState, state_of
 from components.services.task_records import (
@@ -275,7 +275,7 @@ def _service(
     update = service.get("UpdateStatus") or {}
     ports = endpoint.get("Ports") or ()
     mounts = spec["TaskTemplate"]["ContainerSpec"].get("Mounts") or ()
-    progress = assess(service, tasks, down, absent)
+    progress = assess(without_stopped_update(service), tasks, down, absent)
     return SwarmService(
         name=spec["Name"],
         stack=labels.get(NAMESPACE_LABEL, ""),

@@ -142,3 +142,14 @@ def test_a_task_lost_with_its_phone_is_reported_but_not_repeated(state, phone_st
     manager = Mock(get=Mock(side_effect=[once, [once], tasks, [node]]))
     resume(manager, "shop_web", as_seen=False, rolls_back=False)
     manager.post.assert_not_called()
+
+
+@pytest.mark.parametrize("update", ["rollback_completed", "rollback_paused", "paused"])
+@pytest.mark.parametrize(("restart", "shown"), [("none", "failed"), ("any", "restarting")])
+def test_a_failure_after_a_failed_update_is_reported_with_its_error(update, restart, shown):
+    web = service("shop_web", restart=restart) | {"UpdateStatus": {"State": update}}
+    discarded = at(60, "failed", of=web)
+    discarded["Spec"] = {"ContainerSpec": {"Image": "shop/web:2"}}
+    found = swarm([web], [discarded, at(9, "failed", of=web)])
+    assert ps.records(found, RecordedState())[0]["state"] == shown
+    assert found.services[0].error == KILLED
