@@ -86,6 +86,11 @@ def container_id(task: TaskObject) -> str:
     return (task["Status"].get("ContainerStatus") or {}).get("ContainerID", "")
 
 
+def lacks_process(task: TaskObject) -> bool:
+    """Returns whether the task's container had no process when its phone last reported."""
+    return (task["Status"].get("ContainerStatus") or {}).get("PID") == 0
+
+
 def created_at(task: TaskObject) -> str:
     """Returns the task's creation time as a sortable string."""
     return task.get("CreatedAt", "").rstrip("Z")

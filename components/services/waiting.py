@@ -53,7 +53,7 @@ from .listening import LISTEN_TIMEOUT_SECONDS
 from .one_time import has_ended_well, keep_ended
 from .port_probe import PROBE_POLL_SECONDS, PortProbe
 from .status_line import StatusLine
-from .task_records import is_given_up, last_of_replicas
+from .task_records import is_given_up, lacks_process, last_of_replicas
 from .verdict import (
     CONVERGE_TIMEOUT_SECONDS,
     FAILED,
@@ -310,7 +310,9 @@ class _Observer:
             seconds = seconds_since_needed_server(self._work, self.service["Spec"])
             seen = replace(seen, seconds_since_other_server=seconds)
         self._work.stuck = is_stuck(goal, seen)
-        if is_clean_start(goal, seen):
+        # A task that exits with 0 before it is healthy has the state "running" for a moment.
+        has_exited = any(lacks_process(progress.tasks[key]) for key in progress.running_tasks)
+        if is_clean_start(goal, seen) and not has_exited:
             # Not earlier, because the manager may have the image only when the tasks run.
             return replace(seen, has_health_check=self._has_health_check)
         return seen

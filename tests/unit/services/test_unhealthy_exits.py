@@ -237,3 +237,14 @@ def test_status_reports_a_server_that_keeps_becoming_unhealthy(swarm, monkeypatc
     failures = task_reports.failures(reports, found)
     [problem] = service_problems.of_services(found, RecordedState(), failures)
     assert "3 tasks failed, the last one on phone-2 with: unhealthy container" in problem.message
+
+
+def test_the_moment_in_which_swarm_calls_the_stopped_task_running_is_no_success(swarm, clock):
+    swarm.template["ContainerSpec"]["Healthcheck"] = {"Test": ["CMD", "false"]}
+    starting = swarm_answers.task(swarm.service, 2, "starting")
+    stopped = swarm_answers.task(swarm.service, 2, "running")
+    stopped["Status"]["ContainerStatus"]["PID"] = 0
+    polls = iter([*[starting] * 5, stopped])
+    swarm.manager.answers["/tasks"] = lambda _: [next(polls, swarm.task)]
+    with pytest.raises(waiting.ServiceFailedError, match="unhealthy container"):
+        waiting.wait_converged(swarm.manager, NAME)
