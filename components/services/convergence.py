@@ -48,8 +48,8 @@ ENDS = (
 _NO_LONGER_FITS = "no longer meets constraints"
 # The states of an update that has neither completed nor been rolled back.
 IN_PROGRESS = ("updating", "paused")
-# The states of a failed update on which Swarm no longer works.
-STOPPED = ("paused", "rollback_completed", "rollback_paused")
+# The states of an update that Swarm has paused, or has stopped rolling back.
+STOPPED_UPDATE_STATES = ("paused", "rollback_completed", "rollback_paused")
 _ROLLED_BACK = ("rollback_completed", "rollback_paused", "rollback_started")
 
 
@@ -201,7 +201,7 @@ def update_state(service: ServiceObject) -> str:
 def without_stopped_update(service: ServiceObject) -> ServiceObject:
     """Drops the status of an update that Swarm has paused or rolled back. Swarm reports it until
     the next update, and :func:`assess` would describe that update instead of the present tasks."""
-    if update_state(service) not in STOPPED:
+    if update_state(service) not in STOPPED_UPDATE_STATES:
         return service
     service = service.copy()
     service.pop("UpdateStatus", None)

@@ -15,7 +15,7 @@ from components.project.polling import clock, wait_until
 from components.remote.engine_api import Engine, engine
 from components.remote.exec_output import start_attached
 from components.remote.host_cache import engine_of_node, host_of_node, ready_hosts
-from components.remote.ssh import PhoneError
+from components.remote.ssh import LOGIN_TIMEOUT_SECONDS, PhoneError
 from components.remote.swarm_objects import (
     ContainerSpec,
     HealthSpec,
@@ -30,9 +30,9 @@ from .log_excerpt import SEARCHED_LINES, excerpt
 from .log_stream import log_lines, read_log
 from .task_records import container_id, created_at, is_serving
 
-_LOGIN_TIMEOUT_SECONDS = 10.0
+_ATTACH_TIMEOUT_SECONDS = 10.0
 # Long enough for a slow phone, because without its answer, a failed rollout may succeed.
-_ANSWER_TIMEOUT_SECONDS = 30.0
+_ANSWER_TIMEOUT_SECONDS = 2 * LOGIN_TIMEOUT_SECONDS
 _MAX_TASKS = 3
 _MAX_LINES = 5
 _MAX_LINE_LENGTH = 300
@@ -204,7 +204,7 @@ def _probe(manager: Engine, task: TaskObject, *, with_output: bool) -> FailedChe
         with engine(host) as client:
             path = f"/exec/{client.post(f'/containers/{container_id(task)}/exec', run)['Id']}"
             if with_output:
-                stream = start_attached(host, path, seconds + _LOGIN_TIMEOUT_SECONDS)
+                stream = start_attached(host, path, seconds + _ATTACH_TIMEOUT_SECONDS)
             else:
                 stream = client.request("POST", f"{path}/start", {}, {"Detach": True})
             wait_until(

@@ -33,7 +33,7 @@ from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from .activity import Work, busy, idle_seconds, seconds_since_needed_server
 from .convergence import (
     IN_PROGRESS,
-    STOPPED,
+    STOPPED_UPDATE_STATES,
     Progress,
     assess,
     first_start_seconds,
@@ -198,7 +198,7 @@ def wait_restarted(
 ) -> None:
     """Works like :func:`wait_converged`, for a command that restarts services without Pulumi.
 
-    It adds the lab's ``phones`` to the host cache, to read their health checks' results. A check
+    Adds the lab's ``phones`` to the host cache, to read their health checks' results. A check
     that is hidden from Swarm does not run, because it may need a service that is restarted next.
     """
     host_cache.remember_all(phones)
@@ -286,7 +286,7 @@ class _Observer:
         self._work = work
         if startup.may_serve:
             work.server = self.service["Spec"]
-        has_stopped = update_state(self.service) in STOPPED
+        has_stopped = update_state(self.service) in STOPPED_UPDATE_STATES
         self._ignores_update = ignores_earlier_update and has_stopped
         self._is_check_hidden = bool(hidden_test(self.service["Spec"]["TaskTemplate"]))
         self._runs_check = self._is_check_hidden and startup.runs_hidden_check

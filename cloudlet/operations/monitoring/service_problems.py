@@ -240,7 +240,7 @@ def _why_a_task_does_not_run(
     if not error and failures:
         error = failures[-1].error
     error = failed_tasks.explain(error, service.name, running)
-    if service.given_up:
+    if service.given_up and not (error and service.rollback_failed):
         # A task that lost its phone has ended without an error.
         end = f"failed with: {error}; {_logs_advice(service)}" if error else "was stopped"
         restart = hint("restart", service=service.name)

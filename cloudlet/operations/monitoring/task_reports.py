@@ -1,8 +1,8 @@
 """Queries the phones for failed tasks and unresolvable service names, which managers do not track.
 
 Swarm keeps only a few tasks of a replica, and does not tell a crash from a restart of Docker. So
-crash loops are counted in each phone's Docker log. That lacks the unhealthy tasks that exit with 0,
-which are taken from Swarm's history.
+crash loops are counted in each phone's Docker log. The log lacks the unhealthy tasks that exit with
+0, which are taken from Swarm's history.
 """
 
 import re

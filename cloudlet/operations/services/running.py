@@ -125,7 +125,7 @@ class SwarmSnapshot:
     """The tasks in Swarm's history, oldest first."""
     other_tasks: Sequence[Task] = ()
     """The rest: tasks that are stopping or lost their phone, and a job's starting ones."""
-    # Docker's two responses, which are parsed again if a phone corrects a task's state.
+    # The responses to /services and /tasks. They are parsed again if a phone corrects a task.
     service_objects: Sequence[ServiceObject] = field(default=(), compare=False, repr=False)
     task_objects: Sequence[TaskObject] = field(default=(), compare=False, repr=False)
 
@@ -276,6 +276,9 @@ def _service(
     ports = endpoint.get("Ports") or ()
     mounts = spec["TaskTemplate"]["ContainerSpec"].get("Mounts") or ()
     progress = assess(without_stopped_update(service), tasks, down, absent)
+    rollback_failed = update.get("State") == "rollback_paused"
+    # A replica that the rollback has not reached still has the discarded version.
+    of_update = assess(service, tasks).failed if rollback_failed else {}
     return SwarmService(
         name=spec["Name"],
         stack=labels.get(NAMESPACE_LABEL, ""),
@@ -292,9 +295,9 @@ def _service(
         subpaths=[path for it in mounts if (path := it.get("VolumeOptions", {}).get("Subpath"))],
         changed=seconds_of(service["UpdatedAt"]),
         waiting=progress.waiting,
-        error=_present_error(tasks, progress.failed),
+        error=_present_error(tasks, {**of_update, **progress.failed}),
         given_up=progress.given_up or progress.lost,
-        rollback_failed=update.get("State") == "rollback_paused",
+        rollback_failed=rollback_failed,
         keeps_image_volumes=unnamed_data.can_be_kept(spec),
         writes_volume=any(map(_is_writable_volume, mounts)) or any(map(_is_guard, ports)),
         local_volumes=_local_volumes(spec, mounts),
