@@ -278,7 +278,7 @@ def _service(
     progress = assess(without_stopped_update(service), tasks, down, absent)
     rollback_failed = update.get("State") == "rollback_paused"
     # A replica that the rollback has not reached still has the discarded version.
-    of_update = assess(service, tasks).failed if rollback_failed else {}
+    of_update: Mapping[str, str] = assess(service, tasks).failed if rollback_failed else {}
     return SwarmService(
         name=spec["Name"],
         stack=labels.get(NAMESPACE_LABEL, ""),
