@@ -240,11 +240,14 @@ def _why_a_task_does_not_run(
     if not error and failures:
         error = failures[-1].error
     error = failed_tasks.explain(error, service.name, running)
-    if service.given_up and not (error and service.rollback_failed):
+    if service.given_up:
         # A task that lost its phone has ended without an error.
         end = f"failed with: {error}; {_logs_advice(service)}" if error else "was stopped"
         restart = hint("restart", service=service.name)
-        return f"its last task {end}. Swarm does not start it again, but `{restart}` does"
+        text = f"its last task {end}. Swarm does not start it again, but `{restart}` does"
+        if service.rollback_failed and not is_foreign(service, recorded):
+            return f"{text}. {_rollback_advice(service)}"
+        return text
     if error:
         return f"its last task failed with: {error}; {_remedy(service, recorded)}"
     states = sorted({task.state for task in running.of(service.name) if task.state != "running"})
@@ -258,15 +261,19 @@ def _remedy(service: SwarmService, recorded: RecordedState) -> str:
     if is_foreign(service, recorded):
         return f"{logs}. Remove the cause {_ELSEWHERE}"
     if service.rollback_failed:
-        # A plain `up` would send the failed version again.
-        restore = hint("restore", file="<file>", volumes=service.stack)
-        return (
-            f"{logs}. Its last update failed, and the old version did not start either, perhaps "
-            "because the new one has changed the data. If you have a backup from before the "
-            f"update, `{restore}` brings the old data back. Or correct the new version, and run "
-            f"`{hint('up')}`"
-        )
+        return f"{logs}. {_rollback_advice(service)}"
     return f"{logs}. Remove the cause, and run `{hint('refresh up')}`"
+
+
+def _rollback_advice(service: SwarmService) -> str:
+    # A plain `up` would send the failed version again.
+    restore = hint("restore", file="<file>", volumes=service.stack)
+    return (
+        "Its last update failed, and the old version did not start either, perhaps "
+        "because the new one has changed the data. If you have a backup from before the "
+        f"update, `{restore}` brings the old data back. Or correct the new version, and run "
+        f"`{hint('up')}`"
+    )
 
 
 def _logs_advice(service: SwarmService) -> str:

@@ -30,7 +30,9 @@ from components.services.jobs import JobState, state_of
 from components.services.task_records import (
     FAILED,
     has_ended,
+    is_given_up,
     is_wanted,
+    last_of_replicas,
     tasks_by_service,
     unrecovered,
 )
@@ -125,7 +127,7 @@ class SwarmSnapshot:
     """The tasks in Swarm's history, oldest first."""
     other_tasks: Sequence[Task] = ()
     """The rest: tasks that are stopping or lost their phone, and a job's starting ones."""
-    # The responses to /services and /tasks. They are parsed again if a phone corrects a task.
+    # The responses to /services and /tasks. They are parsed again if a task's state is corrected.
     service_objects: Sequence[ServiceObject] = field(default=(), compare=False, repr=False)
     task_objects: Sequence[TaskObject] = field(default=(), compare=False, repr=False)
 
@@ -277,8 +279,11 @@ def _service(
     mounts = spec["TaskTemplate"]["ContainerSpec"].get("Mounts") or ()
     progress = assess(without_stopped_update(service), tasks, down, absent)
     rollback_failed = update.get("State") == "rollback_paused"
-    # A replica that the rollback has not reached still has the discarded version.
-    of_update: Mapping[str, str] = assess(service, tasks).failed if rollback_failed else {}
+    errors, given_up = progress.failed, progress.given_up or progress.lost
+    if rollback_failed:
+        # A replica that the rollback has not reached still has the discarded version.
+        errors = {**assess(service, tasks).failed, **errors}
+        given_up = given_up or any(map(is_given_up, last_of_replicas(spec, tasks)))
     return SwarmService(
         name=spec["Name"],
         stack=labels.get(NAMESPACE_LABEL, ""),
@@ -295,8 +300,8 @@ def _service(
         subpaths=[path for it in mounts if (path := it.get("VolumeOptions", {}).get("Subpath"))],
         changed=seconds_of(service["UpdatedAt"]),
         waiting=progress.waiting,
-        error=_present_error(tasks, {**of_update, **progress.failed}),
-        given_up=progress.given_up or progress.lost,
+        error=_present_error(tasks, errors),
+        given_up=given_up,
         rollback_failed=rollback_failed,
         keeps_image_volumes=unnamed_data.can_be_kept(spec),
         writes_volume=any(map(_is_writable_volume, mounts)) or any(map(_is_guard, ports)),

@@ -155,14 +155,20 @@ def test_a_failure_after_a_failed_update_is_reported_with_its_error(update, rest
     assert found.services[0].error == KILLED
 
 
-def test_after_a_failed_rollback_the_advice_is_to_restore_even_if_swarm_has_given_up():
+def test_after_a_failed_rollback_a_given_up_task_has_both_remedies():
     web = service("shop_web", restart="none") | {"UpdateStatus": {"State": "rollback_paused"}}
     found = swarm([web], [at(9, "failed", of=web)])
     [problem] = of_services(found, RecordedState(stacks={"shop_web": "shop"}))
     assert "VOLUMES=shop" in problem.message
+    # The rollback may be weeks old, and this failure may have a different cause.
+    assert problem.message.index("make restart") < problem.message.index("make restore")
 
 
-def test_a_replica_that_a_paused_rollback_has_not_reached_keeps_its_error():
-    web = service("shop_web") | {"UpdateStatus": {"State": "rollback_paused"}}
-    discarded = at(9, "failed", of=web) | {"Spec": {"ContainerSpec": {"Image": "shop/web:2"}}}
-    assert swarm([web], [discarded]).services[0].error == KILLED
+@pytest.mark.parametrize(("restart", "shown"), [("none", "failed"), ("any", "restarting")])
+def test_a_replica_that_a_paused_rollback_has_not_reached_keeps_its_error(restart, shown):
+    web = service("shop_web", restart=restart) | {"UpdateStatus": {"State": "rollback_paused"}}
+    discarded = at(9, "failed", of=web)
+    discarded["Spec"] = discarded["Spec"] | {"ContainerSpec": {"Image": "shop/web:2"}}
+    found = swarm([web], [discarded])
+    assert found.services[0].error == KILLED
+    assert ps.records(found, RecordedState())[0]["state"] == shown
