@@ -13,7 +13,7 @@ from datetime import datetime
 from functools import cached_property
 
 from components.project.errors import CloudletError
-from components.project.polling import Deadline, clock, wait_until
+from components.project.polling import Deadline, clock, poll, wait_until
 from components.project.retries import attempts
 from components.remote import host_cache
 from components.remote.engine_api import Engine, EngineError
@@ -386,9 +386,23 @@ def roll_back(manager: Engine, name: str, *, has_crashed: bool = False) -> str:
     state = update_state(service)
     if state not in (*_ROLLED_BACK, "rollback_started"):
         return ""
-    if state != "rollback_completed" and (reason := _explain_old_version(manager, name, state)):
+    has_started = state == "rollback_completed" and _await_old_version(manager, service)
+    if not has_started and (reason := _explain_old_version(manager, name, state)):
         return f"{reason}\n{restore_advice(service['Spec'])}"
     return f"the old version runs again; {retry_hint()}"
+
+
+def _await_old_version(manager: Engine, service: ServiceObject) -> bool:
+    """Returns whether the old version runs after a completed rollback. If the failed task was not
+    restarted, Swarm has none to replace, and completes the rollback before it starts a new one."""
+    policy = service["Spec"]["TaskTemplate"].get("RestartPolicy") or {}
+    if policy.get("Condition", "any") == "any" and not policy.get("MaxAttempts"):
+        return True
+    for _ in poll(ROLLBACK_TIMEOUT_SECONDS, every=0.5):
+        progress = progress_of(manager, service["Spec"]["Name"], ignores_update=True)
+        if progress.converged or progress.given_up:
+            return progress.converged
+    return False
 
 
 def _start_rollback(manager: Engine, name: str, *, has_crashed: bool) -> None:

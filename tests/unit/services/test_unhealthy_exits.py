@@ -248,3 +248,20 @@ def test_the_moment_in_which_swarm_calls_the_stopped_task_running_is_no_success(
     swarm.manager.answers["/tasks"] = lambda _: [next(polls, swarm.task)]
     with pytest.raises(waiting.ServiceFailedError, match="unhealthy container"):
         waiting.wait_converged(swarm.manager, NAME)
+
+
+@pytest.mark.parametrize(
+    ("state", "desired", "told"),
+    [("running", "running", "runs again"), ("failed", "shutdown", "does not start either")],
+)
+def test_a_rollback_without_a_task_to_replace_ends_only_when_the_old_version_has_started(
+    swarm, clock, state, desired, told
+):
+    swarm.service["UpdateStatus"] = {"State": "rollback_completed"}
+    swarm.template["RestartPolicy"]["Condition"] = "none"
+    starting = swarm_answers.task(swarm.service, 2, "starting")
+    later = swarm_answers.task(swarm.service, 2, state, desired=desired)
+    changes_at = clock.now + 20
+    swarm.manager.answers["/tasks"] = lambda _: [starting if clock.now < changes_at else later]
+    assert f"the old version {told}" in waiting.roll_back(swarm.manager, NAME)
+    assert clock.now >= changes_at
