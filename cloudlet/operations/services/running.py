@@ -283,7 +283,8 @@ def _service(
     if rollback_failed:
         # A replica that the rollback has not reached still has the discarded version.
         errors = {**assess(service, tasks).failed, **errors}
-        given_up = given_up or any(map(is_given_up, last_of_replicas(spec, tasks)))
+        last = last_of_replicas(spec, [*progress.tasks.values()])
+        given_up = given_up or any(map(is_given_up, last))
     return SwarmService(
         name=spec["Name"],
         stack=labels.get(NAMESPACE_LABEL, ""),
