@@ -386,23 +386,24 @@ def roll_back(manager: Engine, name: str, *, has_crashed: bool = False) -> str:
     state = update_state(service)
     if state not in (*_ROLLED_BACK, "rollback_started"):
         return ""
-    has_started = state == "rollback_completed" and _await_old_version(manager, service)
-    if not has_started and (reason := _explain_old_version(manager, name, state)):
+    if state == "rollback_completed":
+        state = _await_old_version(manager, service)
+    if state != "rollback_completed" and (reason := _explain_old_version(manager, name, state)):
         return f"{reason}\n{restore_advice(service['Spec'])}"
     return f"the old version runs again; {retry_hint()}"
 
 
-def _await_old_version(manager: Engine, service: ServiceObject) -> bool:
-    """Returns whether the old version runs after a completed rollback. If the failed task was not
+def _await_old_version(manager: Engine, service: ServiceObject) -> str:
+    """Returns the true state of a rollback that Swarm calls completed. If the failed task was not
     restarted, Swarm has none to replace, and completes the rollback before it starts a new one."""
     policy = service["Spec"]["TaskTemplate"].get("RestartPolicy") or {}
     if policy.get("Condition", "any") == "any" and not policy.get("MaxAttempts"):
-        return True
+        return "rollback_completed"
     for _ in poll(ROLLBACK_TIMEOUT_SECONDS, every=0.5):
         progress = progress_of(manager, service["Spec"]["Name"], ignores_update=True)
         if progress.converged or progress.given_up:
-            return progress.converged
-    return False
+            return "rollback_completed" if progress.converged else "rollback_paused"
+    return "rollback_started"
 
 
 def _start_rollback(manager: Engine, name: str, *, has_crashed: bool) -> None:

@@ -265,3 +265,9 @@ def test_a_rollback_without_a_task_to_replace_ends_only_when_the_old_version_has
     swarm.manager.answers["/tasks"] = lambda _: [starting if clock.now < changes_at else later]
     assert f"the old version {told}" in waiting.roll_back(swarm.manager, NAME)
     assert clock.now >= changes_at
+
+
+def test_an_old_version_that_starts_slowly_is_not_called_broken(swarm):
+    swarm.service["UpdateStatus"] = {"State": "rollback_completed"}
+    swarm.task = swarm_answers.task(swarm.service, 2, "starting")
+    assert "Swarm is still rolling back" in waiting.roll_back(swarm.manager, NAME)
