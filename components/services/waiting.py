@@ -399,11 +399,14 @@ def _await_old_version(manager: Engine, service: ServiceObject) -> str:
     policy = service["Spec"]["TaskTemplate"].get("RestartPolicy") or {}
     if policy.get("Condition", "any") == "any" and not policy.get("MaxAttempts"):
         return "rollback_completed"
+    name = service["Spec"]["Name"]
+    first = progress = progress_of(manager, name, ignores_update=True)
     for _ in poll(ROLLBACK_TIMEOUT_SECONDS, every=0.5):
-        progress = progress_of(manager, service["Spec"]["Name"], ignores_update=True)
+        progress = progress_of(manager, name, ignores_update=True)
         if progress.converged or progress.given_up:
             return "rollback_completed" if progress.converged else "rollback_paused"
-    return "rollback_started"
+    has_failed_since = any(task not in first.failed for task in progress.failed)
+    return "rollback_paused" if has_failed_since else "rollback_started"
 
 
 def _start_rollback(manager: Engine, name: str, *, has_crashed: bool) -> None:

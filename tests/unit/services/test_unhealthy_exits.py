@@ -271,3 +271,10 @@ def test_an_old_version_that_starts_slowly_is_not_called_broken(swarm):
     swarm.service["UpdateStatus"] = {"State": "rollback_completed"}
     swarm.task = swarm_answers.task(swarm.service, 2, "starting")
     assert "Swarm is still rolling back" in waiting.roll_back(swarm.manager, NAME)
+
+
+def test_an_old_version_that_keeps_failing_is_not_said_to_be_starting(swarm, clock):
+    swarm.service["UpdateStatus"] = {"State": "rollback_completed"}
+    failed = swarm_answers.task(swarm.service, 2, "failed", desired="shutdown", error="exit (1)")
+    swarm.manager.answers["/tasks"] = lambda _: [failed | {"ID": f"t{clock.now // 5}"}]
+    assert "the old version does not start either" in waiting.roll_back(swarm.manager, NAME)
