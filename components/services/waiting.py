@@ -1,4 +1,4 @@
-"""Waits until a service runs, and rolls back an update that fails.
+"""Waits until a service runs.
 
 This module polls Docker. ``verdict.py`` decides when a rollout has succeeded or failed.
 """
@@ -9,40 +9,32 @@ import os
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from datetime import datetime
 from functools import cached_property
 
 from components.project.errors import CloudletError
-from components.project.polling import Deadline, clock, poll, wait_until
-from components.project.retries import attempts
+from components.project.polling import clock
 from components.remote import host_cache
-from components.remote.engine_api import Engine, EngineError
+from components.remote.engine_api import Engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import (
-    CONFLICT_PAUSES,
     down_node_ids,
-    force_update,
     has_joined,
     inspect_service,
     name_of,
     nodes_by_id,
-    update_spec,
 )
-from components.remote.swarm_objects import ServiceObject, ServiceSpec
+from components.remote.swarm_objects import ServiceObject
 
 from .activity import Work, busy, idle_seconds, seconds_since_needed_server
 from .convergence import (
-    IN_PROGRESS,
     STOPPED_UPDATE_STATES,
     Progress,
     assess,
     first_start_seconds,
     has_port_conflict,
-    retry_hint,
     update_state,
 )
 from .convergence import start_seconds as healthy_after
-from .explanation import explain
 from .failure_record import FailureRecord
 from .health_checks import (
     checked_tasks,
@@ -53,12 +45,11 @@ from .listening import LISTEN_TIMEOUT_SECONDS
 from .one_time import has_ended_well, keep_ended
 from .port_probe import PROBE_POLL_SECONDS, PortProbe
 from .status_line import StatusLine
-from .task_records import is_given_up, lacks_process, last_of_replicas
+from .task_records import lacks_process
 from .verdict import (
     CONVERGE_TIMEOUT_SECONDS,
     FAILED,
     ROLLOUT_POLL_SECONDS,
-    STEADY_AFTER_FAILURE_SECONDS,
     Goal,
     RolloutSample,
     RolloutState,
@@ -68,19 +59,13 @@ from .verdict import (
     is_stuck,
     judge,
 )
-from .volume_data import restore_advice
 
 _FAILED_RUN = "its run has failed, and Swarm repeats it only after deploy.restart_policy.delay"
-# A service that changed within this time was changed by this run.
-FRESH_SECONDS = 20.0
-# The compose file may configure a slow rollback.
-ROLLBACK_TIMEOUT_SECONDS = 120.0
 # Tests shorten the timeout of a rollout with this.
 _TIMEOUT_VARIABLE = "CLOUDLET_ROLLOUT_TIMEOUT"
 _LISTEN_VARIABLE = "CLOUDLET_LISTEN_TIMEOUT"
 # A server that still loads after this time is polled less often: it may share the manager's phone.
 _SLOW_START_SECONDS = 10.0
-_ROLLED_BACK = ("rollback_completed", "rollback_paused")
 # Part of the scheduler's error for a node that is not ready.
 _UNAVAILABLE = "not available"
 
@@ -329,139 +314,3 @@ class _Observer:
         suspects = self._placed if is_last_poll else self._placed - seen.progress.placed
         self._placed = seen.progress.placed
         return any(has_ended_well(self.manager, *task) for task in suspects)
-
-
-def resume(manager: Engine, name: str, *, as_seen: bool, rolls_back: bool) -> None:
-    """Resumes an update that Swarm paused after a failure, because the cause may be fixed.
-
-    If the caller plans a rollback (``rolls_back``), the update stays paused, because resuming it
-    would overwrite the previous spec that Swarm rolls back to. Failed tasks that the restart policy
-    no longer retries are restarted, unless this Pulumi run just started them. The flag ``as_seen``
-    says that the caller already knows that Swarm rolled back the last update, so that is no error.
-
-    Raises:
-        PhoneError: the last update was rolled back, so the old version runs instead of the new one.
-    """
-    service = inspect_service(manager, name)
-    state = update_state(service)
-    if state == "paused" and rolls_back and not as_seen and _can_roll_back(service):
-        return
-    if state == "paused" or (as_seen and state in _ROLLED_BACK):
-        # Resending the same spec does not restart a task that its restart policy has given up.
-        last = last_of_replicas(service["Spec"], checked_tasks(manager, name))
-        change = force_update if any(map(is_given_up, last)) else _no_change
-        update_spec(manager, f"/services/{name}", change, even_unchanged=True)
-    elif state in _ROLLED_BACK:
-        raise PhoneError(explain(name, progress_of(manager, name), []))
-    elif progress_of(manager, name).given_up and _age(manager, service) > FRESH_SECONDS:
-        update_spec(manager, f"/services/{name}", force_update)
-
-
-def _no_change(_spec: ServiceSpec) -> None:
-    pass
-
-
-def _age(manager: Engine, service: ServiceObject) -> float:
-    now, changed = manager.get("/info")["SystemTime"], service["UpdatedAt"]
-    return (_parse_time(now) - _parse_time(changed)).total_seconds()
-
-
-def _parse_time(text: str) -> datetime:
-    return datetime.fromisoformat(text[: len("2026-11-30T09:00:00")])
-
-
-def roll_back(manager: Engine, name: str, *, has_crashed: bool = False) -> str:
-    """Rolls back a failed update. Returns a message; empty if nothing was rolled back.
-
-    If Swarm has already started a rollback (``failure_action``), this only waits for it.
-    ``has_crashed`` says that the failure was a :class:`ServerCrashedError`.
-    """
-    _start_rollback(manager, name, has_crashed=has_crashed)
-
-    def has_settled() -> bool:
-        return update_state(inspect_service(manager, name)) != "rollback_started"
-
-    wait_until(has_settled, ROLLBACK_TIMEOUT_SECONDS, every=0.5)
-    service = inspect_service(manager, name)
-    state = update_state(service)
-    if state not in (*_ROLLED_BACK, "rollback_started"):
-        return ""
-    if state == "rollback_completed":
-        state = _await_old_version(manager, service)
-    if state != "rollback_completed" and (reason := _explain_old_version(manager, name, state)):
-        return f"{reason}\n{restore_advice(service['Spec'])}"
-    return f"the old version runs again; {retry_hint()}"
-
-
-def _await_old_version(manager: Engine, service: ServiceObject) -> str:
-    """Returns the true state of a rollback that Swarm calls completed. If the failed task was not
-    restarted, Swarm has none to replace, and completes the rollback before it starts a new one."""
-    policy = service["Spec"]["TaskTemplate"].get("RestartPolicy") or {}
-    if policy.get("Condition", "any") == "any" and not policy.get("MaxAttempts"):
-        return "rollback_completed"
-    name = service["Spec"]["Name"]
-    first = progress = progress_of(manager, name, ignores_update=True)
-    for _ in poll(ROLLBACK_TIMEOUT_SECONDS, every=0.5):
-        progress = progress_of(manager, name, ignores_update=True)
-        if progress.converged or progress.given_up:
-            return "rollback_completed" if progress.converged else "rollback_paused"
-    has_failed_since = any(task not in first.failed for task in progress.failed)
-    return "rollback_paused" if has_failed_since else "rollback_started"
-
-
-def _start_rollback(manager: Engine, name: str, *, has_crashed: bool) -> None:
-    """Retries after a conflict, because Swarm may pause or complete the update at this moment."""
-    for is_last in attempts(CONFLICT_PAUSES):
-        service = inspect_service(manager, name)
-        if not _needs_rollback(service, has_crashed=has_crashed):
-            return
-        version = service["Version"]["Index"]
-        try:
-            manager.post(
-                f"/services/{name}/update", service["Spec"], version=version, rollback="previous"
-            )
-            return
-        except EngineError as error:
-            if "out of sequence" not in error.reason or is_last:
-                raise
-
-
-def _needs_rollback(service: ServiceObject, *, has_crashed: bool) -> bool:
-    state = update_state(service)
-    if state in IN_PROGRESS:
-        return bool(service.get("PreviousSpec"))
-    if state != "completed" or not _can_roll_back(service):
-        return False
-    # Swarm completes an update regardless of a late crash, or a health check hidden from it.
-    return has_crashed or bool(hidden_test(service["Spec"]["TaskTemplate"]))
-
-
-def _explain_old_version(manager: Engine, name: str, state: str) -> str:
-    """Returns why a service's old version fails after a rollback that Swarm has not completed.
-
-    The result is empty if that version runs on a retry: Swarm restarts tasks in a paused rollback.
-    """
-    progress = progress_of(manager, name, ignores_update=True)
-    deadline = Deadline(STEADY_AFTER_FAILURE_SECONDS)
-    while not deadline.expired:
-        clock.sleep(ROLLOUT_POLL_SECONDS)
-        before, progress = progress, progress_of(manager, name, ignores_update=True)
-        if any(task not in before.failed for task in progress.failed):
-            break
-    if progress.converged:
-        return ""
-    if state == "rollback_started":
-        message = "Swarm is still rolling back to the old version"
-        # A failure would have paused the rollback, so the listed ones are older.
-        progress = replace(progress, failed={})
-    else:
-        message = "the old version does not start either"
-    progress = replace(progress, stop_message=message)
-    failures = FailureRecord(manager=manager, name=name)
-    failures.add(progress)
-    return failures.explain(progress)
-
-
-def _can_roll_back(service: ServiceObject) -> bool:
-    before = service.get("PreviousSpec")
-    return bool(before) and before["TaskTemplate"] != service["Spec"]["TaskTemplate"]

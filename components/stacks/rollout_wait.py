@@ -13,6 +13,7 @@ from components.services import filled_folders, image_volumes, job_runs, jobs, o
 from components.services.early_start import EARLY_LABEL
 from components.services.health_checks import declares_health_check
 from components.services.needs import has_in_settings
+from components.services.rollback import resume, roll_back
 from components.services.sending import replicas_of, wants_tasks
 from components.services.updating import HELD, TRYING
 from components.services.verdict import JOB_TIMEOUT_SECONDS
@@ -21,8 +22,6 @@ from components.services.waiting import (
     ServiceFailedError,
     Startup,
     progress_of,
-    resume,
-    roll_back,
     wait_converged,
 )
 from components.volumes import renewal, writers

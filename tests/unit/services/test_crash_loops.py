@@ -13,6 +13,7 @@ from cloudlet.program import checks
 from components.compose.model import ENDLESS
 from components.project.errors import CloudletError
 from components.remote.ssh import PhoneError
+from components.services import rollback
 from components.services import waiting as converging
 from components.services.activity import busy, idle_seconds
 from components.services.verdict import STEADY_SECONDS
@@ -230,7 +231,7 @@ def test_work_that_failed_is_tried_again_by_the_next_up(
     }
     info = {"SystemTime": "2026-11-30T09:00:55.1Z"}
     manager: Any = Manager(services=[found], services__app=found, tasks=[failed], info=info)
-    converging.resume(manager, "app", as_seen=False, rolls_back=False)
+    rollback.resume(manager, "app", as_seen=False, rolls_back=False)
     sent = [body["TaskTemplate"].get("ForceUpdate") for _, body, _ in manager.sent]
     assert sent == ([1] if tried_again else [])
 

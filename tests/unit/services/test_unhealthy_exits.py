@@ -14,7 +14,7 @@ from cloudlet.operations.updates.trial import HealthSample, Rules, Trial, judge
 from components.compose.model import ENDLESS
 from components.remote import host_cache
 from components.remote.ssh import Host, UnreachableError
-from components.services import health_checks, unhealthy_exits, waiting
+from components.services import health_checks, rollback, unhealthy_exits, waiting
 from tests.unit import swarm_answers
 
 NAME = "shop_web"
@@ -122,7 +122,7 @@ def test_a_server_that_swarm_restarts_is_not_said_to_end_by_itself(swarm):
 @pytest.mark.parametrize("update", [None, {"State": "paused"}])
 def test_the_next_up_starts_the_server_again(swarm, update):
     swarm.service |= {"UpdateStatus": update, "Version": {"Index": 1}}
-    waiting.resume(swarm.manager, NAME, as_seen=False, rolls_back=False)
+    rollback.resume(swarm.manager, NAME, as_seen=False, rolls_back=False)
     assert [body["TaskTemplate"].get("ForceUpdate") for _, body, _ in swarm.manager.sent] == [1]
 
 
@@ -263,18 +263,18 @@ def test_a_rollback_without_a_task_to_replace_ends_only_when_the_old_version_has
     later = swarm_answers.task(swarm.service, 2, state, desired=desired)
     changes_at = clock.now + 20
     swarm.manager.answers["/tasks"] = lambda _: [starting if clock.now < changes_at else later]
-    assert f"the old version {told}" in waiting.roll_back(swarm.manager, NAME)
+    assert f"the old version {told}" in rollback.roll_back(swarm.manager, NAME)
     assert clock.now >= changes_at
 
 
 def test_an_old_version_that_starts_slowly_is_not_called_broken(swarm):
     swarm.service["UpdateStatus"] = {"State": "rollback_completed"}
     swarm.task = swarm_answers.task(swarm.service, 2, "starting")
-    assert "Swarm is still rolling back" in waiting.roll_back(swarm.manager, NAME)
+    assert "Swarm is still rolling back" in rollback.roll_back(swarm.manager, NAME)
 
 
 def test_an_old_version_that_keeps_failing_is_not_said_to_be_starting(swarm, clock):
     swarm.service["UpdateStatus"] = {"State": "rollback_completed"}
     failed = swarm_answers.task(swarm.service, 2, "failed", desired="shutdown", error="exit (1)")
     swarm.manager.answers["/tasks"] = lambda _: [failed | {"ID": f"t{clock.now // 5}"}]
-    assert "the old version does not start either" in waiting.roll_back(swarm.manager, NAME)
+    assert "the old version does not start either" in rollback.roll_back(swarm.manager, NAME)

@@ -11,8 +11,7 @@ from fake_manager import ACCESS, Manager, talking
 from cloudlet.operations.lifecycle import state_edits
 from components.compose.model import ENDLESS
 from components.remote.ssh import PhoneError
-from components.services import health_checks, one_time
-from components.services import waiting as converging
+from components.services import health_checks, one_time, rollback
 from components.stacks import rollout
 
 pytestmark = pytest.mark.usefixtures("clock")
@@ -263,7 +262,7 @@ def test_an_old_version_that_starts_at_its_second_try_runs_again(talk: Any) -> N
 def test_a_rollback_that_does_not_end_is_reported(
     talk: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(converging, "ROLLBACK_TIMEOUT_SECONDS", 0.0)
+    monkeypatch.setattr(rollback, "ROLLBACK_TIMEOUT_SECONDS", 0.0)
     printed = rolling_back(talk, "rollback_started", [OLD_RUNS | {"Status": {"State": "starting"}}])
     assert printed.startswith("s: 0 of 1 tasks run; Swarm is still rolling back to the old version")
     assert "data does not roll back" in printed

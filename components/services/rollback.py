@@ -1,0 +1,162 @@
+"""Resumes an update that Swarm has paused, or rolls a failed one back."""
+
+from dataclasses import replace
+from datetime import datetime
+
+from components.project.polling import Deadline, clock, poll, wait_until
+from components.project.retries import attempts
+from components.remote.engine_api import Engine, EngineError
+from components.remote.ssh import PhoneError
+from components.remote.swarm_api import CONFLICT_PAUSES, force_update, inspect_service, update_spec
+from components.remote.swarm_objects import ServiceObject, ServiceSpec
+
+from .convergence import IN_PROGRESS, retry_hint, update_state
+from .explanation import explain
+from .failure_record import FailureRecord
+from .health_checks import checked_tasks, hidden_test
+from .task_records import is_given_up, last_of_replicas
+from .verdict import ROLLOUT_POLL_SECONDS, STEADY_AFTER_FAILURE_SECONDS
+from .volume_data import restore_advice
+from .waiting import progress_of
+
+# A service that changed within this time was changed by this run.
+FRESH_SECONDS = 20.0
+# The compose file may configure a slow rollback.
+ROLLBACK_TIMEOUT_SECONDS = 120.0
+_ROLLED_BACK = ("rollback_completed", "rollback_paused")
+
+
+def resume(manager: Engine, name: str, *, as_seen: bool, rolls_back: bool) -> None:
+    """Resumes an update that Swarm paused after a failure, because the cause may be fixed.
+
+    If the caller plans a rollback (``rolls_back``), the update stays paused, because resuming it
+    would overwrite the previous spec that Swarm rolls back to. Failed tasks that the restart policy
+    no longer retries are restarted, unless this Pulumi run just started them. The flag ``as_seen``
+    says that the caller already knows that Swarm rolled back the last update, so that is no error.
+
+    Raises:
+        PhoneError: the last update was rolled back, so the old version runs instead of the new one.
+    """
+    service = inspect_service(manager, name)
+    state = update_state(service)
+    if state == "paused" and rolls_back and not as_seen and _can_roll_back(service):
+        return
+    if state == "paused" or (as_seen and state in _ROLLED_BACK):
+        # Resending the same spec does not restart a task that its restart policy has given up.
+        last = last_of_replicas(service["Spec"], checked_tasks(manager, name))
+        change = force_update if any(map(is_given_up, last)) else _no_change
+        update_spec(manager, f"/services/{name}", change, even_unchanged=True)
+    elif state in _ROLLED_BACK:
+        raise PhoneError(explain(name, progress_of(manager, name), []))
+    elif progress_of(manager, name).given_up and _age(manager, service) > FRESH_SECONDS:
+        update_spec(manager, f"/services/{name}", force_update)
+
+
+def _no_change(_spec: ServiceSpec) -> None:
+    pass
+
+
+def _age(manager: Engine, service: ServiceObject) -> float:
+    now, changed = manager.get("/info")["SystemTime"], service["UpdatedAt"]
+    return (_parse_time(now) - _parse_time(changed)).total_seconds()
+
+
+def _parse_time(text: str) -> datetime:
+    return datetime.fromisoformat(text[: len("2026-11-30T09:00:00")])
+
+
+def roll_back(manager: Engine, name: str, *, has_crashed: bool = False) -> str:
+    """Rolls back a failed update. Returns a message; empty if nothing was rolled back.
+
+    If Swarm has already started a rollback (``failure_action``), this only waits for it.
+    ``has_crashed`` says that the failure was a :class:`ServerCrashedError`.
+    """
+    _start_rollback(manager, name, has_crashed=has_crashed)
+
+    def has_settled() -> bool:
+        return update_state(inspect_service(manager, name)) != "rollback_started"
+
+    wait_until(has_settled, ROLLBACK_TIMEOUT_SECONDS, every=0.5)
+    service = inspect_service(manager, name)
+    state = update_state(service)
+    if state not in (*_ROLLED_BACK, "rollback_started"):
+        return ""
+    if state == "rollback_completed":
+        state = _await_old_version(manager, service)
+    if state != "rollback_completed" and (reason := _explain_old_version(manager, name, state)):
+        return f"{reason}\n{restore_advice(service['Spec'])}"
+    return f"the old version runs again; {retry_hint()}"
+
+
+def _await_old_version(manager: Engine, service: ServiceObject) -> str:
+    """Returns the true state of a rollback that Swarm calls completed. If the failed task was not
+    restarted, Swarm has none to replace, and completes the rollback before it starts a new one."""
+    policy = service["Spec"]["TaskTemplate"].get("RestartPolicy") or {}
+    if policy.get("Condition", "any") == "any" and not policy.get("MaxAttempts"):
+        return "rollback_completed"
+    name = service["Spec"]["Name"]
+    first = progress = progress_of(manager, name, ignores_update=True)
+    for _ in poll(ROLLBACK_TIMEOUT_SECONDS, every=0.5):
+        progress = progress_of(manager, name, ignores_update=True)
+        if progress.converged or progress.given_up:
+            return "rollback_completed" if progress.converged else "rollback_paused"
+    has_failed_since = any(task not in first.failed for task in progress.failed)
+    return "rollback_paused" if has_failed_since else "rollback_started"
+
+
+def _start_rollback(manager: Engine, name: str, *, has_crashed: bool) -> None:
+    """Retries after a conflict, because Swarm may pause or complete the update at this moment."""
+    for is_last in attempts(CONFLICT_PAUSES):
+        service = inspect_service(manager, name)
+        if not _needs_rollback(service, has_crashed=has_crashed):
+            return
+        version = service["Version"]["Index"]
+        try:
+            manager.post(
+                f"/services/{name}/update", service["Spec"], version=version, rollback="previous"
+            )
+            return
+        except EngineError as error:
+            if "out of sequence" not in error.reason or is_last:
+                raise
+
+
+def _needs_rollback(service: ServiceObject, *, has_crashed: bool) -> bool:
+    state = update_state(service)
+    if state in IN_PROGRESS:
+        return bool(service.get("PreviousSpec"))
+    if state != "completed" or not _can_roll_back(service):
+        return False
+    # Swarm completes an update regardless of a late crash, or a health check hidden from it.
+    return has_crashed or bool(hidden_test(service["Spec"]["TaskTemplate"]))
+
+
+def _explain_old_version(manager: Engine, name: str, state: str) -> str:
+    """Returns why a service's old version fails after a rollback that Swarm has not completed.
+
+    The result is empty if that version runs on a retry: Swarm restarts tasks in a paused rollback.
+    """
+    progress = progress_of(manager, name, ignores_update=True)
+    deadline = Deadline(STEADY_AFTER_FAILURE_SECONDS)
+    while not deadline.expired:
+        clock.sleep(ROLLOUT_POLL_SECONDS)
+        before, progress = progress, progress_of(manager, name, ignores_update=True)
+        if any(task not in before.failed for task in progress.failed):
+            break
+    if progress.converged:
+        return ""
+    if state == "rollback_started":
+        message = "Swarm is still rolling back to the old version"
+        # A failure would have paused the rollback, so the listed ones are older.
+        progress = replace(progress, failed={})
+    else:
+        message = "the old version does not start either"
+    progress = replace(progress, stop_message=message)
+    failures = FailureRecord(manager=manager, name=name)
+    failures.add(progress)
+    return failures.explain(progress)
+
+
+def _can_roll_back(service: ServiceObject) -> bool:
+    before = service.get("PreviousSpec")
+    return bool(before) and before["TaskTemplate"] != service["Spec"]["TaskTemplate"]
