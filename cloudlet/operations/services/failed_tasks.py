@@ -8,10 +8,7 @@ from components.remote.parallel import query_reachable
 from components.remote.ssh import Host
 from components.services import out_of_memory
 
-from .running import SwarmSnapshot, Task
-
-# Without an answer, a task still has Swarm's error.
-TIMEOUT_SECONDS = 5.0
+from .running import PHONE_TIMEOUT_SECONDS, SwarmSnapshot, Task
 
 
 def with_causes(
@@ -23,7 +20,7 @@ def with_causes(
         return running
     asked = {phone: hosts[phone] for phone in by_phone if phone in hosts}
     answers = query_reachable(
-        lambda host: _killed_for_memory(host, by_phone[host.name]), asked, TIMEOUT_SECONDS
+        lambda host: _killed_for_memory(host, by_phone[host.name]), asked, PHONE_TIMEOUT_SECONDS
     )
     killed = {task for tasks in answers.values() for task in tasks}
     ended = [replace(task, ran_out_of_memory=task.id in killed) for task in running.ended]

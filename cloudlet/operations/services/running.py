@@ -37,6 +37,7 @@ from components.services.task_records import (
     unrecovered,
 )
 
+# For the details of a stopped task. Without an answer, it keeps Swarm's state and error.
 PHONE_TIMEOUT_SECONDS = 5.0
 
 
