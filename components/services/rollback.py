@@ -3,18 +3,18 @@
 from dataclasses import replace
 from datetime import datetime
 
-from components.project.polling import Deadline, clock, poll, wait_until
+from components.project.polling import poll, wait_until
 from components.project.retries import attempts
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import CONFLICT_PAUSES, force_update, inspect_service, update_spec
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 
-from .convergence import IN_PROGRESS, retry_hint, update_state
+from .convergence import IN_PROGRESS, Progress, retry_hint, update_state
 from .explanation import explain
 from .failure_record import FailureRecord
 from .health_checks import checked_tasks, hidden_test
-from .task_records import is_given_up, last_of_replicas
+from .task_records import is_given_up, last_of_each, last_of_replicas
 from .verdict import ROLLOUT_POLL_SECONDS, STEADY_AFTER_FAILURE_SECONDS
 from .volume_data import restore_advice
 from .waiting import progress_of
@@ -81,27 +81,9 @@ def roll_back(manager: Engine, name: str, *, has_crashed: bool = False) -> str:
     state = update_state(service)
     if state not in (*_ROLLED_BACK, "rollback_started"):
         return ""
-    if state == "rollback_completed":
-        state = _await_old_version(manager, service)
-    if state != "rollback_completed" and (reason := _explain_old_version(manager, name, state)):
+    if reason := _await_old_version(manager, name, state):
         return f"{reason}\n{restore_advice(service['Spec'])}"
     return f"the old version runs again; {retry_hint()}"
-
-
-def _await_old_version(manager: Engine, service: ServiceObject) -> str:
-    """Returns the true state of a rollback that Swarm calls completed. If the failed task was not
-    restarted, Swarm has none to replace, and completes the rollback before it starts a new one."""
-    policy = service["Spec"]["TaskTemplate"].get("RestartPolicy") or {}
-    if policy.get("Condition", "any") == "any" and not policy.get("MaxAttempts"):
-        return "rollback_completed"
-    name = service["Spec"]["Name"]
-    first = progress = progress_of(manager, name, ignores_update=True)
-    for _ in poll(ROLLBACK_TIMEOUT_SECONDS, every=0.5):
-        progress = progress_of(manager, name, ignores_update=True)
-        if progress.converged or progress.given_up:
-            return "rollback_completed" if progress.converged else "rollback_paused"
-    has_failed_since = any(task not in first.failed for task in progress.failed)
-    return "rollback_paused" if has_failed_since else "rollback_started"
 
 
 def _start_rollback(manager: Engine, name: str, *, has_crashed: bool) -> None:
@@ -131,30 +113,40 @@ def _needs_rollback(service: ServiceObject, *, has_crashed: bool) -> bool:
     return has_crashed or bool(hidden_test(service["Spec"]["TaskTemplate"]))
 
 
-def _explain_old_version(manager: Engine, name: str, state: str) -> str:
-    """Returns why a service's old version fails after a rollback that Swarm has not completed.
+def _await_old_version(manager: Engine, name: str, state: str) -> str:
+    """Returns why the old version does not run after a rollback; empty if it runs.
 
-    The result is empty if that version runs on a retry: Swarm restarts tasks in a paused rollback.
+    The rollback's ``state`` does not tell. If the failed task was not restarted, Swarm has none to
+    replace, and completes the rollback before it starts one. In a paused rollback, it still
+    restarts tasks, so the old version may run at its second try, or only for a moment.
     """
-    progress = progress_of(manager, name, ignores_update=True)
-    deadline = Deadline(STEADY_AFTER_FAILURE_SECONDS)
-    while not deadline.expired:
-        clock.sleep(ROLLOUT_POLL_SECONDS)
-        before, progress = progress, progress_of(manager, name, ignores_update=True)
-        if any(task not in before.failed for task in progress.failed):
+    is_completed = state == "rollback_completed"
+    seconds = ROLLBACK_TIMEOUT_SECONDS if is_completed else STEADY_AFTER_FAILURE_SECONDS
+    first = progress = progress_of(manager, name, ignores_update=True)
+    has_failed = False
+    for _ in poll(seconds, every=ROLLOUT_POLL_SECONDS):
+        progress = progress_of(manager, name, ignores_update=True)
+        has_failed = has_failed or any(task not in first.failed for task in progress.failed)
+        is_decided = (_runs(progress) or progress.given_up) if is_completed else has_failed
+        if is_decided:
             break
-    if progress.converged:
+    if _runs(progress):
         return ""
-    if state == "rollback_started":
-        message = "Swarm is still rolling back to the old version"
-        # A failure would have paused the rollback, so the listed ones are older.
-        progress = replace(progress, failed={})
+    if has_failed or progress.given_up or state == "rollback_paused":
+        progress = replace(progress, stop_message="the old version does not start either")
     else:
-        message = "the old version does not start either"
-    progress = replace(progress, stop_message=message)
+        # The listed failures are from before the rollback.
+        message = "Swarm is still rolling back to the old version"
+        progress = replace(progress, stop_message=message, failed={})
     failures = FailureRecord(manager=manager, name=name)
     failures.add(progress)
     return failures.explain(progress)
+
+
+def _runs(progress: Progress) -> bool:
+    """Swarm does not count a phone where it has given up the failed task of a global service."""
+    last = last_of_each([*progress.tasks.values()]) if progress.phones is not None else []
+    return progress.converged and not any(map(is_given_up, last))
 
 
 def _can_roll_back(service: ServiceObject) -> bool:

@@ -54,6 +54,8 @@ class Server(Manager):
         state = "updating" if self.seconds < 5 or self.state == "starting" else "completed"
         status = {"State": "rollback_completed" if self.is_rolled_back else state}
         specs = {"Spec": self.spec, "PreviousSpec": spec("web:1")}
+        if self.is_rolled_back:
+            specs = {"Spec": spec("web:1")}
         return {"ID": "s", "Version": {"Index": 1}, "UpdateStatus": status, **specs}
 
     def task(self, key, state, desired="shutdown"):
@@ -62,6 +64,10 @@ class Server(Manager):
         return task | {"Spec": self.spec["TaskTemplate"], "DesiredState": desired}
 
     def tasks(self):
+        if self.is_rolled_back:
+            return [
+                self.task("old", "running", "running") | {"Spec": spec("web:1")["TaskTemplate"]}
+            ]
         tasks, age = [*self.history], self.seconds
         for number, life in enumerate([*self.lives, NEVER]):
             if age < life:

@@ -267,6 +267,25 @@ def test_a_rollback_without_a_task_to_replace_ends_only_when_the_old_version_has
     assert clock.now >= changes_at
 
 
+@pytest.mark.parametrize("mode", [{"Replicated": {"Replicas": 1}}, {"Global": {}}])
+def test_it_also_waits_if_only_the_failed_version_was_not_to_be_restarted(swarm, clock, mode):
+    swarm.service["UpdateStatus"] = {"State": "rollback_completed"}
+    swarm.service["Spec"]["Mode"] = mode
+    swarm.template["RestartPolicy"]["Condition"] = "any"
+    discarded = swarm_answers.task(swarm.service, 2, "failed", desired="shutdown", error="exit (1)")
+    discarded |= {"ID": "new", "Spec": swarm.template | {"RestartPolicy": {"Condition": "none"}}}
+    old = swarm_answers.task(swarm.service, 2)
+    starts_at = clock.now + 20
+
+    def counted(_):
+        return [swarm.service | {"ServiceStatus": {"DesiredTasks": int(clock.now >= starts_at)}}]
+
+    swarm.manager.answers["/services"] = counted
+    swarm.manager.answers["/tasks"] = lambda _: [discarded, *[old] * (clock.now >= starts_at)]
+    assert "the old version runs again" in rollback.roll_back(swarm.manager, NAME)
+    assert clock.now >= starts_at
+
+
 def test_an_old_version_that_starts_slowly_is_not_called_broken(swarm):
     swarm.service["UpdateStatus"] = {"State": "rollback_completed"}
     swarm.task = swarm_answers.task(swarm.service, 2, "starting")

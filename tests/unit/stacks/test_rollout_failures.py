@@ -41,14 +41,17 @@ def service(state: str, **more: Any) -> dict[str, Any]:
 
 
 def failing(manager: Manager) -> Manager:
-    """Its update is paused until it is taken back."""
+    """Its update is paused until it is rolled back. Then the old version runs."""
 
     def now(manager: Manager) -> dict[str, Any]:
-        undone = any("rollback" in query for _, _, query in manager.sent)
-        state = "rollback_completed" if undone else "paused"
-        return service(state, PreviousSpec={"TaskTemplate": {}})
+        if rollbacks(manager):
+            return service("rollback_completed", Spec=OLD)
+        return service("paused", PreviousSpec=OLD)
 
-    manager.answers |= {"/services/s": now, "/services": lambda it: [now(it)], "/tasks": []}
+    def tasks(manager: Manager) -> list[Any]:
+        return [OLD_RUNS] if rollbacks(manager) else []
+
+    manager.answers |= {"/services/s": now, "/services": lambda it: [now(it)], "/tasks": tasks}
     return manager
 
 
