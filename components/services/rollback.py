@@ -14,7 +14,7 @@ from .convergence import IN_PROGRESS, Progress, retry_hint, update_state
 from .explanation import explain
 from .failure_record import FailureRecord
 from .health_checks import checked_tasks, hidden_test
-from .task_records import is_given_up, last_of_each, last_of_replicas
+from .task_records import is_given_up, last_of_replicas
 from .verdict import ROLLOUT_POLL_SECONDS, STEADY_AFTER_FAILURE_SECONDS
 from .volume_data import restore_advice
 from .waiting import progress_of
@@ -81,9 +81,19 @@ def roll_back(manager: Engine, name: str, *, has_crashed: bool = False) -> str:
     state = update_state(service)
     if state not in (*_ROLLED_BACK, "rollback_started"):
         return ""
-    if reason := _await_old_version(manager, name, state):
-        return f"{reason}\n{restore_advice(service['Spec'])}"
-    return f"the old version runs again; {retry_hint()}"
+    progress, has_failed = _await_old_version(manager, name, state)
+    if _runs(progress):
+        return f"the old version runs again; {retry_hint()}"
+    advice = restore_advice(service["Spec"])
+    if has_failed or progress.given_up or state == "rollback_paused":
+        reason = _describe(manager, name, progress, "the old version does not start either")
+        return f"{reason}\n{advice}"
+    # The listed failures are from before the rollback.
+    progress = replace(progress, failed={})
+    if state == "rollback_completed":
+        return _describe(manager, name, progress, "the old version has not fully started")
+    reason = _describe(manager, name, progress, "Swarm is still rolling back to the old version")
+    return f"{reason}\n{advice}"
 
 
 def _start_rollback(manager: Engine, name: str, *, has_crashed: bool) -> None:
@@ -113,40 +123,47 @@ def _needs_rollback(service: ServiceObject, *, has_crashed: bool) -> bool:
     return has_crashed or bool(hidden_test(service["Spec"]["TaskTemplate"]))
 
 
-def _await_old_version(manager: Engine, name: str, state: str) -> str:
-    """Returns why the old version does not run after a rollback; empty if it runs.
+def _await_old_version(manager: Engine, name: str, state: str) -> tuple[Progress, bool]:
+    """Returns the progress at the end of the wait, and whether a task has failed during it.
 
-    The rollback's ``state`` does not tell. If the failed task was not restarted, Swarm has none to
-    replace, and completes the rollback before it starts one. In a paused rollback, it still
-    restarts tasks, so the old version may run at its second try, or only for a moment.
+    The rollback's ``state`` does not show whether the old version runs. If the failed task was not
+    restarted, Swarm has none to replace, and completes the rollback before it starts one. After it
+    has paused a rollback, Swarm still restarts tasks, so a second try may succeed.
     """
-    is_completed = state == "rollback_completed"
-    seconds = ROLLBACK_TIMEOUT_SECONDS if is_completed else STEADY_AFTER_FAILURE_SECONDS
     first = progress = progress_of(manager, name, ignores_update=True)
-    has_failed = False
-    for _ in poll(seconds, every=ROLLOUT_POLL_SECONDS):
+    if state == "rollback_completed":
+        if _runs(first):
+            return first, False
+        for _ in poll(ROLLBACK_TIMEOUT_SECONDS, every=0.5):
+            progress = progress_of(manager, name, ignores_update=True)
+            is_stopped = progress.given_up or progress.waiting or _has_failed(progress, since=first)
+            if _runs(progress) or is_stopped:
+                break
+    before = progress
+    for _ in poll(STEADY_AFTER_FAILURE_SECONDS, every=ROLLOUT_POLL_SECONDS):
         progress = progress_of(manager, name, ignores_update=True)
-        has_failed = has_failed or any(task not in first.failed for task in progress.failed)
-        is_decided = (_runs(progress) or progress.given_up) if is_completed else has_failed
-        if is_decided:
+        if _has_failed(progress, since=before):
             break
-    if _runs(progress):
-        return ""
-    if has_failed or progress.given_up or state == "rollback_paused":
-        progress = replace(progress, stop_message="the old version does not start either")
-    else:
-        # The listed failures are from before the rollback.
-        message = "Swarm is still rolling back to the old version"
-        progress = replace(progress, stop_message=message, failed={})
-    failures = FailureRecord(manager=manager, name=name)
-    failures.add(progress)
-    return failures.explain(progress)
+    return progress, _has_failed(progress, since=first)
+
+
+def _has_failed(progress: Progress, *, since: Progress) -> bool:
+    return any(task not in since.failed for task in progress.failed)
 
 
 def _runs(progress: Progress) -> bool:
-    """Swarm does not count a phone where it has given up the failed task of a global service."""
-    last = last_of_each([*progress.tasks.values()]) if progress.phones is not None else []
-    return progress.converged and not any(map(is_given_up, last))
+    """Returns whether all tasks run. ``converged`` is not enough for a global service, because
+    Swarm does not count a phone that waits for its next task."""
+    if progress.phones is None:
+        return progress.converged
+    return progress.converged and 0 < progress.phones <= progress.running + progress.resting
+
+
+def _describe(manager: Engine, name: str, progress: Progress, message: str) -> str:
+    progress = replace(progress, stop_message=message)
+    failures = FailureRecord(manager=manager, name=name)
+    failures.add(progress)
+    return failures.explain(progress)
 
 
 def _can_roll_back(service: ServiceObject) -> bool:
