@@ -6,6 +6,7 @@ golden files. It needs no phone. If the phones' scripts have changed, first reco
 
 import json
 import lzma
+import re
 import sys
 import tempfile
 from functools import cache
@@ -14,22 +15,24 @@ from pathlib import Path
 from cloudlet.operations.plan import comparison, markdown, preview, text
 from cloudlet.pulumi_run.events import parse
 from tests.lab.support.harness import ROOT
-from tests.lab.support.school import RELEASED, UPGRADED, School
+from tests.lab.support.school import RELEASED, SCHOOL, UPGRADED, School
 
 GOLDEN = ROOT / "tests/golden/plans"
 EVENTS = GOLDEN / "events.json.xz"
 NEW_TOKEN = "behind-the-clock"
+# The addresses depend on the name of the simulated lab in which the school was recorded.
+(NET,) = re.findall(r"entryAddress: 127\.0\.0\.(\d+)", (SCHOOL / "lab.yaml").read_text())
 HOST_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl"
 # For each field of a phone: a new value for phone-3, and the old and the new text of the plan.
 PHONE_FIELDS = {
-    "address": ("10.213.176.33", [("10.213.176.13", "10.213.176.33")]),
+    "address": (f"10.213.{NET}.33", [(f"10.213.{NET}.13", f"10.213.{NET}.33")]),
     "role": ("manager", [("worker", "manager")]),
     "hostKey": (HOST_KEY, [(None, HOST_KEY)]),
     "labels": ({"room": "b12"}, [(None, "b12")]),
     "availability": ("pause", [("active", "pause")]),
     "ssh": (
         {"host": "127.0.0.9", "port": 2222, "user": "pi"},
-        [("127.0.0.176", "127.0.0.9"), ("2203", "2222"), ("cloudlet", "pi")],
+        [(f"127.0.0.{NET}", "127.0.0.9"), ("2203", "2222"), ("cloudlet", "pi")],
     ),
     "wifi": ({"ssid": "attic"}, [("cloudlet", "attic")]),
     "graphicalInterface": (False, [("true", "false")]),
@@ -148,7 +151,7 @@ def removed_stack(school):
 @edit
 def new_phone(school):
     with school.editing() as lab:
-        lab["phones"]["phone-5"] = {"address": "10.213.176.15"}
+        lab["phones"]["phone-5"] = {"address": f"10.213.{NET}.15"}
 
 
 @edit
@@ -181,7 +184,9 @@ EDITS |= {
     "backup_schedule": setting(backup={"every": "6h", "keep": 10}),
     "lab_settings": setting(battery={"ceiling": 70}, swarm={"heartbeat": "10s"}),
     "wifi_password": lambda school: school.set_secret("wifiPassword", "a-longer-password"),
-    "log_size": setting(engine={"logMaxSize": "20m", "registryMirror": "http://10.213.176.2:5000"}),
+    "log_size": setting(
+        engine={"logMaxSize": "20m", "registryMirror": f"http://10.213.{NET}.2:5000"}
+    ),
     **{f"phone_{key}": phone("phone-3", **{key: it}) for key, (it, _) in PHONE_FIELDS.items()},
 }
 # The same edits, in the first preview after an upgrade.

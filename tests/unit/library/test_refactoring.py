@@ -23,6 +23,7 @@ from components.project.errors import CloudletError
 from components.stacks.compatibility import CompatibilityProvider
 from components.volumes.volume_homes import VolumesProvider
 from tests.lab.support.school import SCHOOL, UPGRADED
+from tests.lab.support.school_edits import NET
 
 SAVED = json.loads(lzma.decompress((SCHOOL / UPGRADED).read_bytes()))["deployment"]["resources"]
 BY_NAME = {it["urn"].rpartition("::")[2]: it for it in SAVED}
@@ -61,10 +62,10 @@ def test_a_new_parent_needs_an_alias(call, name):
 
 def test_a_renamed_swarm_is_recognized_even_if_its_phones_are_new_to_the_preview(call):
     call.urn = BY_NAME["swarm-managers"]["urn"].replace("::swarm-", "::main-")
-    news = inputs("swarm-managers", hosts=[UNKNOWN], endpoints=["127.0.0.176:2201"])
+    news = inputs("swarm-managers", hosts=[UNKNOWN], endpoints=[f"127.0.0.{NET}:2201"])
     with pytest.raises(CloudletError, match=r'Swarm\("main"\).*Alias\(name="swarm"\)'):
         KnownManagersProvider().check({}, news)
-    KnownManagersProvider().check({}, news | {"endpoints": ["127.0.0.176:2209"]})
+    KnownManagersProvider().check({}, news | {"endpoints": [f"127.0.0.{NET}:2209"]})
 
 
 @pytest.mark.parametrize("changes", [{"swarm_id": "b"}, {"swarm_id": UNKNOWN}, {"stack": "new"}])
