@@ -1,4 +1,4 @@
-"""Preloading against the real Registry 3. The simulator has only Debian's version 2."""
+"""Preloading against the real Registry 3."""
 
 import hashlib
 import os
@@ -12,15 +12,13 @@ import pytest
 from fake_registry import HOST
 from needed_programs import needed
 
-from cloudlet.simulator.images.compiling import go_command
 from components.images import cached_image
 from components.remote import shell
 from components.remote.ssh import CommandResult
+from tests import registry_3
 from tests.unit import loopback
 
 pytestmark = [pytest.mark.slow, pytest.mark.integration]
-
-PROGRAM = "github.com/distribution/distribution/v3/cmd/registry@v3.1.1"
 
 
 def cache_settings(folder, port, upstream):
@@ -45,8 +43,7 @@ def test_the_cache_keeps_each_preloaded_layer(tmp_path):
         )
         return CommandResult(status=done.returncode, stdout=done.stdout, stderr=done.stderr)
 
-    for_go = os.environ | {"GOBIN": str(tmp_path), "CGO_ENABLED": "0"}
-    subprocess.run([go_command(), "install", PROGRAM], env=for_go, check=True)
+    program = registry_3.build(tmp_path)
     layers = map(os.urandom, (1500, 300_000, 20_000_000))
     blobs = {f"sha256:{hashlib.sha256(it).hexdigest()}": it for it in layers}
     folder = tmp_path / "hub/v2/shop/web/blobs"
@@ -55,7 +52,7 @@ def test_the_cache_keeps_each_preloaded_layer(tmp_path):
         (folder / digest).write_bytes(data)
     hub, port = partial(SimpleHTTPRequestHandler, directory=tmp_path / "hub"), loopback.free_port()
     with loopback.serving(ThreadingHTTPServer(("127.0.0.1", 0), hub)) as upstream:
-        serve = [tmp_path / "registry", "serve", cache_settings(tmp_path, port, upstream)]
+        serve = [program, "serve", cache_settings(tmp_path, port, upstream)]
         with loopback.program(serve, port, OTEL_TRACES_EXPORTER="none"):
             cached_image._await_blobs(SimpleNamespace(host=HOST, run=run), port, "shop/web", blobs)
     kept = (tmp_path / "cache").glob("**/blobs/**/data")
