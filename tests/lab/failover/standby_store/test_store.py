@@ -126,11 +126,17 @@ def bytes_for_a_commit(name, device, folder):
     for _ in $(seq 120); do {psql} -c 'select 1' && break; sleep 1; done
     {psql} -c 'create table n (n serial primary key)' -c 'vacuum analyze' -c checkpoint""")
     before = written()
-    commit = f"insert into n default values;\nselect pg_sleep({1 / COMMITS_A_SECOND});\n"
+    # At fixed times, because the file systems also write on timers: if a busy computer stretched
+    # the run, each commit would seem to cost more.
+    commits = "select now() as began \\gset\n" + "".join(
+        "insert into n default values;\n"
+        f"select pg_sleep_until(:'began'::timestamptz + '{(it + 1) / COMMITS_A_SECOND:.3f} s');\n"
+        for it in range(60 * COMMITS_A_SECOND)
+    )
     for minute in range(SECONDS // 60):
         if folder.endswith("/live"):
             on(f"btrfs subvolume snapshot -r {folder} {folder}/../snapshots/{minute}")
-        on(f"{psql} -v ON_ERROR_STOP=1", commit.encode() * 60 * COMMITS_A_SECOND)
+        on(f"{psql} -v ON_ERROR_STOP=1", commits.encode())
     return (written() - before) / SECONDS / COMMITS_A_SECOND
 
 
