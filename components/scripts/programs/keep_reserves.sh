@@ -104,6 +104,10 @@ fill_reserve() {
 	local reserve number
 	reserve=$(reserve_folder) || return
 	mkdir -p "$reserve" || return
+	# If Docker's data was copied to a different disk, the files may be sparse. Deleting them would free nothing.
+	for number in $(cd "$reserve" && stat -c '%b %n' [0-9]* | sed -n 's/^0 //p'); do
+		rm -f "$reserve/$number"
+	done
 	for number in $(seq "$RESERVE_FILES" -1 1); do
 		if [ ! -s "$reserve/$number" ]; then
 			[ "$(free_mb "$reserve")" -gt "$SPARE_DISK_MB" ] || return

@@ -51,7 +51,8 @@ def write(stack, services, volumes=()):
 
 
 def reserve(lab, phone):
-    return int(lab.on(phone, f"ls {RESERVE} | grep -c '^[0-9]' || true"))
+    """How many of the reserve's files take space."""
+    return int(lab.on(phone, f"stat -c %b {RESERVE}/[0-9]* | grep -cvx 0 || true"))
 
 
 def is_full(lab, phone):
