@@ -104,8 +104,8 @@ fill_reserve() {
 	local reserve number
 	reserve=$(reserve_folder) || return
 	mkdir -p "$reserve" || return
-	# If Docker's data was copied to a different disk, the files may be sparse. Deleting them would free nothing.
-	for number in $(cd "$reserve" && stat -c '%b %n' [0-9]* | sed -n 's/^0 //p'); do
+	# A copy of Docker's data may have made the files sparse. They reserve nothing, so make them again.
+	for number in $(cd "$reserve" && stat -c '%b %s %n' [0-9]* | awk '$1 * 512 < $2 { print $3 }'); do
 		rm -f "$reserve/$number"
 	done
 	for number in $(seq "$RESERVE_FILES" -1 1); do

@@ -93,10 +93,11 @@ def test_the_reserve_stays_while_root_can_still_write(filled):
 def test_a_reserve_that_was_copied_to_another_disk_as_holes_is_filled_again(filled):
     copied = filled.root / RESERVE / "7"
     with copied.open("wb") as file:
+        file.write(b"one block")
         file.truncate(8 << 20)
     one_round(filled)
     assert parts(filled) == list(range(1, 17))
-    assert copied.stat().st_blocks > 0
+    assert copied.stat().st_blocks * 512 >= copied.stat().st_size
 
 
 def test_up_uses_only_half_of_the_reserve_and_docker_gets_the_rest(filled):
