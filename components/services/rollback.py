@@ -3,7 +3,7 @@
 from dataclasses import replace
 from datetime import datetime
 
-from components.project.polling import poll, wait_until
+from components.project.polling import Deadline, poll, wait_until
 from components.project.retries import attempts
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
@@ -130,25 +130,23 @@ def _await_old_version(manager: Engine, name: str, state: str) -> tuple[Progress
     restarted, Swarm has none to replace, and completes the rollback before it starts one. After it
     has paused a rollback, Swarm still restarts tasks, so a second try may succeed.
     """
+    is_completed = state == "rollback_completed"
     first = progress = progress_of(manager, name, ignores_update=True)
-    if state == "rollback_completed":
-        if _runs(first):
-            return first, False
-        for _ in poll(ROLLBACK_TIMEOUT_SECONDS, every=0.5):
-            progress = progress_of(manager, name, ignores_update=True)
-            is_stopped = progress.given_up or progress.waiting or _has_failed(progress, since=first)
-            if _runs(progress) or is_stopped:
-                break
-    before = progress
-    for _ in poll(STEADY_AFTER_FAILURE_SECONDS, every=ROLLOUT_POLL_SECONDS):
+    if is_completed and _runs(first):
+        return first, False
+    # Any other rollback has had its time, and its first failure if it is paused.
+    seconds = ROLLBACK_TIMEOUT_SECONDS if is_completed else STEADY_AFTER_FAILURE_SECONDS
+    tolerated_failures = 1 if is_completed else 0
+    failed: set[str] = set()
+    settled = Deadline(STEADY_AFTER_FAILURE_SECONDS)
+    for _ in poll(seconds, every=ROLLOUT_POLL_SECONDS):
         progress = progress_of(manager, name, ignores_update=True)
-        if _has_failed(progress, since=before):
+        failed |= progress.failed.keys() - first.failed.keys()
+        if not _runs(progress) and not progress.waiting:
+            settled.restart()
+        if settled.expired or progress.given_up or len(failed) > tolerated_failures:
             break
-    return progress, _has_failed(progress, since=first)
-
-
-def _has_failed(progress: Progress, *, since: Progress) -> bool:
-    return any(task not in since.failed for task in progress.failed)
+    return progress, bool(failed)
 
 
 def _runs(progress: Progress) -> bool:
@@ -156,7 +154,9 @@ def _runs(progress: Progress) -> bool:
     Swarm does not count a phone that waits for its next task."""
     if progress.phones is None:
         return progress.converged
-    return progress.converged and 0 < progress.phones <= progress.running + progress.resting
+    delayed = sum(task["DesiredState"] == "ready" for task in progress.tasks.values())
+    lacks_task = progress.given_up or delayed > progress.resting
+    return progress.converged and not lacks_task and progress.running + progress.resting > 0
 
 
 def _describe(manager: Engine, name: str, progress: Progress, message: str) -> str:

@@ -79,6 +79,18 @@ def test_such_an_old_version_may_fail_before_or_soon_after_its_start(swarm, stat
     printed = swarm.roll_back(tasks)
     assert FAILS in printed
     assert "data does not roll back" in printed
+    assert swarm.seconds < 25
+
+
+@pytest.mark.parametrize("hindrance", ["one failure", "a moment without a phone"])
+def test_such_an_old_version_gets_its_time_to_start_after(swarm, hindrance):
+    def tasks():
+        if swarm.seconds < 2:
+            return [swarm.task("pending", error="no suitable node" * (hindrance != "one failure"))]
+        history = [swarm.failed()] if hindrance == "one failure" else []
+        return [*history, swarm.task("starting" if swarm.seconds < 25 else "running")]
+
+    assert RUNS in swarm.roll_back(tasks)
 
 
 def test_an_old_version_that_starts_slowly_is_not_called_broken(swarm):
@@ -96,9 +108,10 @@ def test_a_replica_without_a_phone_is_reported_soon_and_without_advice_to_restor
     assert swarm.seconds < 20
 
 
-def test_a_phone_that_only_the_new_version_of_a_global_service_had_is_not_awaited(swarm):
+@pytest.mark.parametrize("last_task", [Swarm.given_up_in_new_version, Swarm.failed])
+def test_a_phone_that_gets_no_task_of_a_global_service_is_not_awaited(swarm, last_task):
     swarm.spec["Mode"] = GLOBAL
-    assert RUNS in swarm.roll_back(lambda: [swarm.task(), swarm.given_up_in_new_version(phone=2)])
+    assert RUNS in swarm.roll_back(lambda: [swarm.task(), last_task(swarm, phone=2)])
     assert swarm.seconds == 0
 
 
