@@ -14,6 +14,7 @@ from .convergence import IN_PROGRESS, Progress, retry_hint, update_state
 from .explanation import explain
 from .failure_record import FailureRecord
 from .health_checks import checked_tasks, hidden_test
+from .job_runs import time_of
 from .task_records import is_given_up, last_of_replicas
 from .verdict import ROLLOUT_POLL_SECONDS, STEADY_AFTER_FAILURE_SECONDS
 from .volume_data import restore_advice
@@ -57,12 +58,7 @@ def _no_change(_spec: ServiceSpec) -> None:
 
 
 def _age(manager: Engine, service: ServiceObject) -> float:
-    now, changed = manager.get("/info")["SystemTime"], service["UpdatedAt"]
-    return (_parse_time(now) - _parse_time(changed)).total_seconds()
-
-
-def _parse_time(text: str) -> datetime:
-    return datetime.fromisoformat(text[: len("2026-11-30T09:00:00")])
+    return time_of(manager) - datetime.fromisoformat(service["UpdatedAt"]).timestamp()
 
 
 def roll_back(manager: Engine, name: str, *, has_crashed: bool = False) -> str:

@@ -212,9 +212,11 @@ def test_idle_time_counts_from_the_end_of_the_last_work(clock: FakeClock) -> Non
         assert idle_seconds(mine) == 7
 
 
+# Docker gives its own time in the phone's time zone, and a service's times in UTC.
+@pytest.mark.parametrize("now", ["09:00:55.1Z", "10:00:55.1+01:00", "01:00:55.1-08:00"])
 @pytest.mark.parametrize(("seconds_ago", "tried_again"), [(5, False), (50, True)])
 def test_work_that_failed_is_tried_again_by_the_next_up(
-    seconds_ago: int, *, tried_again: bool
+    now: str, seconds_ago: int, *, tried_again: bool
 ) -> None:
     template = TEMPLATE | {"RestartPolicy": {"Condition": "none"}}
     failed = {
@@ -229,7 +231,7 @@ def test_work_that_failed_is_tried_again_by_the_next_up(
         "Version": {"Index": 3},
         "UpdatedAt": f"2026-11-30T09:00:{55 - seconds_ago:02}.123456789Z",
     }
-    info = {"SystemTime": "2026-11-30T09:00:55.1Z"}
+    info = {"SystemTime": f"2026-11-30T{now}"}
     manager: Any = Manager(services=[found], services__app=found, tasks=[failed], info=info)
     rollback.resume(manager, "app", as_seen=False, rolls_back=False)
     sent = [body["TaskTemplate"].get("ForceUpdate") for _, body, _ in manager.sent]
