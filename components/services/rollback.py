@@ -24,7 +24,7 @@ from .waiting import progress_of
 FRESH_SECONDS = 20.0
 # The compose file may configure a slow rollback.
 ROLLBACK_TIMEOUT_SECONDS = 120.0
-_ROLLED_BACK = ("rollback_completed", "rollback_paused")
+_ROLLBACK_ENDED = ("rollback_completed", "rollback_paused")
 
 
 def resume(manager: Engine, name: str, *, as_seen: bool, rolls_back: bool) -> None:
@@ -42,12 +42,12 @@ def resume(manager: Engine, name: str, *, as_seen: bool, rolls_back: bool) -> No
     state = update_state(service)
     if state == "paused" and rolls_back and not as_seen and _can_roll_back(service):
         return
-    if state == "paused" or (as_seen and state in _ROLLED_BACK):
+    if state == "paused" or (as_seen and state in _ROLLBACK_ENDED):
         # Resending the same spec does not restart a task that its restart policy has given up.
         last = last_of_replicas(service["Spec"], checked_tasks(manager, name))
         change = force_update if any(map(is_given_up, last)) else _no_change
         update_spec(manager, f"/services/{name}", change, even_unchanged=True)
-    elif state in _ROLLED_BACK:
+    elif state in _ROLLBACK_ENDED:
         raise PhoneError(explain(name, progress_of(manager, name), []))
     elif progress_of(manager, name).given_up and _age(manager, service) > FRESH_SECONDS:
         update_spec(manager, f"/services/{name}", force_update)
@@ -75,7 +75,7 @@ def roll_back(manager: Engine, name: str, *, has_crashed: bool = False) -> str:
     wait_until(has_settled, ROLLBACK_TIMEOUT_SECONDS, every=0.5)
     service = inspect_service(manager, name)
     state = update_state(service)
-    if state not in (*_ROLLED_BACK, "rollback_started"):
+    if state not in (*_ROLLBACK_ENDED, "rollback_started"):
         return ""
     progress, has_failed = _await_old_version(manager, name, state)
     if _runs(progress):
