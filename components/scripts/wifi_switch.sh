@@ -6,6 +6,8 @@
 JOIN_SECONDS=45
 ROUTE_SECONDS=20
 CONFIRM_SECONDS=60
+# With a password that is really wrong, each further try keeps the phone off its old network for longer.
+JOIN_TRIES=2
 ROLL_BACK_TRIES=3
 
 set_state() {
@@ -60,11 +62,11 @@ failure_reason() {
 	esac
 }
 
+# activate PROFILE TRIES: sets $output to nmcli's last message.
 # After a broken handshake, NetworkManager takes the password for wrong, and never retries by itself.
-join_old_wifi() {
-	local output
-	for _ in $(seq "$ROLL_BACK_TRIES"); do
-		if output=$(nmcli --wait "$JOIN_SECONDS" connection up "$before" 2>&1); then
+activate() {
+	for _ in $(seq "$2"); do
+		if output=$(nmcli --wait "$JOIN_SECONDS" connection up "$1" 2>&1); then
 			return 0
 		fi
 		contains "$output" 'ecrets were required' || return 1
@@ -76,7 +78,7 @@ join_old_wifi() {
 roll_back() {
 	local now
 	if [ -n "$before" ]; then
-		join_old_wifi || true
+		activate "$before" "$ROLL_BACK_TRIES" || true
 	fi
 	nmcli connection delete "$candidate" >/dev/null 2>&1 || true
 	now=$(wifi_device) || now=''
@@ -101,7 +103,7 @@ main() {
 	# First let wifi.sh send its answer.
 	sleep 0.3 2>/dev/null || sleep 1
 	# If nmcli stops waiting while NetworkManager still asks for an address, the password was right.
-	if ! output=$(nmcli --wait "$JOIN_SECONDS" connection up "$candidate" 2>&1); then
+	if ! activate "$candidate" "$JOIN_TRIES"; then
 		roll_back "$(failure_reason "$output" "$(nmcli -e no -g GENERAL.STATE device show "$device" 2>/dev/null)")"
 	fi
 	if ! within "$ROUTE_SECONDS" has_route; then

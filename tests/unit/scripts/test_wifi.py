@@ -180,6 +180,16 @@ def test_a_phone_tries_its_old_wifi_three_times_if_the_handshake_breaks(
     assert phone.wifi.broken_handshakes == []
 
 
+@pytest.mark.parametrize(("breaks", "verdict"), [(1, "done"), (2, "failed could not join")])
+def test_a_phone_tries_the_new_wifi_twice_if_the_handshake_breaks(
+    phone: WifiPhone, breaks: int, verdict: str
+) -> None:
+    phone.wifi.broken_handshakes = breaks * ["cloudlet"]
+    phone.order()
+    assert phone.verdict().startswith(verdict)
+    assert phone.wifi.broken_handshakes == []
+
+
 def test_a_profile_of_the_same_name_outlives_a_new_password_that_is_wrong(
     phone: WifiPhone,
 ) -> None:
