@@ -76,6 +76,9 @@ def say(message: object, file: TextIO | None = None) -> None:
     """Prints a message for people, wrapped if it goes to a terminal. Use ``print`` for data."""
     with OUTPUT_LOCK:
         stream, text = file or sys.stdout, str(message)
+        if not stream:
+            # Standard output is closed, or redirected to None.
+            return
         try:
             columns = os.get_terminal_size(stream.fileno()).columns
         except (OSError, ValueError):

@@ -2,6 +2,7 @@
 
 import os
 import termios
+from contextlib import redirect_stdout
 
 import click
 from hypothesis import given, settings
@@ -38,6 +39,12 @@ def test_a_pipe_gets_one_line(capsys, monkeypatch):
     monkeypatch.setenv("COLUMNS", "40")
     say(MESSAGE)
     assert capsys.readouterr().out == f"{MESSAGE}\n"
+
+
+def test_a_message_is_dropped_where_print_would_drop_it(capsys):
+    with redirect_stdout(None):
+        say(MESSAGE)
+    assert capsys.readouterr() == ("", "")
 
 
 @settings(derandomize=True, max_examples=60, deadline=None)
