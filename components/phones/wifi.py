@@ -29,8 +29,9 @@ ORDERED = "switching to wifi"
 # The script's response if no switch is in progress, or if its result is void: the phone rebooted
 # during the switch, or had to end an older one first.
 NONE = "none"
-# Longer than wifi_switch.sh needs to join, find a route, wait for confirmation, and roll back.
-SWITCH_TIMEOUT_SECONDS = 190.0
+# Longer than wifi_switch.sh needs to try the new network twice, find a route, wait for
+# confirmation, and return to the old network at the first try.
+SWITCH_TIMEOUT_SECONDS = 235.0
 MAX_SWITCH_ATTEMPTS = 3
 MAX_SSID_BYTES = 32
 # The script blocks for about 4 s before it reports a switch in progress. A connection that is open

@@ -149,10 +149,10 @@ def test_a_phone_that_does_not_come_back_is_given_up_within_a_bound(
     Phone(monkeypatch, "switching", OFF)
     with pytest.raises(
         PhoneError,
-        match=r"did not end within 190 s; the phone returns to its old network automatically",
+        match=r"did not end within 235 s; the phone returns to its old network automatically",
     ):
         join(HOST, SETTINGS, "wifi-pass")
-    assert clock.now == pytest.approx(190, abs=2)
+    assert clock.now == pytest.approx(235, abs=2)
 
 
 @pytest.mark.parametrize(
