@@ -94,8 +94,6 @@ def _simpler(events, size):
 
 def _batch(seeds):
     counts = Counter()
-    # Otherwise each collection would look through all modules again.
-    gc.freeze()
     with wired() as wiring:
         failures = [live(life.plan(seed), wiring, counts) for seed in seeds]
     return counts, [failure for failure in failures if failure]
@@ -106,7 +104,9 @@ def search(seeds, *, stops=True):
     they have each patch of the caller."""
     began, counts, failures = time.monotonic(), Counter(), []
     batches = [seeds[first : first + BATCH] for first in range(0, len(seeds), BATCH)]
-    with multiprocessing.get_context("fork").Pool(os.cpu_count()) as pool:
+    # Otherwise each collection would look through all modules again. Only once in a process,
+    # because frozen garbage is never freed.
+    with multiprocessing.get_context("fork").Pool(os.cpu_count(), initializer=gc.freeze) as pool:
         for own_counts, own_failures in pool.imap(_batch, batches):
             counts.update(own_counts)
             failures += own_failures
