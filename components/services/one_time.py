@@ -9,6 +9,7 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import update_spec
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 
+from . import missed_stops
 from .task_records import is_completed, is_given_up, last_of_replicas
 
 # Marks a service that :func:`keep_ended` scaled to 0. The next deployed spec removes it.
@@ -41,6 +42,7 @@ def keep_ended(manager: Engine, name: str) -> None:
         spec["Labels"][_ENDED_LABEL] = "yes"
 
     update_spec(manager, f"/services/{name}", change)
+    missed_stops.repeat(manager, name)
 
 
 def is_kept_ended(service: ServiceObject) -> bool:

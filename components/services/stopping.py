@@ -19,15 +19,12 @@ from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import down_node_ids, inspect_service, nodes_by_id, update_spec
 from components.remote.swarm_objects import ServiceObject, ServiceSpec, TaskObject, TaskSpec
 
-from . import job_runs, jobs, task_history
+from . import job_runs, jobs, missed_stops, task_history
 from .convergence import ALIVE
 from .docker_spec import set_constraints
-from .task_records import is_wanted
 
 # Docker's default stop_grace_period.
 GRACE_SECONDS = 10.0
-# Enough for Swarm to act on a change of a service.
-SETTLE_SECONDS = 5.0
 TASK_LABEL = "com.docker.swarm.task.id"
 
 
@@ -88,6 +85,7 @@ def _stop_tasks(manager: Engine, service: str) -> None:
     spec = inspected["Spec"]
     shutdown = _TaskShutdown(manager, service, inspected)
     job_runs.stop(manager, service, _without_tasks)
+    missed_stops.repeat(manager, service)
     if not wait_until(shutdown.advance, _grace_seconds(spec["TaskTemplate"]) + 60, every=0.5):
         echo(
             f"{spec['Name']}: some tasks still run on phones that do not answer; they "
@@ -103,8 +101,7 @@ class _TaskShutdown:
         self._service_id = inspected["ID"]
         self._is_replicated = "Replicated" in inspected["Spec"]["Mode"]
         self._task_ids: set[str] = set()
-        self._since_update = Deadline(SETTLE_SECONDS)
-        self._since_change = Deadline(SETTLE_SECONDS)
+        self._since_change = Deadline(missed_stops.SETTLE_SECONDS)
 
     def advance(self) -> bool:
         """Reads the tasks once, and acts on them. Returns whether the service may be deleted."""
@@ -115,8 +112,6 @@ class _TaskShutdown:
             self._task_ids = task_ids
             self._since_change.restart()
 
-        if any(map(is_wanted, tasks)) and self._since_update.expired:
-            self._repeat_stop()
         if self._is_replicated and task_history.is_left_over(tasks):
             task_history.drop(self._manager, self._service)
             return False
@@ -128,12 +123,6 @@ class _TaskShutdown:
         down = down_node_ids(nodes.values())
         tasks = self._manager.get("/tasks", filters={"service": [self._service]})
         return [task for task in tasks if task.get("NodeID") not in down]
-
-    def _repeat_stop(self) -> None:
-        # Each update makes Swarm compare the tasks with the spec again.
-        path = f"/services/{self._service}"
-        update_spec(self._manager, path, _without_tasks, even_unchanged=True)
-        self._since_update.restart()
 
     def _is_stable(self, tasks: Sequence[TaskObject], *, has_changed: bool) -> bool:
         if tasks and has_changed:
@@ -164,6 +153,7 @@ def await_no_tasks(manager: Engine, spec: ServiceSpec) -> None:
         tasks = manager.get("/tasks", filters={"service": [spec["Name"]]})
         return not any(it["Status"]["State"] in ALIVE and it.get("NodeID") in up for it in tasks)
 
+    missed_stops.repeat(manager, spec["Name"])
     seconds = _grace_seconds(spec["TaskTemplate"]) + 60
     if not wait_until(has_ended, seconds, every=0.5):
         raise PhoneError(f"{spec['Name']}: a task did not stop within {seconds:.0f} s; try again")
@@ -174,8 +164,11 @@ def stop_all(manager: Engine, hosts: Sequence[Host]) -> None:
 
     Swarm itself would first wait four seconds for the other nodes to drop the tasks' DNS names.
     """
-    for service in manager.get("/services"):
-        update_spec(manager, f"/services/{service['ID']}", _without_tasks)
+    services = [service["ID"] for service in manager.get("/services")]
+    for service in services:
+        update_spec(manager, f"/services/{service}", _without_tasks)
+    for service in services:
+        missed_stops.repeat(manager, service)
     grace = {task["ID"]: _grace_seconds(task["Spec"]) for task in manager.get("/tasks")}
     stop_containers(hosts, grace)
 

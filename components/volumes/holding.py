@@ -13,7 +13,7 @@ from components.remote.engine_api import Engine
 from components.remote.ssh import Host
 from components.remote.swarm_api import inspect_service, update_spec
 from components.remote.swarm_objects import ServiceSpec
-from components.services import holds, task_history
+from components.services import holds, missed_stops, task_history
 from components.services.holds import Hold
 
 from . import image_records, in_swarm
@@ -58,6 +58,7 @@ def hold(manager: Engine, findings: Iterable[Downgrade], echo: Callable[[str], N
     for finding in findings:
         change = partial(holds.begin, hold=Hold.NEWER_DATA)
         update_spec(manager, f"/services/{finding.service}", change)
+        missed_stops.repeat(manager, finding.service)
         reason = describe_held_service(finding)
         echo(f"{reason}, so it stays stopped until `{hint('up')}` deploys a version")
 

@@ -49,7 +49,8 @@ class Engine:
             case ["services", _]:
                 return self._service()
             case ["tasks"]:
-                return [{"DesiredState": "running"}]
+                replicas = swarm.service["Mode"]["Replicated"]["Replicas"]
+                return [{"DesiredState": "running"}] * replicas
         raise NotImplementedError(path)
 
     def _node(self, name):

@@ -8,7 +8,7 @@ from components.compose.units import SECOND
 from components.project.polling import wait_until
 from components.remote.ssh import Host
 from components.remote.swarm_api import update_spec
-from components.services import holds, job_runs, jobs, stopping
+from components.services import holds, job_runs, jobs, missed_stops, stopping
 from components.services.holds import Hold
 from components.services.task_records import is_wanted
 from components.volumes import in_swarm, on_phones, unnamed
@@ -61,6 +61,8 @@ def stop(found: Homes, holders: Holders, echo: Callable[[str], None]) -> None:
                 if jobs.schedule_of(spec):
                     # A run that has just begun has no container yet.
                     stopping.await_no_tasks(manager, spec)
+                else:
+                    missed_stops.repeat(manager, name)
     if not wait_until(
         lambda: not users(found, holders), grace / SECOND + STOP_TIMEOUT_SECONDS, every=1
     ):

@@ -17,7 +17,8 @@ def task(name, state, desired="shutdown", node="n1"):
 
 
 class Swarm(Manager):
-    """Has the service shop_web. Each look at its tasks takes the next of ``lists``."""
+    """Has the service shop_web. Each look at its tasks takes the next of ``lists``. The first
+    list comes twice, because the first look only checks that Swarm has followed the stop."""
 
     def __init__(self, mode, *lists):
         spec = {
@@ -27,7 +28,7 @@ class Swarm(Manager):
             "TaskTemplate": {"Networks": [{"Target": "n"}]},
         }
         self.service = {"ID": "id1", "Version": {"Index": 1}, "Spec": spec}
-        self.lists = list(lists)
+        self.lists = [*lists[:1], *lists]
         self.unseen_at_delete = None
         super().__init__(
             services=[self.service],
@@ -90,7 +91,7 @@ def test_a_task_that_swarm_forgets_to_drop_delays_a_removal_only_for_seconds(del
 
 def test_a_service_that_still_gets_new_tasks_is_scaled_again(delete, slow_polls):
     restarts = [[task(name, "pending", "ready")] for name in "abc"]
-    swarm = Swarm({"Replicated": {"Replicas": 1}}, *restarts, [])
+    swarm = Swarm({"Replicated": {"Replicas": 1}}, *restarts, [], [])
     delete(swarm, "id1")
     # The last update takes the service out of its networks.
     assert [spec["Mode"]["Replicated"]["Replicas"] for _, spec, _ in swarm.sent] == [0, 0, 0]

@@ -93,6 +93,7 @@ def lab(monkeypatch):
         monkeypatch.setattr(module, "view_of", lambda _: made.view)
     monkeypatch.setattr(image_records.image_facts, "look_up", lambda *_: {})
     monkeypatch.setattr(holding, "update_spec", made.update_spec)
+    monkeypatch.setattr(holding.missed_stops, "repeat", lambda *_: None)
     monkeypatch.setattr(holding, "inspect_service", lambda *_: {"Spec": made.view.specs[0]})
     monkeypatch.setattr(in_swarm, "homes", lambda _: made.view.homes)
     return made

@@ -17,6 +17,7 @@ from cloudlet.operations.volumes import homes, in_place, put_back, running_image
 from components.compose.data_folders import FolderRole
 from components.placement.constraints import Node
 from components.placement.groups import VolumeGroup
+from components.services import holds
 from components.services.waiting import ServiceFailedError
 from components.volumes import folder_record, image_history, image_records, inventory, on_phones
 from components.volumes.decision import DataState, decide
@@ -66,7 +67,8 @@ class Lab:
 
     def get(self, path, filters=None):
         if path == "/tasks":
-            has_ended = filters["service"] == ["app_migrate"]
+            (name,) = filters["service"]
+            has_ended = name == "app_migrate" or holds.of(self.services[name])
             return [{"DesiredState": "shutdown" if has_ended else "running"}]
         found = {
             f"/services/{name}": {"Spec": copy.deepcopy(spec), "Version": {"Index": 1}}
