@@ -144,12 +144,15 @@ def _services(seen: HealthReport) -> Iterator[Problem]:
 
 
 def _dns(seen: HealthReport) -> Iterable[Problem]:
-    """Yields a problem for each service whose name does not resolve. Skips services that run only
-    on unreachable phones, because the problem's advice, to reboot a phone, would not help them."""
+    """Yields a problem for each service whose name does not resolve. Skips services that keep
+    restarting or run only on unreachable phones, because the problem's advice, to reboot a phone,
+    would not help them."""
     found = seen.running or running.NOTHING
     unreachable = seen.cluster.phones.keys() - seen.cluster.surveys.keys()
+    restarting = {it.subject for it in _services(seen) if it.kind == "service-restarts"}
     for problem in task_reports.unresolved_services(found, seen.answered):
-        if {*map(found.phone_of, found.of(problem.subject))} - unreachable:
+        reachable = {*map(found.phone_of, found.of(problem.subject))} - unreachable
+        if reachable and problem.subject not in restarting:
             yield problem
 
 

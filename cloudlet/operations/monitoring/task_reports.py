@@ -1,8 +1,8 @@
 """Queries the phones for failed tasks and unresolvable service names, which managers do not track.
 
 Swarm keeps only a few tasks of a replica, and does not tell a crash from a restart of Docker. So
-crash loops are counted in each phone's Docker log. The log lacks the unhealthy tasks that exit with
-0, which are taken from Swarm's history.
+crash loops are counted in each phone's Docker log. The log lacks the tasks that exit with 0, which
+are taken from Swarm's history.
 """
 
 import re
@@ -19,6 +19,7 @@ from components.remote.parallel import gather
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
 from components.services import unnamed_data
+from components.services.convergence import ENDS
 from components.services.task_records import UNHEALTHY_EXIT
 
 from .service_problems import TaskFailure
@@ -27,6 +28,9 @@ SCRIPT = "tasks.sh"
 TIMEOUT_SECONDS = 30.0
 # Older failures say nothing about a service now.
 MAX_FAILURE_AGE_SECONDS = 3600.0
+# A worker may exit with 0 on purpose, for example to free its memory. A crash loop needs three
+# exits, so with this age it takes more than one exit a minute.
+MAX_EARLY_EXIT_AGE_SECONDS = 120.0
 # Around its start, Docker reports the tasks that ended with it. Their services are not at fault.
 DOCKER_START_SECONDS = 30.0
 # Docker needs a moment to propagate a new task's DNS name to all phones.
@@ -37,13 +41,16 @@ _FIELD = re.compile(r'([\w.]+)=(?:"((?:[^"\\]|\\.)*)"|(\S*))')
 @dataclass(frozen=True, kw_only=True)
 class TaskReport:
     """One phone's task failures and DNS results. ``found`` has the addresses that each service name
-    resolved to. ``now`` is the phone's clock."""
+    resolved to. ``now`` is the phone's clock, and ``docker_starts`` are by that clock. ``stopped``
+    has the ids of the tasks that failover has stopped."""
 
     now: float
     failures: Sequence[TaskFailure]
     found: Mapping[str, set[str]]
     unhealthy: Sequence[str] = ()
     unnamed: Sequence[unnamed_data.UnnamedData] = ()
+    docker_starts: Sequence[float] = ()
+    stopped: Collection[str] = ()
 
 
 def collect(
@@ -67,23 +74,32 @@ def failures(
     found: list[TaskFailure] = []
     for phone, report in reports.items():
         if isinstance(report, TaskReport):
-            found += [*report.failures, *_unhealthy_exits(phone, report.now, running)]
+            found += [*report.failures, *_unlogged_failures(phone, report, running)]
     return found
 
 
-def _unhealthy_exits(phone: str, now: float, running: SwarmSnapshot) -> Iterator[TaskFailure]:
+def _unlogged_failures(
+    phone: str, report: TaskReport, running: SwarmSnapshot
+) -> Iterator[TaskFailure]:
     """Yields the failures that Docker does not log, because their tasks exited with 0."""
-    ids = {service.name: service.id for service in running.services}
-    for task in running.ended:
-        is_recent = now - task.since < MAX_FAILURE_AGE_SECONDS
-        if task.error == UNHEALTHY_EXIT and running.phone_of(task) == phone and is_recent:
-            yield TaskFailure(
-                service_id=ids[task.service],
-                phone=phone,
-                at=task.since,
-                ago=now - task.since,
-                error=task.error,
-            )
+    services = {service.name: service for service in running.services}
+    for task in (it for it in running.ended if running.phone_of(it) == phone):
+        service, ago = services[task.service], report.now - task.since
+        failure = partial(TaskFailure, service_id=service.id, phone=phone, at=task.since, ago=ago)
+        if task.error == UNHEALTHY_EXIT and ago < MAX_FAILURE_AGE_SECONDS:
+            yield failure(error=UNHEALTHY_EXIT)
+        elif task.id in service.early_exits and _counts_as_failure(task, report):
+            yield failure(error=ENDS)
+
+
+def _counts_as_failure(early_exit: Task, report: TaskReport) -> bool:
+    if early_exit.id in report.stopped or _is_near(report.docker_starts, early_exit.since):
+        return False
+    return report.now - early_exit.since < MAX_EARLY_EXIT_AGE_SECONDS
+
+
+def _is_near(docker_starts: Sequence[float], at: float) -> bool:
+    return any(abs(at - start) <= DOCKER_START_SECONDS for start in docker_starts)
 
 
 def dns_queries(running: SwarmSnapshot, node: str) -> list[str]:
@@ -131,13 +147,17 @@ def parse(phone: str, text: str) -> TaskReport:
                 with suppress(KeyError, ValueError):
                     failed.append(_failure(phone, line, now))
     starts = [*map(seconds_of, re.findall(r'time="(\S+)" \S+ msg="API listen on', text))]
-    own = [
-        it for it in failed if all(abs(it.at - start) > DOCKER_START_SECONDS for start in starts)
-    ]
+    own = [failure for failure in failed if not _is_near(starts, failure.at)]
     recent = [failure for failure in own if failure.ago < MAX_FAILURE_AGE_SECONDS]
     unhealthy = re.findall(r"^unhealthy (\S+)$", text, re.MULTILINE)
     return TaskReport(
-        now=now, failures=recent, found=found, unhealthy=unhealthy, unnamed=unnamed_data.parse(text)
+        now=now,
+        failures=recent,
+        found=found,
+        unhealthy=unhealthy,
+        unnamed=unnamed_data.parse(text),
+        docker_starts=starts,
+        stopped=stopped,
     )
 
 

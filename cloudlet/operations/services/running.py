@@ -24,7 +24,7 @@ from components.remote.swarm_objects import (
     TaskObject,
 )
 from components.services import out_of_memory, unhealthy_exits, unnamed_data
-from components.services.convergence import assess, without_stopped_update
+from components.services.convergence import ENDS, assess, without_stopped_update
 from components.services.docker_spec import constraints_of, is_remote_mount
 from components.services.jobs import JobState, state_of
 from components.services.task_records import (
@@ -110,6 +110,8 @@ class SwarmService:
     """Set for a scheduled job, whose runs are in none of the counts."""
     resting: int = 0
     """How many of the running tasks only wait for their long restart delay."""
+    early_exits: frozenset[str] = frozenset()
+    """The ids of its tasks that exited with 0, although it is meant to keep running."""
     is_stopped: bool = False
     """Whether its stack has ``stopped: true``."""
     filled_version: str = ""
@@ -297,6 +299,7 @@ def _service(
         job=progress.job,
         scheduled=state_of(spec, tasks, down),
         resting=progress.resting,
+        early_exits=frozenset(task for task, error in errors.items() if error == ENDS),
         is_stopped=OWNER_STOPPED_LABEL in labels,
         filled_version=labels.get(RELEASE_LABEL, ""),
         subpaths=[path for it in mounts if (path := it.get("VolumeOptions", {}).get("Subpath"))],
