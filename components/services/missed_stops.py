@@ -3,13 +3,15 @@
 Swarm compares a service's tasks with its spec only once for each update. If a task changes its
 state at that moment, as those of a failing service often do, Swarm keeps and restarts that replica:
 https://github.com/moby/swarmkit/blob/master/manager/orchestrator/replicated/services.go
-(``reconcile`` only logs the conflict).
+(``setTasksDesiredState`` only logs the conflict).
 """
 
 from components.project.polling import Deadline, poll
 from components.remote.engine_api import Engine
 from components.remote.swarm_api import down_node_ids, update_spec
+from components.remote.swarm_objects import ServiceSpec
 
+from . import jobs
 from .task_records import is_wanted
 
 # Enough for Swarm to act on a change of a service.
@@ -26,8 +28,14 @@ def repeat(manager: Engine, service: str) -> None:
         if not _wants_task(manager, service):
             return
         if since_update.expired:
-            update_spec(manager, f"/services/{service}", lambda _spec: None, even_unchanged=True)
+            update_spec(manager, f"/services/{service}", _withdraw_late_run, even_unchanged=True)
             since_update.restart()
+
+
+def _withdraw_late_run(spec: ServiceSpec) -> None:
+    # The leader may have scaled a scheduled job up again just after its stop.
+    if jobs.schedule_of(spec) and jobs.is_held(spec):
+        jobs.hold(spec)
 
 
 def _wants_task(manager: Engine, service: str) -> bool:

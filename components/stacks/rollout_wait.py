@@ -9,7 +9,15 @@ from components.remote import host_cache
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
-from components.services import filled_folders, image_volumes, job_runs, jobs, one_time, stopping
+from components.services import (
+    filled_folders,
+    image_volumes,
+    job_runs,
+    jobs,
+    missed_stops,
+    one_time,
+    stopping,
+)
 from components.services.early_start import EARLY_LABEL
 from components.services.health_checks import declares_health_check
 from components.services.needs import has_in_settings
@@ -52,6 +60,8 @@ def wait_or_roll_back(
     if OWNER_STOPPED_LABEL in props["spec"].get("Labels", ()):
         stopping.await_no_tasks(manager, props["spec"])
         return
+    if props["replicas"] == 0:
+        missed_stops.repeat(manager, name)
     try:
         until_done = props.get("until_done", False)
         wait_converged(

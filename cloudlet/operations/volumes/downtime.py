@@ -54,6 +54,7 @@ def stop(found: Homes, holders: Holders, echo: Callable[[str], None]) -> None:
                     echo(f"stopping {name}")
                     change = partial(holds.begin, hold=Hold.MOVE)
                     job_runs.stop(manager, name, change, echo)
+                    missed_stops.repeat(manager, name)
                 elif holds.of(spec):
                     # The other hold may end before the work on the volume does.
                     change = partial(holds.begin, hold=Hold.MOVE)
@@ -61,8 +62,6 @@ def stop(found: Homes, holders: Holders, echo: Callable[[str], None]) -> None:
                 if jobs.schedule_of(spec):
                     # A run that has just begun has no container yet.
                     stopping.await_no_tasks(manager, spec)
-                else:
-                    missed_stops.repeat(manager, name)
     if not wait_until(
         lambda: not users(found, holders), grace / SECOND + STOP_TIMEOUT_SECONDS, every=1
     ):

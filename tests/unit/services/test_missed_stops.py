@@ -8,8 +8,9 @@ from fake_manager import Manager
 
 from cloudlet.operations.volumes import downtime
 from components.remote.ssh import PhoneError
-from components.services import holds, missed_stops, one_time, stopping
+from components.services import holds, jobs, missed_stops, one_time, stopping
 from components.services.holds import Hold
+from components.stacks import rollout_wait
 from components.volumes import holding
 
 pytestmark = pytest.mark.usefixtures("clock")
@@ -57,22 +58,46 @@ def stop_after_its_only_run(swarm):
     one_time.keep_ended(swarm, "app_web")
 
 
+def deploy_zero_replicas(swarm):
+    swarm.spec["Mode"] = {"Replicated": {"Replicas": 0}}
+    swarm.post("/services/app_web/update", swarm.spec)
+    props = {"service": "app_web", "spec": swarm.spec, "replicas": 0, "start_seconds": 0}
+    rollout_wait.wait_or_roll_back(swarm, props, rolls_back=False, was_running=False)
+
+
 def stop_the_lab(swarm):
     stopping.stop_all(swarm, [])
 
 
-STOPS = [hold_and_wait, stop_for_a_move, stop_for_newer_data, stop_after_its_only_run, stop_the_lab]
+STOPS = [
+    hold_and_wait,
+    stop_for_a_move,
+    stop_for_newer_data,
+    stop_after_its_only_run,
+    deploy_zero_replicas,
+    stop_the_lab,
+]
 
 
 @pytest.mark.parametrize("misses", [0, 1, 2])
 @pytest.mark.parametrize("stop", STOPS)
 def test_a_stop_is_sent_until_swarm_has_followed_it_and_no_more_often(stop, misses, monkeypatch):
     monkeypatch.setattr(holding, "describe_held_service", repr)
+    monkeypatch.setattr(rollout_wait, "wait_converged", lambda *_, **__: None)
     swarm = Swarm(misses)
     stop(swarm)
     assert [spec["Mode"]["Replicated"]["Replicas"] for _, spec, _ in swarm.sent] == [0] * (
         misses + 1
     )
+
+
+def test_a_run_that_the_leader_starts_just_after_a_jobs_stop_is_withdrawn(monkeypatch):
+    monkeypatch.setattr(jobs, "schedule_of", lambda _: "@daily")
+    swarm = Swarm(misses=0, node=None)
+    jobs.hold(swarm.spec)
+    swarm.spec["Mode"] = {"Replicated": {"Replicas": 1}}
+    missed_stops.repeat(swarm, "app_web")
+    assert [spec["Mode"]["Replicated"]["Replicas"] for _, spec, _ in swarm.sent] == [0]
 
 
 def test_a_task_of_a_dead_phone_delays_no_stop(clock):
