@@ -18,6 +18,7 @@ from components.project.program_terms import lab_source
 from components.volumes.image_history import is_same_image
 from components.volumes.version_messages import contrast
 
+EARLY_EXIT = "exit code 0, although the service should keep running"
 _ELSEWHERE = "where you made it, because cloudlet did not deploy it"
 # Swarm prepares the next task within this time after a task has ended.
 _SUCCESSOR_SECONDS = 45
@@ -25,13 +26,17 @@ _SUCCESSOR_SECONDS = 45
 
 @dataclass(frozen=True, kw_only=True)
 class TaskFailure:
-    """A task that failed ``ago`` seconds ago, at the time ``at``, by its phone's clock."""
+    """A task that failed ``ago`` seconds ago, at the time ``at``, by its phone's clock.
+
+    Only an ``EARLY_EXIT`` of a replicated service has its replica's ``slot``.
+    """
 
     service_id: str
     phone: str
     at: float
     ago: float
     error: str
+    slot: int = 0
 
 
 def of_services(
@@ -162,11 +167,11 @@ def _fault(
     failures: Sequence[TaskFailure],
 ) -> tuple[str, str] | None:
     """Returns the kind and the description of the service's problem, if it has one."""
-    if _is_in_crash_loop(service, failures):
-        last = failures[-1]
+    if loop := _crash_loop(service, failures):
+        last = loop[-1]
         error = failed_tasks.explain(last.error, service.name, running)
         return "service-restarts", (
-            f"keeps restarting: {len(failures)} tasks failed, the last one on {last.phone} "
+            f"keeps restarting: {len(loop)} tasks failed, the last one on {last.phone} "
             f"with: {error}; {_remedy(service, recorded)}"
         )
     deployed_replicas = recorded.replicas.get(service.name, 0)
@@ -188,10 +193,19 @@ def _fault(
     return "service-lacks-tasks", f"runs {service.running} of {service.wanted} tasks: {reason}"
 
 
-def _is_in_crash_loop(service: SwarmService, failures: Sequence[TaskFailure]) -> bool:
+def _crash_loop(service: SwarmService, failures: Sequence[TaskFailure]) -> Sequence[TaskFailure]:
+    """Returns the failures of the service's crash loop; empty if it is in none."""
     if service.given_up or service.ended:
-        return False
-    return keeps_restarting(failures, service.wanted)
+        return ()
+    errors = [failure for failure in failures if failure.error != EARLY_EXIT]
+    if keeps_restarting(errors, service.wanted):
+        return errors
+    # An exit with 0 may be intended, so it adds up only with those of the same replica.
+    by_replica: dict[int | str, list[TaskFailure]] = {}
+    for failure in failures:
+        if failure.error == EARLY_EXIT:
+            by_replica.setdefault(failure.slot or failure.phone, []).append(failure)
+    return next((exits for exits in by_replica.values() if keeps_restarting(exits, 1)), ())
 
 
 def _has_its_tasks(service: SwarmService) -> bool:

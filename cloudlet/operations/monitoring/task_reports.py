@@ -19,17 +19,16 @@ from components.remote.parallel import gather
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
 from components.services import unnamed_data
-from components.services.convergence import ENDS
 from components.services.task_records import UNHEALTHY_EXIT
 
-from .service_problems import TaskFailure
+from .service_problems import EARLY_EXIT, TaskFailure
 
 SCRIPT = "tasks.sh"
 TIMEOUT_SECONDS = 30.0
 # Older failures say nothing about a service now.
 MAX_FAILURE_AGE_SECONDS = 3600.0
-# A worker may exit with 0 on purpose, for example to free its memory. A crash loop needs three
-# exits, so with this age it takes more than one exit a minute.
+# A worker may exit with 0 on purpose, for example to free its memory. So a replica is in a crash
+# loop only if it does so three times within this time.
 MAX_EARLY_EXIT_AGE_SECONDS = 120.0
 # Around its start, Docker reports the tasks that ended with it. Their services are not at fault.
 DOCKER_START_SECONDS = 30.0
@@ -89,7 +88,7 @@ def _unlogged_failures(
         if task.error == UNHEALTHY_EXIT and ago < MAX_FAILURE_AGE_SECONDS:
             yield failure(error=UNHEALTHY_EXIT)
         elif task.id in service.early_exits and _counts_as_failure(task, report):
-            yield failure(error=ENDS)
+            yield failure(error=EARLY_EXIT, slot=task.slot)
 
 
 def _counts_as_failure(early_exit: Task, report: TaskReport) -> bool:

@@ -15,16 +15,19 @@ QUICK = (33, 20, 7)
 
 @pytest.fixture
 def problems(tmp_path):
-    def of(db, exits, *report):
-        ended = [
-            task(db, 2, "complete", desired="shutdown", ago=ago) | {"ID": f"t{ago}"}
-            for ago in exits
-        ]
+    def of(db, exits, *report, second_replica=None):
+        def replica(slot, exits):
+            ended = (task(db, 2, "complete", desired="shutdown", ago=ago) for ago in exits)
+            tasks = [*ended, task(db, 2, ago=6)]
+            ids = (f"t{slot}-{ago}" for ago in (*exits, 6))
+            return [it | {"ID": name, "Slot": slot} for it, name in zip(tasks, ids, strict=True)]
+
+        tasks = replica(1, exits) + ([] if second_replica is None else replica(2, second_replica))
         seen = health.HealthReport(
             lab=lab_of(tmp_path, {"phone-1": "manager", "phone-2": "worker"}),
             recorded=RecordedState(stacks={"shop_db": "shop"}),
             cluster=SimpleNamespace(out_of_service=(), phones={}, surveys={}),
-            running=swarm([db], [*ended, task(db, 2, ago=6)]),
+            running=swarm([db], tasks),
             reports={"phone-2": task_reports.parse("phone-2", "\n".join([f"now {NOW}", *report]))},
             pages={},
             copied=[],
@@ -37,7 +40,7 @@ def problems(tmp_path):
 
 def test_a_service_that_exits_with_0_every_few_seconds_keeps_restarting(problems):
     message = problems(service("shop_db"), QUICK)["service-restarts"]
-    assert "3 tasks failed, the last one on phone-2 with: the service exits with 0" in message
+    assert "3 tasks failed, the last one on phone-2 with: exit code 0" in message
 
 
 def test_no_reboot_is_advised_for_the_name_of_a_service_that_keeps_restarting(problems):
@@ -49,6 +52,17 @@ def test_a_worker_that_ends_itself_at_most_once_a_minute_is_no_problem(problems)
     assert problems(service("shop_db"), (129, 68, 7)) == {}
 
 
+def test_each_replica_is_judged_by_its_own_exits(problems):
+    db = service("shop_db", 2)
+    assert [*problems(db, QUICK, second_replica=())] == ["service-restarts"]
+    assert problems(db, (77, 7), second_replica=(78, 8)) == {}
+
+
+def test_intended_exits_do_not_add_up_with_an_old_failure(problems):
+    failed = f'time="{time(900)}" msg="fatal task error" error="exit (1)" service.id=id-shop_db'
+    assert problems(service("shop_db"), (68, 7), failed) == {}
+
+
 def test_the_runs_of_a_periodic_service_are_no_problem(problems):
     db = service("shop_db")
     db["Spec"]["TaskTemplate"]["RestartPolicy"]["Delay"] = 60 * SECOND
@@ -56,7 +70,7 @@ def test_the_runs_of_a_periodic_service_are_no_problem(problems):
 
 
 @pytest.mark.parametrize(
-    "cause", ["stopped t33", f'time="{time(60)}" level=info msg="API listen on /run/docker.sock"']
+    "cause", ["stopped t1-33", f'time="{time(60)}" level=info msg="API listen on /run/docker.sock"']
 )
 def test_a_task_that_failover_or_a_docker_restart_has_ended_does_not_count(problems, cause):
     assert problems(service("shop_db"), QUICK, cause) == {}
