@@ -2,13 +2,14 @@
 returns the rules by which the simulation must notice."""
 
 from dataclasses import replace
+from types import SimpleNamespace
 
 from cloudlet.operations.volumes import in_place, running_images
 from components.failover.live_data import LiveData
 from components.failover.protocol import StateMachine
 from components.failover.state import DRAINED
 from components.remote.ssh import PhoneError
-from components.volumes import decision, switching, version_check
+from components.volumes import abandoned, decision, image_records, switching, version_check
 from components.volumes.locating import Kind, VolumeScan
 
 from . import rules, updates, versions
@@ -121,11 +122,13 @@ def a_renamed_service_forgets_its_versions(patch):
         return [name for name in record if name == service.service]
 
     patch(version_check, "_former_names", former_names)
+    # This check would take the former name for a second service with the same application.
+    patch(version_check, "_behind_peers", lambda *_: ())
     return {versions.OLD_ON_MIGRATED}
 
 
 def a_renamed_volume_starts_empty_unasked(patch):
-    patch(version_check, "_abandoned", lambda *_: ())
+    patch(abandoned, "find", lambda *_: ())
     return {rules.NEVER_EMPTY}
 
 
@@ -135,7 +138,9 @@ def a_restore_claims_no_generation(patch):
 
 
 def a_restore_checks_no_version(patch):
-    patch(running_images, "older_than", lambda *_: ())
+    # Only for this module, because `up` and `move` use the same check.
+    unchecked = SimpleNamespace(**vars(image_records) | {"older_than": lambda *_: ()})
+    patch(running_images, "image_records", unchecked)
     return {versions.OLD_ON_MIGRATED}
 
 

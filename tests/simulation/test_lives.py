@@ -58,6 +58,10 @@ def test_a_failure_is_shortened_to_the_events_that_cause_it(monkeypatch):
     assert f"--seed {found.plan.seed}" in str(short)
 
 
+def test_each_known_bug_can_still_be_put_into_the_code(monkeypatch):
+    assert all(mutant(monkeypatch.setattr) for mutant in mutants.ALL)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("mutant", mutants.ALL, ids=lambda mutant: mutant.__name__)
 def test_the_lives_notice_that(mutant, monkeypatch, capsys):
