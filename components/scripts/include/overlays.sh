@@ -6,17 +6,21 @@
 INSPECT_SECONDS=15
 PINGS=3
 
-# A line for each fact: `ID network|peer|address|name VALUE`. A manager also describes networks that it is not in.
+# A line for each fact: `ID network|peer|address|endpoint|name|announced VALUE`. The last two need --verbose, and
+# `announced` has the endpoints that a service's name leads to. A manager also describes networks that it is not in.
 # These have no containers.
 # shellcheck disable=SC2016 # Docker expands it
 FACTS_FORMAT='{{$id := printf "%.10s" .ID}}{{if .Containers}}{{$id}} network {{.ID}} {{.Name}}
 {{range .Peers}}{{$id}} peer {{.IP}}
 {{end}}{{range .Containers}}{{$id}} address {{.IPv4Address}}
-{{end}}{{if not .Ingress}}{{range $name, $_ := .Services}}{{$id}} name {{$name}}
-{{end}}{{end}}{{end}}'
+{{end}}{{if not .Ingress}}{{range .Containers}}{{$id}} endpoint {{.EndpointID}} {{.Name}}
+{{end}}{{range $name, $service := .Services}}{{$id}} name {{$name}}
+{{range $service.Tasks}}{{$id}} announced {{.EndpointID}}
+{{end}}{{end}}{{end}}{{end}}'
 
-# The caller sets these two: what `describe` printed, and the phone's address in the swarm.
+# The caller sets these three: what `describe` and `tasks_that_are healthy` printed, and the phone's address in the swarm.
 facts=''
+healthy_tasks=''
 own_address=''
 # On a slow phone, the caller gives each answer so many seconds more.
 extra_seconds=0
@@ -34,6 +38,11 @@ overlays() {
 describe() {
 	timeout "$INSPECT_SECONDS" docker network inspect -f "$FACTS_FORMAT" "$@" 2>/dev/null |
 		grep -v -e '^$' -e '^[^ ]* peer [^0-9]'
+}
+
+# tasks_that_are HEALTH: prints the names of this phone's tasks whose health check has this state
+tasks_that_are() {
+	timeout "$INSPECT_SECONDS" docker ps --format '{{.Names}}' -f "health=$1" -f label=com.docker.swarm.task.id 2>/dev/null
 }
 
 # fact NETWORK KIND: prints these values of $facts
@@ -109,6 +118,18 @@ task_addresses() {
 	ask "gettable?nid=$1&tname=overlay_peer_table&unsafe" | tr -c '0-9./' '\n' | sed -n 's|^\([0-9]*\.[0-9.]*\)/.*|\1|p'
 }
 
+# unannounced_tasks NETWORK: prints this phone's healthy tasks that Docker has not added to their service's name. It never
+# does so if the managers elect a leader while it waits for the health check: https://github.com/moby/moby/issues/35508
+unannounced_tasks() {
+	local announced endpoint task
+	announced=$(fact "$1" announced)
+	fact "$1" endpoint | while read -r endpoint task; do
+		if echo "$healthy_tasks" | grep -qxF "$task" && ! echo "$announced" | grep -qxF "$endpoint"; then
+			echo "$task"
+		fi
+	done
+}
+
 # overlay_misses NETWORK NAMESPACE: the full probe, for which Docker logs several lines. It prints
 # `NETWORK PHONES TARGET` for each name and address that tasks cannot use. PHONES is the number of phones in the network.
 overlay_misses() {
@@ -122,6 +143,9 @@ overlay_misses() {
 	if ! fact "$overlay" peer | grep -qxF "$own_address"; then
 		echo "$overlay 2 the network ${network#* }"
 	fi
+	for name in $(unannounced_tasks "$overlay"); do
+		echo "$overlay 2 $name"
+	done
 	for name in $(fact "$overlay" name); do
 		if ! resolves "$namespace" "$name"; then
 			echo "$overlay $phones $name"

@@ -1,8 +1,8 @@
 # For watchdog.sh: restarts Docker if this phone misses what the other phones reach.
 #
-# A target is what the phone must reach: a service's name, a task's address, a network, the other phones, its own
-# Docker or its published ports. A miss is a line `PHONES TARGET`, where PHONES is how many phones should reach the
-# target. Each check in a row that finds a miss adds to the target's score. The highest score decides what happens.
+# A target is what the phone must reach: a service's name, a task's address, its own task by name, a network, the other
+# phones, its own Docker or its published ports. A miss is a line `PHONES TARGET`, where PHONES is how many phones should
+# reach the target. Each check in a row that finds a miss adds to the target's score. The highest score decides what happens.
 # shellcheck shell=sh
 . include/overlays.sh
 
@@ -72,6 +72,8 @@ scores=''
 restart_score=$RESTART_SCORE
 # The phones that the last check found.
 known_peers=''
+# The tasks that were starting at the last check. It is empty unless some have been since the last election.
+starting_tasks=''
 # In seconds since boot. The first one is empty unless the probes wait for a stable membership.
 waiting_since=''
 last_restart=0
@@ -196,6 +198,7 @@ find_misses() {
 	own_address=$(echo "$addresses" | head -n 1 | grep .) || return
 	open_port || return
 	networks=$(printf '%s\n' "$1" "$network_misses" | cut -d ' ' -f 1 | sort -u)
+	healthy_tasks=$(tasks_that_are healthy)
 	# shellcheck disable=SC2086 # a list of networks
 	facts=$(describe --verbose $networks)
 	network_misses=$(
@@ -240,6 +243,16 @@ awaits_membership() {
 	fi
 	waiting_since=''
 	return 1
+}
+
+# Asks for a full probe when a task that was starting during an election has become healthy. The cheap probe cannot see that.
+follow_starting_tasks() {
+	local earlier="$starting_tasks"
+	[ -n "$earlier" ] || return 0
+	starting_tasks=$(tasks_that_are starting)
+	if [ "$starting_tasks" != "$earlier" ]; then
+		known_state=''
+	fi
 }
 
 # check_networks NOW: runs the cheap probe, and the full one where something has changed or was missed
@@ -299,7 +312,9 @@ check() {
 	elif rm "$MARKS.leaderless" 2>/dev/null; then
 		# Without a leader, nobody would start the tasks again after a restart.
 		forget_checks
+		starting_tasks=unknown
 	else
+		follow_starting_tasks
 		check_networks "$1"
 	fi
 }

@@ -18,6 +18,8 @@ case $* in
 *NodeAddr*) printf '%s\\n' 10.0.0.11 10.0.0.11:2377 10.0.0.12:2377 ;;
 *ControlAvailable*) [ -e $STATE/managers ] && echo true || echo false ;;
 'node ls'*) tr ' ' '\\n' <$STATE/managers ;;
+ps*health=starting*) [ ! -e $STATE/starting ] || echo 1f2e ;;
+ps*health=healthy*) [ -e $STATE/starting ] || echo web_db.1.t ;;
 'network inspect'*)
 	for id in abcdefghij quietquiet; do
 		case "$* " in *" $id "*) ;; *) continue ;; esac
@@ -27,7 +29,9 @@ case $* in
 		[ ! -e $STATE/joined ] || printf "$id peer 10.0.1.%s\\n" $(cat $STATE/joined)
 		[ -e $STATE/dropped_itself ] || echo $id peer 10.0.0.11
 		[ $id = quietquiet ] || [ ! -e $STATE/new_task ] || echo $id address 10.20.1.4
-		case $* in *--verbose*) echo $id name web_db ;; esac
+		printf "$id endpoint %s\\n" 'e1 web_db.1.t' 'e2 web-endpoint'
+		case $* in *--verbose*) echo $id name web_db ;; *) continue ;; esac
+		ls $STATE | grep -qxE 'starting|unannounced' || echo $id announced e1
 	done ;;
 esac
 """
@@ -110,6 +114,7 @@ def missed_by(*phones: int) -> str:
     ("fault", "target"),
     [
         ("no_name", "web_db"),
+        ("unannounced", "web_db.1.t"),
         ("no_route", "10.20.1.3"),
         ("no_link", "10.20.1.3"),
         ("dropped_itself", "the network web"),
@@ -122,6 +127,24 @@ def test_a_miss_that_lasts_restarts_docker(phone: FakePhone, fault: str, target:
     assert restarts(phone, fault, seconds=due) == {due: f"it could not reach {target}"}
     assert phone.read("run/cloudlet-watchdog.unreached") == f"unreached={target}\n"
     assert phone.calls()[-1] == ["ip", "address", "del", "198.51.100.1/32", "dev", "lo"]
+
+
+# The managers elect a leader while the task starts. It becomes healthy 100 s later.
+_ELECTION = """case $clock in
+1020) touch $MARKS.leaderless ;;
+1120) rm $STATE/starting ;;
+esac"""
+
+
+def test_a_task_that_an_election_left_without_its_name_counts_once_it_is_healthy(phone):
+    found = restarts(phone, "starting", "unannounced", seconds=160, faults=_ELECTION)
+    assert found == {160: "it could not reach web_db.1.t"}
+
+
+def test_a_slow_start_during_an_election_is_no_reason_for_a_restart(phone):
+    assert restarts(phone, "starting", seconds=300, faults=_ELECTION) == {}
+    asked = [call for call in phone.calls() if "health=starting" in call]
+    assert len(asked) == 5, "the phone asks only until no task starts any more"
 
 
 def test_a_phone_whose_checks_are_slow_restarts_after_three_of_them(phone: FakePhone) -> None:
