@@ -33,8 +33,9 @@ def repeat(manager: Engine, service: str) -> None:
 
 
 def _withdraw_late_run(spec: ServiceSpec) -> None:
-    # The leader may have scaled a scheduled job up again just after its stop.
-    if jobs.schedule_of(spec) and jobs.is_held(spec):
+    # The leader may have scaled a scheduled job up again just after its stop. The spec of a job
+    # that its owner has stopped has no schedule.
+    if "Replicated" in spec["Mode"] and jobs.is_held(spec):
         jobs.hold(spec)
 
 

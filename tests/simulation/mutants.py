@@ -138,7 +138,7 @@ def a_restore_claims_no_generation(patch):
 
 
 def a_restore_checks_no_version(patch):
-    # Only for this module, because `up` and `move` use the same check.
+    # Only for this module, because `up` uses the same check.
     unchecked = SimpleNamespace(**vars(image_records) | {"older_than": lambda *_: ()})
     patch(running_images, "image_records", unchecked)
     return {versions.OLD_ON_MIGRATED}

@@ -91,8 +91,7 @@ def test_a_stop_is_sent_until_swarm_has_followed_it_and_no_more_often(stop, miss
     )
 
 
-def test_a_run_that_the_leader_starts_just_after_a_jobs_stop_is_withdrawn(monkeypatch):
-    monkeypatch.setattr(jobs, "schedule_of", lambda _: "@daily")
+def test_a_run_that_the_leader_starts_just_after_a_jobs_stop_is_withdrawn():
     swarm = Swarm(misses=0, node=None)
     jobs.hold(swarm.spec)
     swarm.spec["Mode"] = {"Replicated": {"Replicas": 1}}

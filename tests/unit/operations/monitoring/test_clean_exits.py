@@ -55,7 +55,7 @@ def test_a_worker_that_ends_itself_at_most_once_a_minute_is_no_problem(problems)
 def test_each_replica_is_judged_by_its_own_exits(problems):
     db = service("shop_db", 2)
     assert [*problems(db, QUICK, second_replica=())] == ["service-restarts"]
-    assert problems(db, (77, 7), second_replica=(78, 8)) == {}
+    assert problems(db, (77, 7), second_replica=(110, 40)) == {}
 
 
 def test_intended_exits_do_not_add_up_with_an_old_failure(problems):
