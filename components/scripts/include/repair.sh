@@ -40,6 +40,9 @@ FULL_PROBE_SECONDS=900
 QUIET_PEERS=4
 # In a larger lab, the probes wait until two checks in a row find the same phones, but at most this long.
 MEMBERSHIP_SECONDS=90
+# Unannounced tasks count only for so long after an election, and after the starts that it has interrupted. At other
+# times, such a task is one that Swarm has begun to stop before it was healthy.
+AFTER_ELECTION_SECONDS=600
 
 # After each restart, the pause before the next one doubles and grows by one step, until it has passed the limit.
 # Each check without a miss halves it.
@@ -76,6 +79,7 @@ known_peers=''
 starting_tasks=''
 # In seconds since boot. The first one is empty unless the probes wait for a stable membership.
 waiting_since=''
+unannounced_count_until=0
 last_restart=0
 restart_pause=0
 
@@ -198,7 +202,10 @@ find_misses() {
 	own_address=$(echo "$addresses" | head -n 1 | grep .) || return
 	open_port || return
 	networks=$(printf '%s\n' "$1" "$network_misses" | cut -d ' ' -f 1 | sort -u)
-	healthy_tasks=$(tasks_that_are healthy)
+	healthy_tasks=''
+	if [ "$(seconds_up)" -lt "$unannounced_count_until" ]; then
+		healthy_tasks=$(tasks_that_are healthy) || return
+	fi
 	# shellcheck disable=SC2086 # a list of networks
 	facts=$(describe --verbose $networks)
 	network_misses=$(
@@ -245,11 +252,13 @@ awaits_membership() {
 	return 1
 }
 
-# Asks for a full probe when a task that was starting during an election has become healthy. The cheap probe cannot see that.
+# follow_starting_tasks NOW: asks for a full probe when a task that was starting during an election has become healthy.
+# The cheap probe cannot see that.
 follow_starting_tasks() {
 	local earlier="$starting_tasks"
 	[ -n "$earlier" ] || return 0
-	starting_tasks=$(tasks_that_are starting)
+	unannounced_count_until=$(($1 + AFTER_ELECTION_SECONDS))
+	starting_tasks=$(tasks_that_are starting) || starting_tasks=unknown
 	if [ "$starting_tasks" != "$earlier" ]; then
 		known_state=''
 	fi
@@ -275,7 +284,7 @@ check_networks() {
 		if find_misses "$changed" "$probed"; then
 			known_state=$state
 		else
-			scores=''
+			forget_checks
 		fi
 	fi
 	if [ -n "$split" ]; then
@@ -314,7 +323,7 @@ check() {
 		forget_checks
 		starting_tasks=unknown
 	else
-		follow_starting_tasks
+		follow_starting_tasks "$1"
 		check_networks "$1"
 	fi
 }

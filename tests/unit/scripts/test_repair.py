@@ -18,6 +18,9 @@ case $* in
 *NodeAddr*) printf '%s\\n' 10.0.0.11 10.0.0.11:2377 10.0.0.12:2377 ;;
 *ControlAvailable*) [ -e $STATE/managers ] && echo true || echo false ;;
 'node ls'*) tr ' ' '\\n' <$STATE/managers ;;
+ps*) ! rm $STATE/ps_fails 2>/dev/null || exit 124 ;;
+esac
+case $* in
 ps*health=starting*) [ ! -e $STATE/starting ] || echo 1f2e ;;
 ps*health=healthy*) [ -e $STATE/starting ] || echo web_db.1.t ;;
 'network inspect'*)
@@ -114,7 +117,6 @@ def missed_by(*phones: int) -> str:
     ("fault", "target"),
     [
         ("no_name", "web_db"),
-        ("unannounced", "web_db.1.t"),
         ("no_route", "10.20.1.3"),
         ("no_link", "10.20.1.3"),
         ("dropped_itself", "the network web"),
@@ -139,6 +141,16 @@ esac"""
 def test_a_task_that_an_election_left_without_its_name_counts_once_it_is_healthy(phone):
     found = restarts(phone, "starting", "unannounced", seconds=160, faults=_ELECTION)
     assert found == {160: "it could not reach web_db.1.t"}
+
+
+@pytest.mark.parametrize(("fails_at", "due"), [(1060, 160), (1130, 190)])
+def test_one_failed_question_only_delays_that_repair(phone, fails_at, due):
+    faults = f"{_ELECTION}; [ $clock != {fails_at} ] || touch $STATE/ps_fails"
+    assert [*restarts(phone, "starting", "unannounced", seconds=due, faults=faults)] == [due]
+
+
+def test_without_an_election_a_healthy_task_without_a_name_is_one_that_swarm_stops(phone):
+    assert restarts(phone, "unannounced") == {}
 
 
 def test_a_slow_start_during_an_election_is_no_reason_for_a_restart(phone):
