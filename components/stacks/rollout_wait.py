@@ -60,7 +60,7 @@ def wait_or_roll_back(
     if OWNER_STOPPED_LABEL in props["spec"].get("Labels", ()):
         stopping.await_no_tasks(manager, props["spec"])
         return
-    if props["replicas"] == 0:
+    if props["spec"]["Mode"].get("Replicated") == {"Replicas": 0}:
         missed_stops.repeat(manager, name)
     try:
         until_done = props.get("until_done", False)

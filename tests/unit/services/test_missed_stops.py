@@ -61,7 +61,7 @@ def stop_after_its_only_run(swarm):
 def deploy_zero_replicas(swarm):
     swarm.spec["Mode"] = {"Replicated": {"Replicas": 0}}
     swarm.post("/services/app_web/update", swarm.spec)
-    props = {"service": "app_web", "spec": swarm.spec, "replicas": 0, "start_seconds": 0}
+    props = {"service": "app_web", "spec": swarm.spec, "start_seconds": 0}
     rollout_wait.wait_or_roll_back(swarm, props, rolls_back=False, was_running=False)
 
 
