@@ -40,8 +40,8 @@ FULL_PROBE_SECONDS=900
 QUIET_PEERS=4
 # In a larger lab, the probes wait until two checks in a row find the same phones, but at most this long.
 MEMBERSHIP_SECONDS=90
-# Unannounced tasks count only for so long after an election, and after the starts that it has interrupted. At other
-# times, such a task is one that Swarm has begun to stop before it was healthy.
+# The phone looks for unannounced tasks only for so long after an election, and after the starts that it has
+# interrupted. At other times, such a task is one that Swarm has begun to stop before it was healthy.
 AFTER_ELECTION_SECONDS=600
 
 # After each restart, the pause before the next one doubles and grows by one step, until it has passed the limit.
@@ -202,9 +202,11 @@ find_misses() {
 	own_address=$(echo "$addresses" | head -n 1 | grep .) || return
 	open_port || return
 	networks=$(printf '%s\n' "$1" "$network_misses" | cut -d ' ' -f 1 | sort -u)
-	healthy_tasks=''
 	if [ "$(seconds_up)" -lt "$unannounced_count_until" ]; then
 		healthy_tasks=$(tasks_that_are healthy) || return
+	else
+		# A task that was found in time still counts, because its repair may have to wait.
+		healthy_tasks=$(echo "$network_misses" | cut -d ' ' -f 3)
 	fi
 	# shellcheck disable=SC2086 # a list of networks
 	facts=$(describe --verbose $networks)

@@ -153,6 +153,20 @@ def test_without_an_election_a_healthy_task_without_a_name_is_one_that_swarm_sto
     assert restarts(phone, "unannounced") == {}
 
 
+def test_that_repair_follows_even_if_it_must_wait_long_for_a_manager(phone):
+    faults = f"{_ELECTION}; [ $clock -lt 1900 ] || rm -f $STATE/managers"
+    found = restarts(
+        phone, "starting", "unannounced", seconds=1020, faults=faults, managers="Leader Reachable"
+    )
+    assert [*found.values()] == ["it could not reach web_db.1.t"]
+    assert min(found) >= 900
+
+
+def test_long_after_an_election_a_new_task_without_a_name_restarts_nothing(phone):
+    faults = f"{_ELECTION}; [ $clock -lt 1740 ] || touch $STATE/unannounced $STATE/new_task"
+    assert restarts(phone, "starting", seconds=820, faults=faults) == {}
+
+
 def test_a_slow_start_during_an_election_is_no_reason_for_a_restart(phone):
     assert restarts(phone, "starting", seconds=300, faults=_ELECTION) == {}
     asked = [call for call in phone.calls() if "health=starting" in call]
