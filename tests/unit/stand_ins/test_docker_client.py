@@ -16,7 +16,8 @@ from cloudlet.toolchain.stand_ins.docker.client import Client, filters
 from cloudlet.toolchain.stand_ins.docker.errors import ApiError, PluginError
 from cloudlet.toolchain.stand_ins.docker.objects import Configs, Manager, Networks, Secrets
 from cloudlet.toolchain.stand_ins.docker.services import ServiceManager
-from cloudlet.toolchain.stand_ins.docker.transport import Address, parse_address
+from cloudlet.toolchain.stand_ins.docker.transport import Address, EngineConnection, parse_address
+from components.remote import docker_ssh
 
 
 class _Engine(socketserver.ThreadingUnixStreamServer):
@@ -179,6 +180,21 @@ def test_a_connection_that_the_engine_has_closed_is_replaced(
     assert closed.wait(10)
     monkeypatch.setattr(_Handler, "timeout", None)
     assert client.get("/tasks") == [1]
+
+
+def test_the_first_request_waits_longer_than_ssh_may_search_for_a_slow_manager(
+    engine: _Engine, client: Client, monkeypatch
+) -> None:
+    limits, exchange = [], EngineConnection.exchange
+
+    def timed(connection, *request):
+        limits.append(request[-1])
+        return exchange(connection, *request)
+
+    monkeypatch.setattr(EngineConnection, "exchange", timed)
+    engine.answers["/tasks"] = (200, [])
+    client.get("/tasks")
+    assert limits[0] > docker_ssh.CONNECT_TIMEOUT_SECONDS
 
 
 def test_a_request_after_one_without_an_answer_works(

@@ -12,8 +12,9 @@ from components.project.retries import attempts
 from .errors import ApiError, PluginError
 from .transport import Address, EngineConnection
 
-# The first request waits for ssh as well, which itself gives up after 30 s.
-_CONNECT_TIMEOUT_SECONDS: Final = 40.0
+# The first request waits for ssh as well, which may search for a manager for 60 s (docker_ssh.py).
+# The official provider sets no limit here.
+_CONNECT_TIMEOUT_SECONDS: Final = 120.0
 _REQUEST_TIMEOUT_SECONDS: Final = 60.0
 _POOL: Final = 4
 _NEWEST_API: Final = (1, 51)
