@@ -140,6 +140,31 @@ def test_a_docker_that_hangs_is_restarted(web, phone):
     assert repairs(web)[-1][1:] == (phone, "it could not reach its Docker")
 
 
+LATE_SERVICE = """docker service create --detach --no-resolve-image --name late \
+    --network web_default --endpoint-mode dnsrr --constraint node.labels.cloudlet.phone==phone-4 \
+    --health-cmd 'test -e /ready' --health-interval 2s --health-start-period 10m \
+    --stop-signal KILL busybox:1 sh -c 'sleep 50; touch /ready; sleep 9999999'"""
+
+
+def test_a_task_that_starts_during_an_election_gets_its_name(web):
+    def resolves():
+        task = "$(docker ps -q -f name=web_on1)"
+        return web.on("phone-1", f"docker exec {task} nslookup -type=a late. | grep ^Name: || true")
+
+    before = daemons(web)
+    nodes = web.on("phone-1", "docker node ls --format '{{.ManagerStatus}} {{.Hostname}}'")
+    (leader,) = (line.split()[1] for line in nodes.splitlines() if line.startswith("Leader"))
+    web.on("phone-1", LATE_SERVICE)
+    try:
+        assert wait_for(lambda: web.on("phone-4", "docker ps -q -f name=late"), 30)
+        web.on(leader, "kill -STOP $(pidof dockerd); sleep 20; kill -CONT $(pidof dockerd)")
+        assert wait_for(resolves, 2 * SECONDS)
+    finally:
+        web.on("phone-1", "docker service rm late")
+    assert restarted(web, before) == ["phone-4"]
+    assert repairs(web)[-1][2].startswith("it could not reach late.1.")
+
+
 def test_a_manager_waits_with_its_restart_until_the_others_are_a_majority(web):
     before = daemons(web)["phone-2"]
     with FAULTS.power("phone-3"):
