@@ -40,7 +40,7 @@ FULL_PROBE_SECONDS=900
 QUIET_PEERS=4
 # In a larger lab, the probes wait until two checks in a row find the same phones, but at most this long.
 MEMBERSHIP_SECONDS=90
-# The phone looks for unannounced tasks only for so long after an election, and after the starts that it has
+# The phone looks for new unannounced tasks only for so long after an election, and after the starts that it has
 # interrupted. At other times, such a task is one that Swarm has begun to stop before it was healthy.
 AFTER_ELECTION_SECONDS=600
 
@@ -202,11 +202,9 @@ find_misses() {
 	own_address=$(echo "$addresses" | head -n 1 | grep .) || return
 	open_port || return
 	networks=$(printf '%s\n' "$1" "$network_misses" | cut -d ' ' -f 1 | sort -u)
+	# After that time, the last list stays, because a task's repair may have to wait.
 	if [ "$(seconds_up)" -lt "$unannounced_count_until" ]; then
 		healthy_tasks=$(tasks_that_are healthy) || return
-	else
-		# A task that was found in time still counts, because its repair may have to wait.
-		healthy_tasks=$(echo "$network_misses" | cut -d ' ' -f 3)
 	fi
 	# shellcheck disable=SC2086 # a list of networks
 	facts=$(describe --verbose $networks)

@@ -14,6 +14,7 @@ WATCHDOG = shell.program("watchdog.sh")
 _DOCKER = """
 [ "$1" != --version ] || exec touch $STATE/started
 [ ! -e $STATE/hung ] || exit 124
+[ -e $STATE/new_task ] && task=web_db.1.new || task=web_db.1.t
 case $* in
 *NodeAddr*) printf '%s\\n' 10.0.0.11 10.0.0.11:2377 10.0.0.12:2377 ;;
 *ControlAvailable*) [ -e $STATE/managers ] && echo true || echo false ;;
@@ -22,8 +23,9 @@ ps*) ! rm $STATE/ps_fails 2>/dev/null || exit 124 ;;
 esac
 case $* in
 ps*health=starting*) [ ! -e $STATE/starting ] || echo 1f2e ;;
-ps*health=healthy*) [ -e $STATE/starting ] || echo web_db.1.t ;;
+ps*health=healthy*) [ -e $STATE/starting ] || echo $task ;;
 'network inspect'*)
+	case $* in *--verbose*) ! rm $STATE/inspect_fails 2>/dev/null || exit 124 ;; esac
 	for id in abcdefghij quietquiet; do
 		case "$* " in *" $id "*) ;; *) continue ;; esac
 		printf "$id %s\\n" "network ${id}kl web" 'peer 10.0.0.12' 'peer unknown' 'address 10.20.1.2'
@@ -32,7 +34,7 @@ ps*health=healthy*) [ -e $STATE/starting ] || echo web_db.1.t ;;
 		[ ! -e $STATE/joined ] || printf "$id peer 10.0.1.%s\\n" $(cat $STATE/joined)
 		[ -e $STATE/dropped_itself ] || echo $id peer 10.0.0.11
 		[ $id = quietquiet ] || [ ! -e $STATE/new_task ] || echo $id address 10.20.1.4
-		printf "$id endpoint %s\\n" 'e1 web_db.1.t' 'e2 web-endpoint'
+		printf "$id endpoint %s\\n" "e1 $task" 'e2 web-endpoint'
 		case $* in *--verbose*) echo $id name web_db ;; *) continue ;; esac
 		ls $STATE | grep -qxE 'starting|unannounced' || echo $id announced e1
 	done ;;
@@ -153,13 +155,14 @@ def test_without_an_election_a_healthy_task_without_a_name_is_one_that_swarm_sto
     assert restarts(phone, "unannounced") == {}
 
 
-def test_that_repair_follows_even_if_it_must_wait_long_for_a_manager(phone):
-    faults = f"{_ELECTION}; [ $clock -lt 1900 ] || rm -f $STATE/managers"
+def test_that_repair_outlasts_a_long_wait_for_a_manager_and_a_failed_question(phone):
+    late = "[ $clock -lt 1800 ] || ! rm $STATE/managers 2>/dev/null || touch $STATE/inspect_fails"
+    faults = f"{_ELECTION}; {late}; [ $clock -lt 1950 ] || touch $STATE/two_phones"
     found = restarts(
-        phone, "starting", "unannounced", seconds=1020, faults=faults, managers="Leader Reachable"
+        phone, "starting", "unannounced", seconds=1040, faults=faults, managers="Leader Reachable"
     )
     assert [*found.values()] == ["it could not reach web_db.1.t"]
-    assert min(found) >= 900
+    assert min(found) >= 950
 
 
 def test_long_after_an_election_a_new_task_without_a_name_restarts_nothing(phone):
