@@ -197,14 +197,16 @@ find_misses() {
 	local earlier="$misses"
 	local others=''
 	local mark=''
-	local addresses networks
+	local addresses networks listed
 	addresses=$(about_docker '{{println .Swarm.NodeAddr}}{{range .Swarm.RemoteManagers}}{{println .Addr}}{{end}}')
 	own_address=$(echo "$addresses" | head -n 1 | grep .) || return
 	open_port || return
 	networks=$(printf '%s\n' "$1" "$network_misses" | cut -d ' ' -f 1 | sort -u)
-	# After that time, the last list stays, because a task's repair may have to wait.
+	# After that time, the last list stays, because a task's repair may have to wait. The other tasks on it are safe:
+	# Docker lists a task as announced until its container has ended, even during a slow stop.
 	if [ "$(seconds_up)" -lt "$unannounced_count_until" ]; then
-		healthy_tasks=$(tasks_that_are healthy) || return
+		listed=$(tasks_that_are healthy) || return
+		healthy_tasks=$listed
 	fi
 	# shellcheck disable=SC2086 # a list of networks
 	facts=$(describe --verbose $networks)

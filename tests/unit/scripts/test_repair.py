@@ -34,7 +34,7 @@ ps*health=healthy*) [ -e $STATE/starting ] || echo $task ;;
 		[ ! -e $STATE/joined ] || printf "$id peer 10.0.1.%s\\n" $(cat $STATE/joined)
 		[ -e $STATE/dropped_itself ] || echo $id peer 10.0.0.11
 		[ $id = quietquiet ] || [ ! -e $STATE/new_task ] || echo $id address 10.20.1.4
-		printf "$id endpoint %s\\n" "e1 $task" 'e2 web-endpoint'
+		[ $id = quietquiet ] || printf "$id endpoint %s\\n" "e1 $task" 'e2 web-endpoint'
 		case $* in *--verbose*) echo $id name web_db ;; *) continue ;; esac
 		ls $STATE | grep -qxE 'starting|unannounced' || echo $id announced e1
 	done ;;
