@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+import re
 import subprocess
 import sys
 from collections.abc import Collection, Sequence
@@ -77,9 +78,11 @@ def _remove_stale_locks(cli: PulumiCli, stack: str, found: Sequence[locks.Lock])
         if status is not locks.LockStatus.STALE:
             # cloudlet cannot check whether a process on another computer still runs.
             dead = f"; if it ended long ago, run `pulumi cancel {stack}`"
+            # The zone stays, because the other computer may be in a different one.
+            since = re.sub(r"\.\d+", "", lock.since)
             raise ToolchainError(
                 f"another command is changing the lab {stack} (process {lock.pid} of "
-                f"{lock.user}@{lock.host}, since {lock.since[:19]}). Wait until that command "
+                f"{lock.user}@{lock.host}, since {since}). Wait until that command "
                 f"ends, then run yours again{dead if status is locks.LockStatus.ELSEWHERE else ''}"
             )
     if found:

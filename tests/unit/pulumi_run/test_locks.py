@@ -8,11 +8,13 @@ import socket
 import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
-from cloudlet.pulumi_run import locks
+from cloudlet.pulumi_run import locks, recovery
 from cloudlet.pulumi_run.locks import Lock, LockStatus, lock_status, read
+from cloudlet.toolchain.errors import ToolchainError
 
 
 def _lock(pid: int = 7, host: str = socket.gethostname()) -> Lock:
@@ -63,3 +65,20 @@ def test_a_lock_that_was_written_only_in_part_was_left_behind(tmp_path: Path) ->
         (directory / f"{name}.json").write_text(text)
     found = read(tmp_path, "cloudlet", "dev")
     assert [lock_status(lock) for lock in found] == [LockStatus.STALE] * 2
+
+
+@pytest.mark.parametrize(
+    ("written", "shown"),
+    [
+        ("2026-01-01T09:30:00.123456789+09:00", "2026-01-01T09:30:00+09:00"),
+        ("2026-01-01T09:30:00Z", "2026-01-01T09:30:00Z"),
+    ],
+)
+def test_the_lock_of_another_computer_is_shown_with_its_time_zone(tmp_path, written, shown):
+    directory = tmp_path / ".pulumi" / "locks" / "organization" / "cloudlet" / "dev"
+    directory.mkdir(parents=True)
+    (directory / "a.json").write_text(json.dumps({"hostname": "there", "timestamp": written}))
+    about = SimpleNamespace(project="cloudlet")
+    with pytest.raises(ToolchainError) as raised:
+        recovery.unlock(SimpleNamespace(state_folder=tmp_path, about=about, stack="dev"))
+    assert f"@there, since {shown}). Wait" in str(raised.value)

@@ -24,7 +24,7 @@ pytestmark = pytest.mark.slow
 
 LOCKED = (
     rf"another command is changing the lab {admins.STACK} \(process \d+ of \S+@\S+, "
-    r"since [\d:T-]+\)\. Wait until that command ends, then run yours again\n"
+    r"since [\d:T-]+(?:Z|[+-]\d\d:\d\d)\)\. Wait until that command ends, then run yours again\n"
 )
 # It never becomes healthy, so `up` waits.
 STUCK = """
