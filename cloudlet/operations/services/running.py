@@ -1,7 +1,7 @@
 """Queries a manager for the swarm's services, tasks and nodes."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from cloudlet.operations import nodes
@@ -24,7 +24,13 @@ from components.remote.swarm_objects import (
     TaskObject,
 )
 from components.services import out_of_memory, unhealthy_exits, unnamed_data
-from components.services.convergence import ENDS, assess, without_stopped_update
+from components.services.convergence import (
+    ENDS,
+    Progress,
+    assess,
+    update_state,
+    without_stopped_update,
+)
 from components.services.docker_spec import constraints_of, is_remote_mount
 from components.services.jobs import JobState, state_of
 from components.services.task_records import (
@@ -277,17 +283,12 @@ def _service(
     spec = service["Spec"]
     labels: Mapping[str, str] = spec.get("Labels") or {}
     endpoint = service.get("Endpoint") or {}
-    update = service.get("UpdateStatus") or {}
     ports = endpoint.get("Ports") or ()
     mounts = spec["TaskTemplate"]["ContainerSpec"].get("Mounts") or ()
     progress = assess(without_stopped_update(service), tasks, down, absent)
-    rollback_failed = update.get("State") == "rollback_paused"
-    errors, given_up = progress.failed, progress.given_up or progress.lost
+    rollback_failed = update_state(service) == "rollback_paused"
     if rollback_failed:
-        # A replica that the rollback has not reached still has the discarded version.
-        errors = {**assess(service, tasks).failed, **errors}
-        last = last_of_replicas(spec, [*progress.tasks.values()])
-        given_up = given_up or any(map(is_given_up, last))
+        progress = _with_discarded_version(progress, service, tasks)
     return SwarmService(
         name=spec["Name"],
         stack=labels.get(NAMESPACE_LABEL, ""),
@@ -299,14 +300,14 @@ def _service(
         job=progress.job,
         scheduled=state_of(spec, tasks, down),
         resting=progress.resting,
-        early_exits=frozenset(task for task, error in errors.items() if error == ENDS),
+        early_exits=frozenset(task for task, error in progress.failed.items() if error == ENDS),
         is_stopped=OWNER_STOPPED_LABEL in labels,
         filled_version=labels.get(RELEASE_LABEL, ""),
         subpaths=[path for it in mounts if (path := it.get("VolumeOptions", {}).get("Subpath"))],
         changed=seconds_of(service["UpdatedAt"]),
         waiting=progress.waiting,
-        error=_present_error(tasks, errors),
-        given_up=given_up,
+        error=_present_error(tasks, progress.failed),
+        given_up=progress.given_up or progress.lost,
         rollback_failed=rollback_failed,
         keeps_image_volumes=unnamed_data.can_be_kept(spec),
         writes_volume=any(map(_is_writable_volume, mounts)) or any(map(_is_guard, ports)),
@@ -315,6 +316,19 @@ def _service(
         ports=[_port(it) for it in ports if not _is_guard(it)],
         addresses=[it.get("Addr", "").partition("/")[0] for it in endpoint.get("VirtualIPs") or ()],
         pages=[title for label, title in labels.items() if label.startswith(PAGE_LABEL)],
+    )
+
+
+def _with_discarded_version(
+    progress: Progress, service: ServiceObject, tasks: Sequence[TaskObject]
+) -> Progress:
+    """Adds the failures of the replicas that a failed rollback has not reached. They still have
+    the discarded version."""
+    last = last_of_replicas(service["Spec"], [*progress.tasks.values()])
+    return replace(
+        progress,
+        failed={**assess(service, tasks).failed, **progress.failed},
+        given_up=progress.given_up or any(map(is_given_up, last)),
     )
 
 
