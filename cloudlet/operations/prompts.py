@@ -33,7 +33,10 @@ def confirm(question: str, *, yes: bool) -> None:
         raise OperationError(
             f"there is no terminal for this question; to answer yes, add {option_hint('yes')}"
         )
-    if _read(input, "Type yes to continue: ").strip().lower() != "yes":
+    answer = _read(input, "Type yes to continue: ").strip().lower()
+    if answer == "y":
+        raise OperationError("nothing was done; to continue, type the whole word yes")
+    if answer != "yes":
         raise OperationError("nothing was done")
 
 

@@ -195,7 +195,7 @@ def test_only_yes_is_yes(monkeypatch: pytest.MonkeyPatch) -> None:
     answers = iter(["yes", "y"])
     monkeypatch.setattr("builtins.input", lambda _: next(answers))
     prompts.confirm("Go on?", yes=False)
-    with pytest.raises(OperationError, match="nothing was done"):
+    with pytest.raises(OperationError, match=r"nothing was done; .* the whole word yes"):
         prompts.confirm("Go on?", yes=False)
 
 
