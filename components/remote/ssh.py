@@ -397,8 +397,8 @@ def _handshake(host: Host) -> tuple[paramiko.Transport, Session]:
         raise HostKeyError(
             f"{host.name}: the phone at {host.host}:{host.port} shows a different host key than "
             "at first contact. If you replaced the phone or flashed it again, "
-            f"{_adopt_again(host)}. If you did neither, another machine may pretend to be the "
-            "phone",
+            f"{_adopt_again(host)}. If you did neither, another machine may be pretending to be "
+            "the phone",
             shown,
         )
     return transport, Session(host, transport, host_key=shown, made=made)

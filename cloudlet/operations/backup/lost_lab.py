@@ -189,7 +189,7 @@ def question(backup: Backup, found: LabBeforeRestore) -> str:
         )
         lines.append(
             f"  `{hint('up', stack=backup.stack)}` prepares it as a new phone. If you did not, "
-            "another machine may pretend to be the phone"
+            "another machine may be pretending to be the phone"
         )
     if found.unreachable:
         lines.append("These phones do not answer, so nothing is restored on them:")

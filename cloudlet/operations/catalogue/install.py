@@ -167,7 +167,7 @@ def _missing_secrets(
 def _show_next_steps(edit: LabEdit, name: str, folder: Path, show: Callable[[str], None]) -> None:
     shown = portable(folder, edit.root)
     secrets = ", ".join(f"{name}.{key}" for key in sorted(edit.get("stackSecrets", name))) or "none"
-    show(f"The files in {shown} are yours now. Its secrets: {secrets}")
+    show(f"You can edit the files in {shown}. Its secrets: {secrets}")
     if (folder / source.INSTRUCTIONS).is_file():
         show(f"Read {shown}/{source.INSTRUCTIONS} first; its authors wrote it for Dokploy")
     show(add.last_line(edit, name))
