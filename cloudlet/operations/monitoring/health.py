@@ -69,7 +69,7 @@ class HealthReport:
 
     @property
     def answered(self) -> dict[str, TaskReport]:
-        return {name: it for name, it in self.reports.items() if isinstance(it, TaskReport)}
+        return _answered(self.reports)
 
     @property
     def repairs(self) -> list[tuple[int, str, str]]:
@@ -110,12 +110,26 @@ def _collect(lab: RecordedLab) -> HealthReport:
 
 
 def _swarm(lab: DeployedLab) -> tuple[SwarmSnapshot | None, Mapping[str, TaskReport | PhoneError]]:
+    found, reports = _ask_swarm(lab)
+    if found and any(task_reports.unresolved_services(found, _answered(reports))):
+        # A task may have ended between the manager's answer and the lookup of its name.
+        return _ask_swarm(lab)
+    return found, reports
+
+
+def _ask_swarm(
+    lab: DeployedLab,
+) -> tuple[SwarmSnapshot | None, Mapping[str, TaskReport | PhoneError]]:
     try:
         _, found = running.ask_manager(lab.managers, status.SLOW_TIMEOUT_SECONDS, phones=lab.hosts)
     except OperationError:
         return None, {}
     reports = in_background(partial(task_reports.collect, lab.hosts, found))
     return failed_tasks.with_causes(lab.hosts, found, failed_tasks.newest(found)), reports()
+
+
+def _answered(reports: Mapping[str, TaskReport | PhoneError]) -> dict[str, TaskReport]:
+    return {name: it for name, it in reports.items() if isinstance(it, TaskReport)}
 
 
 def _phones(seen: HealthReport) -> Iterable[Problem]:

@@ -1,14 +1,15 @@
-"""How long `status` waits for the list of services."""
+"""How long `status` waits for the list of services, and when it asks again."""
 
 import threading
 from types import SimpleNamespace
 
 import pytest
 
-from cloudlet.operations.monitoring import health, status
+from cloudlet.operations.monitoring import health, status, task_reports
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import running
 from components.remote.ssh import PhoneError
+from tests.unit.swarm_answers import NOW, service, swarm, task
 
 LAB = SimpleNamespace(
     hosts={},
@@ -38,6 +39,22 @@ def test_a_busy_manager_has_as_long_for_the_services_as_a_busy_phone_for_its_sur
         return running.NOTHING
 
     assert collect([], busy).running is running.NOTHING
+
+
+@pytest.mark.parametrize(("then", "lost"), [("failed", []), ("running", ["shop_db"])])
+def test_a_task_that_ends_during_the_check_has_not_lost_its_name(collect, monkeypatch, then, lost):
+    web, db = service("shop_web"), service("shop_db")
+    answers = iter(swarm([web, db], [task(web), task(db, 2, it)]) for it in ("running", then))
+
+    def probe(_hosts, found):
+        names = [query.split(",")[2] for query in task_reports.dns_queries(found, "id-phone-1")]
+        unresolved = "name shop_db\n" if "shop_db" in names else ""
+        return {"phone-1": task_reports.parse("phone-1", f"now {NOW:.0f}\n{unresolved}")}
+
+    monkeypatch.setattr(task_reports, "collect", probe)
+    seen = collect([], lambda *_: next(answers))
+    problems = task_reports.unresolved_services(seen.running, seen.answered)
+    assert [problem.subject for problem in problems] == lost
 
 
 def test_status_does_not_wait_for_the_services_if_no_manager_lists_the_nodes(collect):
