@@ -142,9 +142,14 @@ class YamlNode:
 
     def items(self) -> list[YamlNode]:
         if not isinstance(self.value, list):
-            self.problem(f"must be a list, not {self.shown}")
+            self.problem(f"must be a list, not {self.shown}{self._dash_advice()}")
             return []
         return [self.below(f"{self.path}[{index}]", item) for index, item in enumerate(self.value)]
+
+    def _dash_advice(self) -> str:
+        """YAML reads a list's item without a space after its dash as text."""
+        is_glued = self.is_text and re.match(r"-[^\s-]", self.bare)
+        return "; write a space after the dash" if is_glued else ""
 
     def text(self) -> str:
         if isinstance(self.value, str):
@@ -237,11 +242,14 @@ class YamlNode:
         """Returns the children of a mapping or a ``KEY=value`` list. A bare ``KEY`` is null."""
         if not self.is_list:
             if not (self.is_mapping or self.value is None):
-                self.problem(f"must be a mapping or a list, not {self.shown}")
+                self.problem(f"must be a mapping or a list, not {self.shown}{self._dash_advice()}")
                 return {}
             return self.entries()
         found: dict[str, YamlNode] = {}
         for item in self.written_items():
+            if item.is_mapping:
+                item.problem("must be KEY=value; write = instead of the colon and its space")
+                continue
             key, equals, value = item.text().partition("=")
             if not key:
                 item.problem("must be KEY=value")

@@ -8,6 +8,7 @@ from components.project.program_terms import setting_name
 from .data_folders import ROLE
 from .files import FROM_VARIABLE
 from .formats import FORMAT
+from .keys import SERVICE_IGNORED, SERVICE_KEYS, SERVICE_REFUSED
 from .node import YamlNode
 from .phones_needed import PHONES_NEEDED, SAME_WORD_SIZE
 from .prefixes import BEGINS_WITH
@@ -38,6 +39,7 @@ _GUESSES = {
     "x-cloudlet-timeout": f"timeout under {SCHEDULE}",
     "x-cloudlet-timezone": f"timezone under {SCHEDULE}",
 }
+_KEYS_OF_SERVICES = frozenset({*SERVICE_KEYS, *SERVICE_IGNORED, *SERVICE_REFUSED})
 
 # A file's sections by name.
 Part: TypeAlias = Mapping[str, YamlNode]
@@ -58,6 +60,21 @@ def without_extensions(value: Value) -> Value:
         else entry
         for name, entry in value.items()
     }
+
+
+def refuse_unindented_keys(sections: Part) -> None:
+    """Raises ComposeError if a service's key stands beside the service's name. It raises at once,
+    because each later check would take that key for a service, and give wrong advice."""
+    above = ""
+    has_found = False
+    for key, node in _children(sections.get("services")).items():
+        if key not in _KEYS_OF_SERVICES:
+            above = key
+        elif above and (node.is_text or node.is_list):
+            node.problem(f"is a key of a service; indent it under {above}")
+            has_found = True
+    if has_found:
+        sections["services"].report.raise_problems()
 
 
 def warn_of_ignored_extensions(root: YamlNode, sections: Part) -> None:

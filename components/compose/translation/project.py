@@ -11,7 +11,12 @@ from components.compose.node import YamlNode, no_such
 from components.compose.origin import Origin
 from components.compose.replacement import replacements, without_replaced
 from components.compose.report import Report
-from components.compose.sections import Part, warn_of_ignored_extensions, without_extensions
+from components.compose.sections import (
+    Part,
+    refuse_unindented_keys,
+    warn_of_ignored_extensions,
+    without_extensions,
+)
 from components.compose.substitution import fill
 from components.compose.yaml_text import decoded, parse
 
@@ -130,6 +135,7 @@ class Project:
         document = {} if content is None else parse(content, source=report.source, tagged=tagged)
         root = YamlNode(value=document, path="", report=report)
         sections = root.fields({*TOP_KEYS, "include", "name"}, refused=TOP_REFUSED)
+        refuse_unindented_keys(sections)
         warn_of_ignored_extensions(root, sections)
         part = {
             key: node_like(

@@ -137,6 +137,39 @@
   problems:
     - "services.web.labels[0]: must be KEY=value"
 
+- about: a colon in a list of variables
+  file: |
+    services:
+      web:
+        image: shop
+        environment:
+          - GREETING: hello
+  problems:
+    - "services.web.environment[0]: must be KEY=value; write = instead of the colon and its space"
+
+- about: a dash without a space
+  file: |
+    services:
+      web:
+        image: shop
+        ports:
+          -8000:80
+        environment:
+          -GREETING=hello
+  problems:
+    - "services.web.ports: must be a list, not \"-8000:80\"; write a space after the dash"
+    - "services.web.environment: must be a mapping or a list, not \"-GREETING=hello\"; write a space after the dash"
+
+- about: keys that are not indented under their service
+  file: |
+    services:
+      web:
+      image: shop:1
+      ports: ["8000:80"]
+  problems:
+    - "services.image: is a key of a service; indent it under web"
+    - "services.ports: is a key of a service; indent it under web"
+
 - about: text instead of a flag
   file: |
     services:
