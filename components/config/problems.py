@@ -8,7 +8,7 @@ from typing import Annotated, Any, cast, get_args, get_origin
 from pydantic import BaseModel, TypeAdapter, ValidationError
 from pydantic.fields import FieldInfo
 
-from components.compose.spelling import TYPING_MISTAKE, nearest
+from components.compose.spelling import TYPING_MISTAKE, misspelt, nearest
 from components.project.errors import CloudletError
 from components.project.hints import set_secret
 
@@ -137,7 +137,7 @@ def _text(
     if fault == "less_than_equal":
         return f"{value} is too large; write {context['le']} or less"
     if fault == "model_type":
-        return _no_map(value, _owner((*path, ""), model))
+        return _no_map(last, value, _owner((*path, ""), model))
     if fault.startswith("int") and isinstance(value, str) and (unit := _UNIT.fullmatch(value)):
         return f"must be a whole number without a unit; write {unit[1]}"
     if fault == "string_type" and isinstance(value, int | float):
@@ -152,7 +152,10 @@ def _meaning(field: FieldInfo | None) -> str:
     return f". It is {field.description}. The default is {field.default}"
 
 
-def _no_map(value: object, wanted: type[BaseModel]) -> str:
+def _no_map(key: str, value: object, wanted: type[BaseModel]) -> str:
+    if key in _known(wanted):
+        advice = "if it belongs to the name above it, indent it further"
+        return f"must be a map, not {kind(value)}; {advice}"
     if example := _example(value, wanted):
         return f"must be a map, not {kind(value)}; write {example}"
     if isinstance(value, bool):
@@ -175,6 +178,8 @@ def _unknown_key_advice(path: Path, value: object, model: type[BaseModel]) -> st
     # YAML reads {port:22} as the key "port:22" without a value.
     if value is None and ":" in key:
         return "in YAML, a space must follow the colon after a key"
+    if len(path) == 1 and (advice := _advice_for_unindented_entry(key, value, model)):
+        return advice
     if meant := _suggest_key(path, model):
         return f"did you mean {meant}?"
     if place := _suggest_path(path, model):
@@ -187,6 +192,20 @@ def _unknown_key_advice(path: Path, value: object, model: type[BaseModel]) -> st
     if map_name := _map_that_accepts(key, owner):
         return f"{valid_keys}; for a name of your own, write {map_name}: {{{key}: …}}"
     return valid_keys
+
+
+def _advice_for_unindented_entry(key: str, value: object, model: type[BaseModel]) -> str | None:
+    """Returns the advice for a phone or a stack that stands among the top-level keys."""
+    # The name phone-5 resembles the key phones, too.
+    if misspelt(key, _known(model)) not in ("", "phones", "stacks"):
+        return None
+    match value:
+        case {"compose": str()} | {"file": str()} | {"files": list()}:
+            return "if it is a stack, indent it under cloudlet:stacks"
+        case {"address": str()}:
+            return "if it is a phone, indent it under cloudlet:phones"
+        case _:
+            return None
 
 
 def _advice_for_common_mistake(path: Path) -> str | None:

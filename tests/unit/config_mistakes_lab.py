@@ -257,6 +257,19 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
         {"stacks/web": "web.yml"},
         "stacks.web: must be a map, not text; write {file: web.yml}",
     ),
+    "a stack's key beside the stack": (
+        {"stacks/compose": "apps/notes"},
+        "stacks.compose: must be a map, not text; if it belongs to the name above it, indent it "
+        "further",
+    ),
+    "a stack beside the stacks": (
+        {"notes": {"compose": "apps/notes"}},
+        "notes: unknown key; if it is a stack, indent it under cloudlet:stacks",
+    ),
+    "a phone beside the phones": (
+        {"phone-5": {"address": "192.168.8.15"}},
+        "phone-5: unknown key; if it is a phone, indent it under cloudlet:phones",
+    ),
     "text for a wifi, with a space": (
         {"wifi": "my wifi"},
         "wifi: must be a map, not text; write {ssid: 'my wifi'}",
