@@ -175,7 +175,7 @@ def _fault(
             f"with: {error}; {_remedy(service, recorded)}"
         )
     deployed_replicas = recorded.replicas.get(service.name, 0)
-    if service.wanted < deployed_replicas and not service.job:
+    if service.wanted < deployed_replicas and not service.job and not service.is_kept_ended:
         return "service-scaled-down", (
             f"was scaled down from {deployed_replicas} to {service.wanted} tasks; "
             f"`{hint('refresh up')}` scales it back"

@@ -208,7 +208,7 @@ def _state(service: SwarmService, running: SwarmSnapshot) -> str:
     if service.resting and service.resting >= service.wanted:
         return "scheduled"
     if not service.wanted:
-        return "stopped"
+        return "done" if service.is_kept_ended else "stopped"
     if service.ended >= service.wanted:
         return "done"
     if service.running >= service.wanted or (service.job and service.running > service.ended):

@@ -23,7 +23,7 @@ from components.remote.swarm_objects import (
     ServiceSpec,
     TaskObject,
 )
-from components.services import out_of_memory, unhealthy_exits, unnamed_data
+from components.services import one_time, out_of_memory, unhealthy_exits, unnamed_data
 from components.services.convergence import (
     ENDS,
     Progress,
@@ -120,6 +120,8 @@ class SwarmService:
     """The ids of its tasks that exited with 0, although it is meant to keep running."""
     is_stopped: bool = False
     """Whether its stack has ``stopped: true``."""
+    is_kept_ended: bool = False
+    """Whether `up` has scaled it to 0 because it has completed."""
     filled_version: str = ""
     """For a release's filler: its version, which other services mount as one of ``subpaths``."""
     subpaths: Sequence[str] = ()
@@ -302,6 +304,7 @@ def _service(
         resting=progress.resting,
         early_exits=frozenset(task for task, error in progress.failed.items() if error == ENDS),
         is_stopped=OWNER_STOPPED_LABEL in labels,
+        is_kept_ended=one_time.is_kept_ended(service),
         filled_version=labels.get(RELEASE_LABEL, ""),
         subpaths=[path for it in mounts if (path := it.get("VolumeOptions", {}).get("Subpath"))],
         changed=seconds_of(service["UpdatedAt"]),

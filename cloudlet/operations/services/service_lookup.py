@@ -84,4 +84,5 @@ def _advice(name: str, stacks: Mapping[str, str]) -> str:
     spellings |= {known: known for known in (*stacks, *stacks.values()) if known}
     if near := nearest(name, spellings):
         return f"did you mean {spellings[near]}?"
-    return f"it has {', '.join(sorted(stacks)) or 'none'}"
+    known = ", ".join(sorted(stacks)) or "none"
+    return f"it has {known}. A new service needs `{hint('up')}` first"

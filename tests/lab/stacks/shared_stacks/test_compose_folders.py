@@ -160,6 +160,8 @@ class TestComposeFolders:
     def test_a_service_without_restart_that_ends_at_once_runs_once(self, lab, notes, first_up):
         assert f"{notes.name}-once_task: has completed" in first_up.output
         assert compose_runs.seen(lab)["once"] == ["run"]
+        assert "once_task" not in lab.operations("status").ok().output
+        assert " done " in lab.operations("ps", f"{notes.name}-once_task").ok().output
 
     def test_a_restore_restarts_the_server_and_not_the_migration(self, lab, notes):
         file, stack = str(lab.folder / f"{notes.name}.age"), f"{notes.name}-migrated"

@@ -13,6 +13,7 @@ import pytest
 from cloudlet.operations.monitoring import page_problems, task_reports
 from cloudlet.operations.monitoring.service_problems import TaskFailure, of_services, of_stacks
 from cloudlet.operations.recorded import RecordedState
+from cloudlet.operations.services import ps
 from cloudlet.operations.services.running import SwarmSnapshot
 from tests.unit.operations_samples import lab as lab_of
 from tests.unit.swarm_answers import NOW, service, swarm, task, time
@@ -50,6 +51,13 @@ def test_a_stack_that_no_up_has_reached_is_named() -> None:
 def test_a_service_that_somebody_scaled_down_is_named() -> None:
     (line,) = named(swarm([service("shop_web", 0)], []), replicas={"shop_web": 2})
     assert line.startswith("service-scaled-down: shop_web was scaled down from 2 to 0 tasks")
+
+
+def test_a_service_that_up_scaled_down_because_it_completed_is_done_and_no_problem() -> None:
+    once = service("shop_once", 0)
+    once["Spec"]["Labels"]["cloudlet.ended"] = "yes"
+    assert named(swarm([once], []), replicas={"shop_once": 1}) == []
+    assert ps.records(swarm([once], []), RecordedState())[0]["state"] == "done"
 
 
 VOLUME = {"Type": "volume", "Source": "shop_data", "Target": "/data"}

@@ -65,6 +65,14 @@ def sent(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[Any]:
     return commands
 
 
+def test_restart_says_why_it_does_not_run_a_completed_service_again(monkeypatch, capsys) -> None:
+    once = service("shop_once", 0)
+    once["Spec"]["Labels"]["cloudlet.ended"] = "yes"
+    monkeypatch.setattr(running, "read_from", lambda *_: swarm([once], []))
+    assert cli.main(["restart", "shop_once"]) == 1
+    assert "has completed, and does not run again until you change it" in capsys.readouterr().err
+
+
 def test_ps_lists_every_service_with_its_phones_and_the_missing_ones(capsys) -> None:
     assert cli.main(["ps"]) == 0
     assert capsys.readouterr().out.splitlines() == [
@@ -110,6 +118,11 @@ def test_exec_finds_the_phone_and_passes_the_command_on(sent, typed, phone, line
         ("logs shop_wbe", "the swarm has no service 'shop_wbe'; did you mean shop_web?"),
         ("ps wki", "the swarm has no service 'wki'; did you mean wiki?"),
         ("restart x", "the swarm has no service 'x'; it has shop_cache, shop_db, shop_web, wiki_"),
+        (
+            "logs notes_web",
+            "the swarm has no service 'notes_web'; it has shop_cache, shop_db, shop_web, wiki_web. "
+            "A new service needs `make up` first",
+        ),
         ("restart web", "several stacks have a service web; write shop_web or wiki_web"),
         ("exec cache", "cache is missing in the swarm; `make refresh up` recreates it"),
         ("exec shop", "shop is a stack; write one of its services: shop_db, shop_web"),
