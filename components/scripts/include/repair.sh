@@ -214,6 +214,10 @@ find_misses() {
 		extra_seconds=$(slowness)
 		each_overlay overlay_misses
 	)
+	# If Docker has begun to hang during the probe, each further request would delay its restart by a minute.
+	if docker_hangs; then
+		return 1
+	fi
 	misses=$(
 		echo "$network_misses" | sed -n 's/^[^ ]* //p'
 		if is_cut_off "$addresses"; then

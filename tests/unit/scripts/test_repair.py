@@ -54,6 +54,8 @@ arping*) [ ! -e $STATE/locked ] || echo 'Unicast reply from 198.51.100.1' ;;
 esac
 """
 _WGET = """
+[ ! -e $STATE/hung ] || { echo "$*" >>$STATE/unanswered; exit 4; }
+case $* in *overlay_peer_table*) [ ! -e $STATE/hangs_in_probe ] || touch $STATE/hung ;; esac
 case $* in
 *clusterpeers) echo '0) a -> 10.0.0.11'; [ -e $STATE/alone ] || echo '1) b -> 10.0.0.12' ;;
 *overlay_peer_table*) printf 'k:`e1` -> v:`\\n\\01410.20.1.3/24\\022\\02102:42\\t10.0.0.12`\\n' ;;
@@ -391,6 +393,13 @@ def test_a_flapping_phone_delays_a_repair_only_for_a_while(phone: FakePhone) -> 
 def test_a_docker_that_hangs_does_not_wait_for_other_phones(phone: FakePhone) -> None:
     joins = "echo $((clock - 1000)) >>$STATE/joined"
     assert list(restarts(phone, "hung", seconds=60, faults=joins)) == [60]
+
+
+def test_a_docker_that_begins_to_hang_during_a_probe_gets_no_further_request(phone) -> None:
+    """Each one would delay the restart by a minute."""
+    found = restarts(phone, "hangs_in_probe", "no_name", seconds=80, unanswered="")
+    assert (phone.state / "unanswered").read_text() == ""
+    assert found == {80: "it could not reach its Docker"}
 
 
 def test_docker_stays_while_any_phone_of_a_large_lab_is_off_the_wifi(phone: FakePhone) -> None:
