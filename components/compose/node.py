@@ -248,7 +248,10 @@ class YamlNode:
         found: dict[str, YamlNode] = {}
         for item in self.written_items():
             if item.is_mapping:
-                item.problem("must be KEY=value; write = instead of the colon and its space")
+                advice = "write = instead of the colon and its space"
+                if any("=" in key for key in item.entries()):
+                    advice = "write the whole item in quotes"
+                item.problem(f"must be KEY=value; {advice}")
                 continue
             key, equals, value = item.text().partition("=")
             if not key:

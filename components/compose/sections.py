@@ -68,9 +68,12 @@ def refuse_unindented_keys(sections: Part) -> None:
     above = ""
     has_found = False
     for key, node in _children(sections.get("services")).items():
-        if key not in _KEYS_OF_SERVICES:
-            above = key
-        elif above and (node.is_text or node.is_list):
+        is_key = key in _KEYS_OF_SERVICES
+        if node.is_mapping or node.value is None:
+            # A service may be called dns or init, too.
+            if not is_key or {"image", "build", "extends"} & _children(node).keys():
+                above = key
+        elif is_key and above:
             node.problem(f"is a key of a service; indent it under {above}")
             has_found = True
     if has_found:

@@ -170,6 +170,26 @@
     - "services.image: is a key of a service; indent it under web"
     - "services.ports: is a key of a service; indent it under web"
 
+- about: a key that is not indented under a service whose name is a key, too
+  file: |
+    services:
+      web: {image: shop}
+      dns: {image: resolver}
+      x-cloudlet-schedule: "30 3 * * *"
+      tty: true
+  problems:
+    - "services.tty: is a key of a service; indent it under dns"
+
+- about: a value with a colon in a list of variables
+  file: |
+    services:
+      web:
+        image: shop
+        environment:
+          - MESSAGE=Error: none
+  problems:
+    - "services.web.environment[0]: must be KEY=value; write the whole item in quotes"
+
 - about: text instead of a flag
   file: |
     services:
