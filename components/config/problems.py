@@ -8,7 +8,7 @@ from typing import Annotated, Any, cast, get_args, get_origin
 from pydantic import BaseModel, TypeAdapter, ValidationError
 from pydantic.fields import FieldInfo
 
-from components.compose.spelling import TYPING_MISTAKE, misspelt, nearest
+from components.compose.spelling import TYPING_MISTAKE, nearest
 from components.project.errors import CloudletError
 from components.project.hints import set_secret
 
@@ -153,10 +153,10 @@ def _meaning(field: FieldInfo | None) -> str:
 
 
 def _no_map(key: str, value: object, wanted: type[BaseModel]) -> str:
-    if key in _known(wanted):
-        advice = "if it belongs to the name above it, indent it further"
-        return f"must be a map, not {kind(value)}; {advice}"
     if example := _example(value, wanted):
+        if key in _known(wanted):
+            indent = "if it belongs to the name above it, indent it further"
+            return f"must be a map, not {kind(value)}; {indent}; otherwise write {example}"
         return f"must be a map, not {kind(value)}; write {example}"
     if isinstance(value, bool):
         remedy = "write {} for the defaults" if value else "remove this key"
@@ -178,7 +178,7 @@ def _unknown_key_advice(path: Path, value: object, model: type[BaseModel]) -> st
     # YAML reads {port:22} as the key "port:22" without a value.
     if value is None and ":" in key:
         return "in YAML, a space must follow the colon after a key"
-    if len(path) == 1 and (advice := _advice_for_unindented_entry(key, value, model)):
+    if len(path) == 1 and (advice := _advice_for_unindented_entry(value)):
         return advice
     if meant := _suggest_key(path, model):
         return f"did you mean {meant}?"
@@ -194,11 +194,8 @@ def _unknown_key_advice(path: Path, value: object, model: type[BaseModel]) -> st
     return valid_keys
 
 
-def _advice_for_unindented_entry(key: str, value: object, model: type[BaseModel]) -> str | None:
+def _advice_for_unindented_entry(value: object) -> str | None:
     """Returns the advice for a phone or a stack that stands among the top-level keys."""
-    # The name phone-5 resembles the key phones, too.
-    if misspelt(key, _known(model)) not in ("", "phones", "stacks"):
-        return None
     match value:
         case {"compose": str()} | {"file": str()} | {"files": list()}:
             return "if it is a stack, indent it under cloudlet:stacks"

@@ -260,11 +260,15 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
     "a stack's key beside the stack": (
         {"stacks/compose": "apps/notes"},
         "stacks.compose: must be a map, not text; if it belongs to the name above it, indent it "
-        "further",
+        "further; otherwise write {file: apps/notes}",
     ),
     "a stack beside the stacks": (
         {"notes": {"compose": "apps/notes"}},
         "notes: unknown key; if it is a stack, indent it under cloudlet:stacks",
+    ),
+    "a stack beside the stacks, with a name like a setting's": (
+        {"games": {"compose": "apps/games"}},
+        "games: unknown key; if it is a stack, indent it under cloudlet:stacks",
     ),
     "a phone beside the phones": (
         {"phone-5": {"address": "192.168.8.15"}},
