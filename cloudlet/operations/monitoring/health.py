@@ -111,9 +111,15 @@ def _collect(lab: RecordedLab) -> HealthReport:
 
 def _swarm(lab: DeployedLab) -> tuple[SwarmSnapshot | None, Mapping[str, TaskReport | PhoneError]]:
     found, reports = _ask_swarm(lab)
-    if found and any(task_reports.unresolved_services(found, _answered(reports))):
+    answered = _answered(reports)
+    # A silent phone would cost its timeout a second time.
+    if found is None or len(answered) < len(reports):
+        return found, reports
+    if any(task_reports.unresolved_services(found, answered)):
         # A task may have ended between the manager's answer and the lookup of its name.
-        return _ask_swarm(lab)
+        later, later_reports = _ask_swarm(lab)
+        if later is not None:
+            return later, later_reports
     return found, reports
 
 

@@ -41,10 +41,17 @@ def test_a_busy_manager_has_as_long_for_the_services_as_a_busy_phone_for_its_sur
     assert collect([], busy).running is running.NOTHING
 
 
-@pytest.mark.parametrize(("then", "lost"), [("failed", []), ("running", ["shop_db"])])
+@pytest.mark.parametrize(
+    ("then", "lost"), [("failed", []), ("running", ["shop_db"]), ("no answer", ["shop_db"])]
+)
 def test_a_task_that_ends_during_the_check_has_not_lost_its_name(collect, monkeypatch, then, lost):
     web, db = service("shop_web"), service("shop_db")
-    answers = iter(swarm([web, db], [task(web), task(db, 2, it)]) for it in ("running", then))
+    states = iter(["running", then])
+
+    def read_from(*_):
+        if (state := next(states)) == "no answer":
+            raise PhoneError("timed out")
+        return swarm([web, db], [task(web), task(db, 2, state)])
 
     def probe(_hosts, found):
         names = [query.split(",")[2] for query in task_reports.dns_queries(found, "id-phone-1")]
@@ -52,7 +59,7 @@ def test_a_task_that_ends_during_the_check_has_not_lost_its_name(collect, monkey
         return {"phone-1": task_reports.parse("phone-1", f"now {NOW:.0f}\n{unresolved}")}
 
     monkeypatch.setattr(task_reports, "collect", probe)
-    seen = collect([], lambda *_: next(answers))
+    seen = collect([], read_from)
     problems = task_reports.unresolved_services(seen.running, seen.answered)
     assert [problem.subject for problem in problems] == lost
 
