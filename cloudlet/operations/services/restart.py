@@ -22,8 +22,8 @@ def restart(lab: RecordedLab, name: str, echo: Callable[[str], None]) -> None:
     manager, found = running.ask_manager(lab.managers, phones=lab.hosts)
     chosen = service_lookup.services(name, found, lab.recorded)
     service_lookup.refuse_stopped(chosen[0])
-    if len(chosen) == 1 and chosen[0].is_kept_ended:
-        raise OperationError(f"{name} has completed, and does not run again until you change it")
+    if len(chosen) == 1:
+        service_lookup.refuse_completed(chosen[0])
     if any(service.stack == name != service.name for service in chosen):
         # A job, such as a migration, runs again only if the user names it.
         chosen = [it for it in chosen if not (it.job or it.ended or it.scheduled or it.resting)]

@@ -27,6 +27,7 @@ def run(lab: RecordedLab, name: str, echo: Callable[[str], None]) -> None:
     manager, found = running.ask_manager(lab.managers)
     service = service_lookup.service(name, found, lab.recorded)
     service_lookup.refuse_stopped(service)
+    service_lookup.refuse_completed(service)
     if service.scheduled is None:
         raise OperationError(
             f"{service.name} has no x-cloudlet-schedule; `{hint('restart', service=service.name)}` "

@@ -64,6 +64,7 @@ def task(
     ]
     if not alive:
         refuse_stopped(chosen)
+        refuse_completed(chosen)
         raise OperationError(f"{chosen.name} has no running task; `{hint('status')}` says why")
     there = [it for it in alive if phone in ("", running.phone_of(it))]
     if not there:
@@ -77,6 +78,14 @@ def refuse_stopped(chosen: SwarmService) -> None:
     if chosen.is_stopped:
         start = hint("start", app=chosen.stack)
         raise OperationError(f"{chosen.stack} is stopped; `{start}` starts it")
+
+
+def refuse_completed(chosen: SwarmService) -> None:
+    """Raises OperationError if `up` has scaled the service to 0 because it has completed."""
+    if chosen.is_kept_ended:
+        raise OperationError(
+            f"{chosen.name} has completed, and does not run again until you change it"
+        )
 
 
 def _advice(name: str, stacks: Mapping[str, str]) -> str:

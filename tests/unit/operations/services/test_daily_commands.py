@@ -65,11 +65,12 @@ def sent(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[Any]:
     return commands
 
 
-def test_restart_says_why_it_does_not_run_a_completed_service_again(monkeypatch, capsys) -> None:
+@pytest.mark.parametrize("command", ["restart", "run", "exec"])
+def test_a_command_says_why_a_completed_service_does_not_run(command, monkeypatch, capsys) -> None:
     once = service("shop_once", 0)
     once["Spec"]["Labels"]["cloudlet.ended"] = "yes"
     monkeypatch.setattr(running, "read_from", lambda *_: swarm([once], []))
-    assert cli.main(["restart", "shop_once"]) == 1
+    assert cli.main([command, "shop_once"]) == 1
     assert "has completed, and does not run again until you change it" in capsys.readouterr().err
 
 
