@@ -16,7 +16,8 @@ docker_log() {
 ask() {
 	set -- "http://127.0.0.1:$port/$1"
 	if have wget; then
-		wget -q -T "$REQUEST_SECONDS" -O - "$1"
+		# GNU wget would repeat its own timeout 20 times.
+		timeout "$REQUEST_SECONDS" wget -q -O - "$1"
 	elif have busybox; then
 		timeout "$REQUEST_SECONDS" busybox wget -q -O - "$1"
 	else

@@ -404,3 +404,9 @@ def test_a_docker_that_begins_to_hang_during_a_probe_gets_no_further_request(pho
 
 def test_docker_stays_while_any_phone_of_a_large_lab_is_off_the_wifi(phone: FakePhone) -> None:
     assert not restarts(phone, "no_route", "many_phones", "last_is_split", seconds=100)
+
+
+def test_a_request_ends_in_time_although_gnu_wget_would_try_again(phone: FakePhone) -> None:
+    phone.program("wget", "exec tail -f /dev/null\n")
+    driver = "port=7945 REQUEST_SECONDS=1; ask ready || echo unanswered"
+    assert phone.sh(phone.text(calling(WATCHDOG, driver))).stdout == "unanswered\n"
