@@ -214,8 +214,9 @@ find_misses() {
 		extra_seconds=$(slowness)
 		each_overlay overlay_misses
 	)
-	# If Docker has begun to hang during the probe, each further request would delay its restart by a minute.
-	if docker_hangs; then
+	# If Docker has begun to hang during the probe, each further request would delay its restart by a minute. If its
+	# owner has stopped it, the question would start it again under systemd.
+	if ! docker_is_started || docker_hangs; then
 		return 1
 	fi
 	misses=$(

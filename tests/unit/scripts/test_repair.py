@@ -56,6 +56,7 @@ esac
 _WGET = """
 [ ! -e $STATE/hung ] || { echo "$*" >>$STATE/unanswered; exit 4; }
 case $* in *overlay_peer_table*) [ ! -e $STATE/hangs_in_probe ] || touch $STATE/hung ;; esac
+case $* in *overlay_peer_table*) [ ! -e $STATE/stopped_in_probe ] || rm $STATE/docker.on ;; esac
 case $* in
 *clusterpeers) echo '0) a -> 10.0.0.11'; [ -e $STATE/alone ] || echo '1) b -> 10.0.0.12' ;;
 *overlay_peer_table*) printf 'k:`e1` -> v:`\\n\\01410.20.1.3/24\\022\\02102:42\\t10.0.0.12`\\n' ;;
@@ -400,6 +401,13 @@ def test_a_docker_that_begins_to_hang_during_a_probe_gets_no_further_request(pho
     found = restarts(phone, "hangs_in_probe", "no_name", seconds=80, unanswered="")
     assert (phone.state / "unanswered").read_text() == ""
     assert found == {80: "it could not reach its Docker"}
+
+
+def test_a_docker_that_its_owner_stops_during_a_probe_is_not_woken_by_its_socket(phone) -> None:
+    assert not restarts(phone, "stopped_in_probe", seconds=40)
+    calls = [" ".join(call) for call in phone.calls()]
+    stopped_at = next(at for at, call in enumerate(calls) if "overlay_peer_table" in call)
+    assert [call for call in calls[stopped_at:] if call.startswith("docker")] == []
 
 
 def test_docker_stays_while_any_phone_of_a_large_lab_is_off_the_wifi(phone: FakePhone) -> None:
