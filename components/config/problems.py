@@ -153,10 +153,10 @@ def _meaning(field: FieldInfo | None) -> str:
 
 
 def _no_map(key: str, value: object, wanted: type[BaseModel]) -> str:
+    if key in _known(wanted) and (example := _example(None, wanted)):
+        indent = "if it belongs to the name above it, indent it further"
+        return f"must be a map, not {kind(value)}; {indent}; otherwise write {example}"
     if example := _example(value, wanted):
-        if key in _known(wanted):
-            indent = "if it belongs to the name above it, indent it further"
-            return f"must be a map, not {kind(value)}; {indent}; otherwise write {example}"
         return f"must be a map, not {kind(value)}; write {example}"
     if isinstance(value, bool):
         remedy = "write {} for the defaults" if value else "remove this key"

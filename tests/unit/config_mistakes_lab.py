@@ -260,7 +260,7 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
     "a stack's key beside the stack": (
         {"stacks/compose": "apps/notes"},
         "stacks.compose: must be a map, not text; if it belongs to the name above it, indent it "
-        "further; otherwise write {file: apps/notes}",
+        "further; otherwise write {file: …}",
     ),
     "a stack beside the stacks": (
         {"notes": {"compose": "apps/notes"}},
