@@ -51,6 +51,8 @@ IN_PROGRESS = ("updating", "paused")
 # The states of an update that Swarm has paused, or has stopped rolling back.
 STOPPED_UPDATE_STATES = ("paused", "rollback_completed", "rollback_paused")
 _ROLLED_BACK = ("rollback_completed", "rollback_paused", "rollback_started")
+# Marks a service that `up` scaled to 0 because it has completed. The next deployed spec removes it.
+ENDED_LABEL = "cloudlet.ended"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -190,6 +192,13 @@ def without_recovered_failures(progress: Progress) -> Progress:
     """Keeps only the failures that explain why a replica is down now."""
     tasks = sorted(unrecovered(progress.tasks.values(), progress.failed), key=created_at)
     return replace(progress, failed={task["ID"]: progress.failed[task["ID"]] for task in tasks})
+
+
+def is_kept_ended(service: ServiceObject) -> bool:
+    """Returns whether the service is still scaled to 0 because it has completed."""
+    spec = service["Spec"]
+    is_scaled_to_zero = spec["Mode"].get("Replicated") == {"Replicas": 0}
+    return ENDED_LABEL in spec.get("Labels", ()) and is_scaled_to_zero
 
 
 def update_state(service: ServiceObject) -> str:

@@ -10,10 +10,8 @@ from components.remote.swarm_api import update_spec
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 
 from . import missed_stops
+from .convergence import ENDED_LABEL, is_kept_ended
 from .task_records import is_completed, is_given_up, last_of_replicas
-
-# Marks a service that :func:`keep_ended` scaled to 0. The next deployed spec removes it.
-_ENDED_LABEL = "cloudlet.ended"
 
 
 def has_ended_well(manager: Engine, task: str, node: str) -> bool:
@@ -39,18 +37,10 @@ def keep_ended(manager: Engine, name: str) -> None:
 
     def change(spec: ServiceSpec) -> None:
         spec["Mode"] = {"Replicated": {"Replicas": 0}}
-        spec["Labels"][_ENDED_LABEL] = "yes"
+        spec["Labels"][ENDED_LABEL] = "yes"
 
     update_spec(manager, f"/services/{name}", change)
     missed_stops.repeat(manager, name)
-
-
-def is_kept_ended(service: ServiceObject) -> bool:
-    """Returns whether the service is still scaled to 0 by :func:`keep_ended`."""
-    spec = service["Spec"]
-    return _ENDED_LABEL in spec.get("Labels", ()) and spec["Mode"].get("Replicated") == {
-        "Replicas": 0
-    }
 
 
 def is_one_time(manager: Engine, service: ServiceObject) -> bool:

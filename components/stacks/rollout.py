@@ -26,9 +26,9 @@ from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service, manager_of
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
-from components.services import filled_folders, one_time, stopping
+from components.services import filled_folders, stopping
 from components.services.adoption import keep_equivalent_parts, keep_unchanged_parts
-from components.services.convergence import without_recovered_failures
+from components.services.convergence import is_kept_ended, without_recovered_failures
 from components.services.drift import (
     changed_keys,
     changed_since_first_release,
@@ -181,7 +181,7 @@ class RolloutProvider(Provider):
                 return ReadResult(None, {})
             echo_once(str(error))
             return ReadResult(id_, dict(props))
-        if one_time.is_kept_ended(service):
+        if is_kept_ended(service):
             return ReadResult(id_, dict(props))
         findings = (DRIFT, DRIFTED_KEYS, "undone")
         known = {key: value for key, value in props.items() if key not in findings}
@@ -313,7 +313,7 @@ def _applies_spec(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObj
     if any(olds.get(key) != news.get(key) for key in ("spec_digest", "replicas", "login", DRIFT)):
         return True
     # `cloudlet update` stops services behind Pulumi's back. A completed one must not run again.
-    return "updating" in news and not one_time.is_kept_ended(running)
+    return "updating" in news and not is_kept_ended(running)
 
 
 def _send(

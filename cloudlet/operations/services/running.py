@@ -23,11 +23,12 @@ from components.remote.swarm_objects import (
     ServiceSpec,
     TaskObject,
 )
-from components.services import one_time, out_of_memory, unhealthy_exits, unnamed_data
+from components.services import out_of_memory, unhealthy_exits, unnamed_data
 from components.services.convergence import (
     ENDS,
     Progress,
     assess,
+    is_kept_ended,
     update_state,
     without_stopped_update,
 )
@@ -304,7 +305,7 @@ def _service(
         resting=progress.resting,
         early_exits=frozenset(task for task, error in progress.failed.items() if error == ENDS),
         is_stopped=OWNER_STOPPED_LABEL in labels,
-        is_kept_ended=one_time.is_kept_ended(service),
+        is_kept_ended=is_kept_ended(service),
         filled_version=labels.get(RELEASE_LABEL, ""),
         subpaths=[path for it in mounts if (path := it.get("VolumeOptions", {}).get("Subpath"))],
         changed=seconds_of(service["UpdatedAt"]),

@@ -15,8 +15,8 @@ from components.images.image_lock import Lock, Locked, find
 from components.images.update_record import Versions
 from components.remote.engine_api import Engine, EngineError, engine
 from components.remote.swarm_api import inspect_service, name_of, nodes_by_id, update_spec
-from components.services import holds, job_runs, one_time, stopping, task_history, updating
-from components.services.convergence import assess
+from components.services import holds, job_runs, stopping, task_history, updating
+from components.services.convergence import assess, is_kept_ended
 from components.services.health_checks import checked_tasks
 from components.services.holds import Hold
 from components.services.task_records import last_of_each, tasks_by_service
@@ -53,7 +53,7 @@ def read(manager: Engine) -> dict[str, RunningService]:
         phones = {nodes.get(task.get("NodeID", "")) for task in last_of_each(tasks)}
         for mount in container.get("Mounts") or ():
             phones.update(homes.get(mount.get("Source", ""), ()))
-        has_ended = one_time.is_kept_ended(service) or 0 < progress.ended == progress.desired
+        has_ended = is_kept_ended(service) or 0 < progress.ended == progress.desired
         found[spec["Name"]] = RunningService(
             stack=labels[NAMESPACE_LABEL],
             image=container["Image"],
