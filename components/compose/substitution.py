@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from . import origin
 from .interpolate import Missing, TemplateError
 from .report import VARIABLE_PLACES, Report, as_secret, join
+from .spelling import ONE_LETTER, misspelt
 from .yaml_text import Value
 
 
@@ -39,7 +40,8 @@ def fill(value: Value, variables: Mapping[str, str], path: str, report: Report) 
     places: dict[Missing, list[str]] = {}
     filled = _fill(value, variables, path, report, places)
     for missing, paths in places.items():
-        report.problem(paths[0], _undefined(missing, len(paths) - 1))
+        near = "" if missing.empty else _intended(missing.name, variables)
+        report.problem(paths[0], _undefined(missing, len(paths) - 1, near))
     return filled
 
 
@@ -75,6 +77,8 @@ def _fill(
         used = result.used
         for variable in unset:
             report.without_value(variable.name, bare=variable.bare)
+            if near := _intended(variable.name, variables):
+                report.warn(path, f"variable {variable.name} is not defined; did you mean {near}?")
     text.keys = origin.keys(used, report.origins)
     text.shown = str(text) if used and origin.may_show(used, report.origins) else value
     text.broken, text.used = broken, used
@@ -97,12 +101,18 @@ def not_set(name: str) -> str:
     return _undefined(Missing(name=name), 0)
 
 
-def _undefined(missing: Missing, further: int) -> str:
+def _intended(name: str, variables: Mapping[str, str]) -> str:
+    # Related variables share most of their letters, as MAIL_SMTP_HOST and MAIL_SMTP_PORT do.
+    return misspelt(name, variables, alike=ONE_LETTER)
+
+
+def _undefined(missing: Missing, further: int, near: str = "") -> str:
     name = missing.name
     what = "is empty" if missing.empty else "is not defined"
     reason = f" ({missing.message})" if missing.message else ""
     more = f" ({further} more place{'s use' if further > 1 else ' uses'} it)" if further else ""
+    typo = f"did you mean {near}? Otherwise " if near else ""
     return (
-        f"variable {name} {what}{reason}{more}; write it {VARIABLE_PLACES}, give a default here, "
-        f"as in ${{{name}:-…}}, or {as_secret(name)}"
+        f"variable {name} {what}{reason}{more}; {typo}write it {VARIABLE_PLACES}, give a default "
+        f"here, as in ${{{name}:-…}}, or {as_secret(name)}"
     )

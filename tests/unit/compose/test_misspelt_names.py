@@ -142,3 +142,34 @@ def test_a_variable_with_a_colon_in_a_list_is_a_warning_that_keeps_its_value() -
 def test_a_page_of_a_service_without_ports_is_a_warning() -> None:
     (line,) = stack("deploy: {labels: {cloudlet.page.80: Shop}}").warnings
     assert line.endswith("the service publishes no port 80; write this port under ports")
+
+
+def with_variables(value: str, *names: str) -> StackSpec:
+    return load(
+        f"services: {{web: {{image: shop, environment: {{A: '{value}'}}}}}}",
+        source="shop.yml",
+        stack="shop",
+        variables=dict.fromkeys(names, "hidden"),
+        read=lambda _: b"",
+    )
+
+
+@pytest.mark.parametrize("value", ["${DB_PASWORD}", "$DB_PASWORD", "${db_password}"])
+def test_a_misspelt_variable_gets_the_name_of_the_defined_one(value: str) -> None:
+    assert with_variables(value, "DB_USER", "DB_PASSWORD").warnings[-1] == (
+        f"shop.yml: services.web.environment.A: variable {value.strip('${}')} is not defined; "
+        "did you mean DB_PASSWORD?"
+    )
+
+
+def test_a_misspelt_required_variable_gets_the_name_of_the_defined_one() -> None:
+    with pytest.raises(ComposeError, match="not defined; did you mean DB_PASSWORD\\? Otherwise"):
+        with_variables("${DB_PASWORD:?}", "DB_PASSWORD")
+
+
+@pytest.mark.parametrize(
+    ("used", "defined"), [("MAIL_SMTP_PORT", "MAIL_SMTP_HOST"), ("DB_PASSWORD_2", "DB_PASSWORD_1")]
+)
+def test_a_related_variable_is_not_taken_for_a_typo(used: str, defined: str) -> None:
+    (warning,) = with_variables(f"${{{used}}}", defined).warnings
+    assert defined not in warning
