@@ -105,7 +105,10 @@ def offers(
             # A digest in the compose file is the user's decision.
             return stays if is_asked or "@" in written[name] else _newest(stays, lab)
         except OperationError as error:
-            return replace(stays, problem=str(error), is_asked=bool(asked[name]))
+            if asked[name]:
+                return replace(stays, problem=f"{name}: {error}", is_asked=True)
+            # Without the service's name, the same error of several services is listed once.
+            return replace(stays, problem=str(error))
 
     found = {it.service: it for it in map_all(offer, sorted(written), REGISTRY_LIMIT)}
     keys = [name.removeprefix(f"{spec.name}_") for name in held]

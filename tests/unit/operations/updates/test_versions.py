@@ -225,3 +225,10 @@ def test_the_proxy_follows_its_patch_releases_and_names_the_setting_for_more(reg
     found = versions.offers(lab(), proxy.own_stacks({})[proxy.STACK], {}, running)
     assert found[0].target == locked(registry, "caddy:2.11-alpine").reference() != runs
     assert "cloudlet:proxyImage" in update.listing({proxy.STACK: found})[-1]
+
+
+def test_a_tag_that_does_not_exist_is_reported_with_the_service_that_asks_for_it(registry):
+    put(registry, "web", "1.0.0")
+    (found,) = offers(registry, {"web": "1.0.9"}, {"web": "1.0.0"})
+    assert found.problem.startswith("wiki_web: ")
+    assert "web:1.0.9" in found.problem
