@@ -33,8 +33,8 @@ def explain(error: yaml.MarkedYAMLError, text: str) -> tuple[yaml.Mark | None, s
         if error.problem_mark and (found := _glued_above(error.problem_mark, text)):
             return found
         what = (
-            "YAML allows no key here; check the spaces before the key, and the colon in the line "
-            'before, or quote a value that contains ": "'
+            "YAML allows no key here; check the indentation of this line and of the line before, "
+            'and the colon there, or quote a value that contains ": "'
         )
     elif problem.startswith("expected <block end>"):
         what = "this line has a different indentation than the lines around it"

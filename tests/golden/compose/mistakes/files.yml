@@ -31,7 +31,7 @@
     services
       web: {image: a}
   problems:
-    - "line 2, column 6: not valid YAML: YAML allows no key here; check the spaces before the key, and the colon in the line before, or quote a value that contains \": \""
+    - "line 2, column 6: not valid YAML: YAML allows no key here; check the indentation of this line and of the line before, and the colon there, or quote a value that contains \": \""
 
 - about: a key without a space after its colon
   file: |
@@ -69,7 +69,7 @@
           - redis:7
             image: shop
   problems:
-    - "line 5, column 14: not valid YAML: YAML allows no key here; check the spaces before the key, and the colon in the line before, or quote a value that contains \": \""
+    - "line 5, column 14: not valid YAML: YAML allows no key here; check the indentation of this line and of the line before, and the colon there, or quote a value that contains \": \""
 
 - about: a line that is indented too far
   file: |
