@@ -207,10 +207,10 @@ def _state(service: SwarmService, running: SwarmSnapshot) -> str:
         return job.last.result if job.last and job.last.result != "succeeded" else "scheduled"
     if service.resting and service.resting >= service.wanted:
         return "scheduled"
-    if not service.wanted:
-        return "done" if service.is_kept_ended else "stopped"
-    if service.ended >= service.wanted:
+    if service.is_done:
         return "done"
+    if not service.wanted:
+        return "stopped"
     if service.running >= service.wanted or (service.job and service.running > service.ended):
         return "running"
     if service.waiting:

@@ -127,6 +127,11 @@ class SwarmService:
     """For a release's filler: its version, which other services mount as one of ``subpaths``."""
     subpaths: Sequence[str] = ()
 
+    @property
+    def is_done(self) -> bool:
+        """Whether all its tasks have completed, and Swarm will not start them again."""
+        return self.is_kept_ended or 0 < self.wanted <= self.ended
+
 
 @dataclass(frozen=True, kw_only=True)
 class SwarmSnapshot:

@@ -65,6 +65,8 @@ def task(
     if not alive:
         refuse_stopped(chosen)
         refuse_completed(chosen)
+        if chosen.is_done:
+            raise OperationError(f"{chosen.name} has completed, so it has no running task")
         raise OperationError(f"{chosen.name} has no running task; `{hint('status')}` says why")
     there = [it for it in alive if phone in ("", running.phone_of(it))]
     if not there:

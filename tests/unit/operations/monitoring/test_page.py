@@ -137,6 +137,15 @@ def test_a_service_with_missing_tasks_stands_out() -> None:
     assert "shop_web \N{MULTIPLICATION SIGN}2 (running, starting)" in text
 
 
+@pytest.mark.parametrize(
+    "counts",
+    [{"running": 1, "ended": 1, "wanted": 1}, {"running": 0, "wanted": 0, "is_kept_ended": True}],
+)
+def test_a_completed_service_is_shown_as_done(counts: dict[str, Any]) -> None:
+    text = page.html(lab(running=SwarmSnapshot(services=[replace(SERVICE, **counts)], tasks=[])))
+    assert '<tr class="good"><td>shop_web<td>done<td>' in text
+
+
 class Tags(HTMLParser):
     """Every tag of a page; a script would be one."""
 

@@ -74,6 +74,15 @@ def test_a_command_says_why_a_completed_service_does_not_run(command, monkeypatc
     assert "has completed, and does not run again until you change it" in capsys.readouterr().err
 
 
+def test_exec_says_that_a_service_without_restarts_has_completed(monkeypatch, capsys) -> None:
+    once = service("shop_once")
+    once["Spec"]["TaskTemplate"]["RestartPolicy"] = {"Condition": "none"}
+    ended = task(once, 1, "complete", desired="shutdown")
+    monkeypatch.setattr(running, "read_from", lambda *_: swarm([once], [ended]))
+    assert cli.main(["exec", "shop_once"]) == 1
+    assert "shop_once has completed, so it has no running task" in capsys.readouterr().err
+
+
 def test_ps_lists_every_service_with_its_phones_and_the_missing_ones(capsys) -> None:
     assert cli.main(["ps"]) == 0
     assert capsys.readouterr().out.splitlines() == [
