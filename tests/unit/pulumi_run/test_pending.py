@@ -72,7 +72,7 @@ def test_a_stack_whose_file_is_gone_is_reported_before_pulumi_misses_its_keys(
     [
         (
             "config:\n  cloudlet:phones\n    a: {}\n",
-            "line 3, column 6: .* the colon in the line before, or quote .*",
+            "line 3, column 6: .* of the line before, and the colon there, or quote .*",
         ),
         ("config:\n\tcloudlet:phones:\n", "line 2: a tab as indentation; write spaces"),
         (
