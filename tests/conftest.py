@@ -54,6 +54,8 @@ def pytest_cmdline_main(config: pytest.Config) -> None:
     if not all(map(find_spec, NEEDED_MODULES)):
         raise pytest.UsageError(f"the tests need more packages; run: {INSTALL}")
     clean_copy.restart_if_used(config)
+    # With Hypothesis's default profile, a property test fails if the computer is busy.
+    config.option.hypothesis_profile = config.option.hypothesis_profile or "ci"
 
 
 def pytest_configure(config: pytest.Config) -> None:
