@@ -132,6 +132,16 @@ await_wifi() {
 	fi
 }
 
+# docker.socket keeps a request until Docker has started. If Docker fails at each start, systemd never gives up, and
+# each `docker` command would wait forever.
+refuse_requests_after_failure() {
+	if put_file "$DOCKER_SOCKET_UNIT" 644 '# Made by cloudlet: a request fails if Docker does not start.
+[Socket]
+FlushPending=yes'; then
+		changed=yes
+	fi
+}
+
 # postmarketOS lets systemd-oomd kill programs in Docker's slice and in its parent. A phone with 2 GB
 # reaches that memory pressure when it starts a few containers.
 exempt_from_oomd() {
@@ -243,6 +253,7 @@ main() {
 	# Also on a phone with a network cable, which has no address while the router boots after a power cut.
 	await_wifi
 	if booted_with_systemd; then
+		refuse_requests_after_failure
 		exempt_from_oomd
 		find_containerd
 		if [ -n "$changed" ]; then

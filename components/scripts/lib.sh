@@ -12,6 +12,8 @@ WIFI_ONLINE=/etc/init.d/wifi-online
 DOCKER_SETTINGS=/etc/conf.d/docker
 DOCKER_UNIT=/etc/systemd/system/docker.service.d/10-cloudlet.conf
 # shellcheck disable=SC2034 # engine.sh writes it
+DOCKER_SOCKET_UNIT=/etc/systemd/system/docker.socket.d/10-cloudlet.conf
+# shellcheck disable=SC2034 # engine.sh writes it
 CONTAINERD_UNIT=/etc/systemd/system/containerd.service.d/10-cloudlet.conf
 # systemd-oomd obeys the setting of the parent slice, whatever the slice itself says.
 # shellcheck disable=SC2034 # engine.sh writes it

@@ -62,7 +62,8 @@ remove_settings() {
 			rm "$DOCKER_SETTINGS"
 		fi
 	fi
-	for file in "$DOCKER_UNIT" "$CONTAINERD_UNIT" "$OOMD_SLICE" "$OOMD_ROOT" "$AWAKE_SYSTEMD" "$AWAKE_ELOGIND"; do
+	for file in "$DOCKER_UNIT" "$DOCKER_SOCKET_UNIT" "$CONTAINERD_UNIT" "$OOMD_SLICE" "$OOMD_ROOT" \
+		"$AWAKE_SYSTEMD" "$AWAKE_ELOGIND"; do
 		if [ -e "$file" ]; then
 			rm -f "$file"
 			rmdir "${file%/*}" 2>/dev/null || true

@@ -118,7 +118,7 @@ engine_files() {
 		echo "$MODULES_FILE"
 	fi
 	if booted_with_systemd; then
-		printf '%s\n' "$DOCKER_UNIT" "$AWAKE_SYSTEMD"
+		printf '%s\n' "$DOCKER_UNIT" "$DOCKER_SOCKET_UNIT" "$AWAKE_SYSTEMD"
 		if systemctl cat systemd-oomd.service >/dev/null 2>&1; then
 			printf '%s\n' "$OOMD_SLICE" "$OOMD_ROOT"
 		fi

@@ -51,6 +51,19 @@ def test_docker_waits_for_the_wifi_at_boot_with_openrc(phone: FakePhone) -> None
     assert stat.S_IMODE(service.stat().st_mode) == 0o755
 
 
+def test_systemd_refuses_the_requests_that_wait_for_a_failed_docker(phone: FakePhone) -> None:
+    phone.with_systemd()
+    phone.succeeds(*ENGINE)
+    unit = "etc/systemd/system/docker.socket.d/10-cloudlet.conf"
+    assert "[Socket]\nFlushPending=yes\n" in phone.read(unit)
+    (phone.root / unit).unlink()
+    assert unit in phone.succeeds("survey.sh", "cloudlet")
+    phone.calls()
+    phone.succeeds(*ENGINE)
+    calls = [" ".join(call) for call in phone.calls()]
+    assert calls.index("systemctl daemon-reload") < calls.index("docker info")
+
+
 def test_docker_waits_for_the_wifi_at_boot_with_systemd(phone: FakePhone) -> None:
     phone.with_systemd()
     phone.with_wifi()

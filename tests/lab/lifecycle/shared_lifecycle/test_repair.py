@@ -12,6 +12,7 @@ pytestmark = pytest.mark.slow
 
 DAEMON_JSON = "/etc/docker/daemon.json"
 RESERVES = "/var/lib/cloudlet/keep-reserves"
+OWN_UNIT = "/etc/systemd/system/docker.service.d/own.conf"
 
 
 @pytest.mark.promise("no-change")
@@ -55,3 +56,22 @@ class TestRefreshUp:
         lab.on("phone-3", f"ls {RESERVES}")
         assert (tasks(lab, others), service_processes(lab, "phone-1")) == before
         admins.assert_empty_plan(lab)
+
+
+def test_a_docker_that_fails_at_each_start_under_systemd_is_reported_with_its_log(lab):
+    """systemd's socket accepts each request for such a Docker."""
+    wrong = ("[Service]", "ExecStart=", "ExecStart=$(command -v dockerd) --no-such-flag")
+    lab.on("phone-3", f"cat >{OWN_UNIT} <<END\n" + "\n".join(wrong) + "\nEND")
+    try:
+        lab.on("phone-3", "systemctl daemon-reload; ! systemctl restart docker")
+        assert lab.on("phone-3", "timeout 40 docker version >/dev/null 2>&1; echo $?") == "1\n"
+        failed = lab.operations("refresh", "up")
+    finally:
+        lab.on("phone-3", f"rm {OWN_UNIT}; systemctl daemon-reload")
+    assert failed.status
+    assert "phone-3: Docker did not start" in failed.output, failed.output
+    assert "--no-such-flag" in failed.output
+    assert "Traceback" not in failed.output
+    lab.operations("refresh", "up").ok()
+    assert len(tasks(lab, "shop_agent")) == 3
+    admins.assert_empty_plan(lab)
