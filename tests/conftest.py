@@ -54,8 +54,17 @@ def pytest_cmdline_main(config: pytest.Config) -> None:
     if not all(map(find_spec, NEEDED_MODULES)):
         raise pytest.UsageError(f"the tests need more packages; run: {INSTALL}")
     clean_copy.restart_if_used(config)
-    # With Hypothesis's default profile, a property test fails if the computer is busy.
-    config.option.hypothesis_profile = config.option.hypothesis_profile or "ci"
+    _remove_time_limits_of_hypothesis()
+
+
+def _remove_time_limits_of_hypothesis() -> None:
+    """They would fail a property test whenever the computer is busy."""
+    from hypothesis import HealthCheck, settings  # noqa: PLC0415  it may be missing before
+
+    settings.register_profile(
+        "patient", deadline=None, suppress_health_check=[HealthCheck.too_slow]
+    )
+    settings.load_profile("patient")
 
 
 def pytest_configure(config: pytest.Config) -> None:
