@@ -14,7 +14,7 @@ from components.project.yaml_mistakes import glued_key
 
 from .misplaced_keys import suggested_paths
 from .report import Report, join
-from .spelling import ONE_LETTER, misspelt, nearest
+from .spelling import misspelt, nearest
 from .substitution import Text, not_set
 from .yaml_blanks import ODD_BLANK, has_odd_blank
 from .yaml_text import Value, go_text
@@ -22,6 +22,8 @@ from .yaml_text import Value, go_text
 # A message does not list more keys than this.
 _MAX_LISTED_KEYS = 12
 _MAX_SHOWN_LENGTH = 80
+# Two words that differ by one letter are at least this alike.
+_ONE_LETTER = 0.88
 # This word looks like a typo of `ulimits`, but it is the key deploy.resources.limits.
 _NOT_A_TYPO = "limits"
 
@@ -278,7 +280,7 @@ class Fields(dict[str, YamlNode]):
 
 def unknown_key(entry: YamlNode, key: str, known: Collection[str]) -> str:
     """Returns the error message for a key that is not in ``known``, with a suggested fix."""
-    sure = nearest(key, known, alike=ONE_LETTER)
+    sure = nearest(key, known, alike=_ONE_LETTER)
     if sure and key != _NOT_A_TYPO:
         hint = f"write {sure}"
     elif entry.path == key and entry.is_mapping and {"image", "build"} & entry.entries().keys():

@@ -7,8 +7,6 @@ from difflib import get_close_matches
 # The similarity after swapping two letters. Different names, such as cloudlet and cloudflare, score
 # lower.
 TYPING_MISTAKE = 0.8
-# Two words that differ by one letter are at least this alike.
-ONE_LETTER = 0.88
 _NUMBER = re.compile(r"[0-9]+")
 
 
@@ -22,11 +20,11 @@ def nearest(word: str, known: Iterable[str], *, alike: float = 0.6) -> str:
     return spelt[near[0]] if near else ""
 
 
-def misspelt(name: str, known: Iterable[str], *, alike: float = TYPING_MISTAKE) -> str:
+def misspelt(name: str, known: Iterable[str]) -> str:
     """Returns the ``known`` name of which ``name`` is probably a typo, or "". Names that differ
     only in a number, such as ``app1`` and ``app2``, are no typos."""
     others = [each for each in known if _NUMBER.sub("", each) != _NUMBER.sub("", name)]
-    return nearest(name, others, alike=alike)
+    return nearest(name, others, alike=TYPING_MISTAKE)
 
 
 def _plain(word: str) -> str:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping
 
 from . import origin
 from .interpolate import Missing, TemplateError
 from .report import VARIABLE_PLACES, Report, as_secret, join
-from .spelling import ONE_LETTER, misspelt
+from .spelling import misspelt
 from .yaml_text import Value
 
 
@@ -102,8 +103,15 @@ def not_set(name: str) -> str:
 
 
 def _intended(name: str, variables: Mapping[str, str]) -> str:
-    # Related variables share most of their letters, as MAIL_SMTP_HOST and MAIL_SMTP_PORT do.
-    return misspelt(name, variables, alike=ONE_LETTER)
+    """Returns the variable of which ``name`` is probably a typo, or "". At most one letter may
+    differ, because related variables, such as SMTP_HOST and SMTP_PORT, share most of theirs."""
+    letters = Counter(name.upper())
+
+    def is_close(other: str) -> bool:
+        others = Counter(other.upper())
+        return max((letters - others).total(), (others - letters).total()) <= 1
+
+    return misspelt(name, filter(is_close, variables))
 
 
 def _undefined(missing: Missing, further: int, near: str = "") -> str:

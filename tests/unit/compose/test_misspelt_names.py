@@ -154,7 +154,7 @@ def with_variables(value: str, *names: str) -> StackSpec:
     )
 
 
-@pytest.mark.parametrize("value", ["${DB_PASWORD}", "$DB_PASWORD", "${db_password}"])
+@pytest.mark.parametrize("value", ["${DB_PASWORD}", "$DB_PASSWROD", "${db_password}"])
 def test_a_misspelt_variable_gets_the_name_of_the_defined_one(value: str) -> None:
     assert with_variables(value, "DB_USER", "DB_PASSWORD").warnings[-1] == (
         f"shop.yml: services.web.environment.A: variable {value.strip('${}')} is not defined; "
@@ -168,8 +168,14 @@ def test_a_misspelt_required_variable_gets_the_name_of_the_defined_one() -> None
 
 
 @pytest.mark.parametrize(
-    ("used", "defined"), [("MAIL_SMTP_PORT", "MAIL_SMTP_HOST"), ("DB_PASSWORD_2", "DB_PASSWORD_1")]
+    ("used", "defined"),
+    [
+        ("NEXTCLOUD_SMTP_PORT", "NEXTCLOUD_SMTP_HOST"),
+        ("MINIO_ROOT_PASSWORD", "MONGO_ROOT_PASSWORD"),
+        ("POSTGRES_PASSWORD_FILE", "POSTGRES_PASSWORD"),
+        ("DB_PASSWORD_2", "DB_PASSWORD_1"),
+    ],
 )
 def test_a_related_variable_is_not_taken_for_a_typo(used: str, defined: str) -> None:
     (warning,) = with_variables(f"${{{used}}}", defined).warnings
-    assert defined not in warning
+    assert "did you mean" not in warning
