@@ -133,7 +133,7 @@ await_wifi() {
 }
 
 # docker.socket keeps a request until Docker has started. If Docker fails at each start, systemd never gives up, and
-# each `docker` command would wait forever.
+# each `docker` command would wait forever. With FlushPending, systemd drops the requests after each failed start.
 refuse_requests_after_failure() {
 	if put_file "$DOCKER_SOCKET_UNIT" 644 '# Made by cloudlet: a request fails if Docker does not start.
 [Socket]

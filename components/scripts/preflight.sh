@@ -55,7 +55,9 @@ main() {
 	memory=$(($(awk '/^MemTotal:/ { print $2 }' /proc/meminfo) / 1024))
 	[ "$memory" -ge "$MIN_MEMORY_MB" ] || lacks "$memory MB of memory, but it needs $MIN_MEMORY_MB"
 	if pidof dockerd >/dev/null; then
-		info=$(docker info --format '{{.Swarm.LocalNodeState}} {{.DockerRootDir}}' 2>/dev/null) || info=''
+		# Until engine.sh has run, systemd may never answer for a Docker that fails at each start.
+		info=$(bounded "$DOCKER_START_SECONDS" docker info --format '{{.Swarm.LocalNodeState}} {{.DockerRootDir}}' \
+			2>/dev/null) || info=''
 	fi
 	case $info in
 	# A member may have a full disk, and still works.
