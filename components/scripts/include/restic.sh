@@ -88,6 +88,9 @@ reason() {
 	"$KILLED":*'dial tcp'*) echo "it does not answer" ;;
 	"$KILLED":*) echo "restic took too long, or was killed" ;;
 	"$WRONG_PASSWORD":*) echo "the password is wrong, because its copies have another one" ;;
+	*'repository already contains keys'*)
+		echo "the volume's folder there lacks the file config; delete that folder if it has no files in snapshots/"
+		;;
 	*SSH_FX_FAILURE* | *'sftp: no space left'*) echo "its disk is full" ;;
 	*'no space left'* | *'No space left'*) echo "the disk of $PHONE is full" ;;
 	*'Connection refused'* | *'No route to host'* | *'timed out'*) echo "it does not answer" ;;

@@ -148,7 +148,9 @@ thin_out() {
 # copy_to VOLUME FOLDER REPOSITORY FIRST: reads the volume only if FIRST is empty. Otherwise it takes the copy from the
 # repository FIRST, so that the service pauses only once. If it fails, it prints the reason.
 copy_to() {
-	open_repository "$3" "$4" || return
+	# Two `restic init` at the same time both succeed, and damage the repository for good. Another run may be at work:
+	# that of `now`, or the rest of one that OpenRC has stopped.
+	(flock 9 && open_repository "$3" "$4") 9<"$PLACE" || return
 	if [ -n "$4" ]; then
 		attempt "$3" copy --from-repo "$4" --from-password-file "$PLACE/password"
 	elif ! copy "$1" "$2" "$3"; then

@@ -58,7 +58,8 @@ def copy(lab, volumes=((HOLDER, VOLUME),)):
     for phone, volume in volumes:
         make_due(lab, phone, volume)
     for phone, volume in volumes:
-        assert failure(lab, phone, volume) == ""
+        reason = failure(lab, phone, volume)
+        assert not reason, reason
 
 
 def empty(lab):

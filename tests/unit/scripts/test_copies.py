@@ -124,6 +124,16 @@ def test_each_volume_has_two_copies_on_other_phones(phone: FakePhone) -> None:
     assert (owner, mode) == (f"{about.st_uid}:{about.st_gid}", f"{about.st_mode & 0o777:o}")
 
 
+def test_two_runs_at_the_same_time_make_each_repository_once(phone: FakePhone) -> None:
+    """restic would make both, each with its own key, and then call the repository damaged."""
+    slow = '" init") sleep 1; echo "$address" >>"$STATE/made"; mkdir -p "$here" ;;'
+    phone.program("restic", _RESTIC.replace('" init") mkdir "$here" ;;', slow))
+    twice = 'copy_to log "$1" there/log "" & copy_to log "$1" there/log ""; wait'
+    text = calling(shell.script(PROGRAM), f"origin=1-1 order=1; {twice}")
+    phone.sh(phone.text(text), str(phone.root / VOLUMES / "log"))
+    assert (phone.state / "made").read_text() == "there/log\n"
+
+
 def test_a_name_with_line_breaks_counts_as_one_file(phone: FakePhone) -> None:
     phone.write(f"{VOLUMES}/{DATABASE}/two\nlines\n", "data")
     phone.succeeds(PROGRAM, "now")
@@ -186,6 +196,7 @@ NO_SESSION = "\nFatal: unable to open repository: unable to start the sftp sessi
         ),
         (1, f"Host key verification failed.{NO_SESSION}", "its host key has changed"),
         (1, f"{UNLOADED}invalid data returned{GO_STACK}", "delete the file snapshots/4490fcde*"),
+        (1, "Fatal: create key failed: repository already contains keys", "delete that folder"),
         (1, f"{UNLOADED}connection lost{GO_STACK}", "the connection broke"),
     ],
 )
