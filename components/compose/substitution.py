@@ -103,13 +103,13 @@ def not_set(name: str) -> str:
 
 
 def _intended(name: str, variables: Mapping[str, str]) -> str:
-    """Returns the variable of which ``name`` is probably a typo, or "". At most one letter may
-    differ, because related variables, such as SMTP_HOST and SMTP_PORT, share most of theirs."""
+    """Returns the variable of which ``name`` is probably a typo, or "". Letters may be swapped, and one
+    may be added or missing. A different letter is no typo, as in USER_UID and USER_GID."""
     letters = Counter(name.upper())
 
     def is_close(other: str) -> bool:
         others = Counter(other.upper())
-        return max((letters - others).total(), (others - letters).total()) <= 1
+        return (letters - others).total() + (others - letters).total() <= 1
 
     return misspelt(name, filter(is_close, variables))
 

@@ -173,6 +173,7 @@ def test_a_misspelt_required_variable_gets_the_name_of_the_defined_one() -> None
         ("NEXTCLOUD_SMTP_PORT", "NEXTCLOUD_SMTP_HOST"),
         ("MINIO_ROOT_PASSWORD", "MONGO_ROOT_PASSWORD"),
         ("POSTGRES_PASSWORD_FILE", "POSTGRES_PASSWORD"),
+        ("USER_GID", "USER_UID"),
         ("DB_PASSWORD_2", "DB_PASSWORD_1"),
     ],
 )
