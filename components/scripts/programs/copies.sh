@@ -149,7 +149,7 @@ thin_out() {
 # repository FIRST, so that the service pauses only once. If it fails, it prints the reason.
 copy_to() {
 	# Two `restic init` at the same time both succeed, and damage the repository for good. Another run may be at work:
-	# that of `now`, or the rest of one that OpenRC has stopped.
+	# `copies.sh now`, or a subshell that has survived OpenRC's stop.
 	(flock 9 && open_repository "$3" "$4") 9<"$PLACE" || return
 	if [ -n "$4" ]; then
 		attempt "$3" copy --from-repo "$4" --from-password-file "$PLACE/password"

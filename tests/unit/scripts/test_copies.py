@@ -128,9 +128,10 @@ def test_two_runs_at_the_same_time_make_each_repository_once(phone: FakePhone) -
     """restic would make both, each with its own key, and then call the repository damaged."""
     slow = '" init") sleep 1; echo "$address" >>"$STATE/made"; mkdir -p "$here" ;;'
     phone.program("restic", _RESTIC.replace('" init") mkdir "$here" ;;', slow))
-    twice = 'copy_to log "$1" there/log "" & copy_to log "$1" there/log ""; wait'
+    twice = 'copy_to log "$1" there/log "" & copy_to log "$1" there/log ""; wait $!'
     text = calling(shell.script(PROGRAM), f"origin=1-1 order=1; {twice}")
-    phone.sh(phone.text(text), str(phone.root / VOLUMES / "log"))
+    done = phone.sh(phone.text(text), str(phone.root / VOLUMES / "log"))
+    assert done.returncode == 0, done.stdout + done.stderr
     assert (phone.state / "made").read_text() == "there/log\n"
 
 
@@ -196,7 +197,7 @@ NO_SESSION = "\nFatal: unable to open repository: unable to start the sftp sessi
         ),
         (1, f"Host key verification failed.{NO_SESSION}", "its host key has changed"),
         (1, f"{UNLOADED}invalid data returned{GO_STACK}", "delete the file snapshots/4490fcde*"),
-        (1, "Fatal: create key failed: repository already contains keys", "delete that folder"),
+        (1, "Fatal: create key failed: repository already contains keys", "rename that folder"),
         (1, f"{UNLOADED}connection lost{GO_STACK}", "the connection broke"),
     ],
 )
