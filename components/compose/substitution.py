@@ -103,8 +103,8 @@ def not_set(name: str) -> str:
 
 
 def _intended(name: str, variables: Mapping[str, str]) -> str:
-    """Returns the variable of which ``name`` is probably a typo, or "". Letters may be swapped, and one
-    may be added or missing. A different letter is no typo, as in USER_UID and USER_GID."""
+    """Returns the variable of which ``name`` is probably a typo, or "". Letters may be swapped,
+    and one may be added or missing. A different letter is no typo: USER_UID is not USER_GID."""
     letters = Counter(name.upper())
 
     def is_close(other: str) -> bool:
