@@ -89,7 +89,7 @@ reason() {
 	"$KILLED":*) echo "restic took too long, or was killed" ;;
 	"$WRONG_PASSWORD":*) echo "the password is wrong, because its copies have another one" ;;
 	*'repository already contains keys'*)
-		echo "the volume's folder there has no file named config; rename that folder, and the next backup makes a new one"
+		echo "the volume's folder there has no file named config; put a dot before the folder's name to start anew"
 		;;
 	*SSH_FX_FAILURE* | *'sftp: no space left'*) echo "its disk is full" ;;
 	*'no space left'* | *'No space left'*) echo "the disk of $PHONE is full" ;;

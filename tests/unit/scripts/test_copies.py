@@ -197,7 +197,7 @@ NO_SESSION = "\nFatal: unable to open repository: unable to start the sftp sessi
         ),
         (1, f"Host key verification failed.{NO_SESSION}", "its host key has changed"),
         (1, f"{UNLOADED}invalid data returned{GO_STACK}", "delete the file snapshots/4490fcde*"),
-        (1, "Fatal: create key failed: repository already contains keys", "rename that folder"),
+        (1, "Fatal: create key failed: repository already contains keys", "to start anew"),
         (1, f"{UNLOADED}connection lost{GO_STACK}", "the connection broke"),
     ],
 )
