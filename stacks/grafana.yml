@@ -9,7 +9,7 @@
 
 services:
   grafana:
-    image: docker.io/grafana/grafana:12.4.9
+    image: docker.io/grafana/grafana:12.4.15
     environment:
       GF_SECURITY_ADMIN_PASSWORD__FILE: /run/secrets/password
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/grafana/dashboards/phones.json

@@ -1,7 +1,6 @@
 """Makes an image archive for `docker load`, with one program and nothing else.
 
-Made without `docker build`, so that the same program gives the same image, byte for byte, and so
-that a health check can have a start interval, which Docker before 25 keeps but can't set.
+Made without `docker build`, so that the same program gives the same image, byte for byte.
 """
 
 from __future__ import annotations
@@ -13,9 +12,8 @@ import tarfile
 from collections.abc import Mapping
 from typing import Any
 
-from cloudlet.simulator.images.catalogue import GoImage, Health
+from cloudlet.simulator.images.catalogue import GoImage
 
-_NANOSECONDS = 1_000_000_000
 _CREATED = "1970-01-01T00:00:00Z"
 
 
@@ -46,8 +44,6 @@ def configuration(image: GoImage, layer: str, architecture: str) -> dict[str, An
         "WorkingDir": "/",
         "Labels": {"cloudlet.lab.stand-in": f"small stand-in for {image.reference}"},
     }
-    if image.health:
-        inner["Healthcheck"] = _health(image.health)
     return {
         "architecture": architecture,
         **({"variant": "v7"} if architecture == "arm" else {}),
@@ -56,17 +52,6 @@ def configuration(image: GoImage, layer: str, architecture: str) -> dict[str, An
         "config": inner,
         "rootfs": {"type": "layers", "diff_ids": [f"sha256:{layer}"]},
         "history": [{"created": _CREATED, "created_by": "lab.images.archive"}],
-    }
-
-
-def _health(health: Health) -> dict[str, Any]:
-    return {
-        "Test": ["CMD", *health.command],
-        "Interval": int(health.interval * _NANOSECONDS),
-        "Timeout": int(health.timeout * _NANOSECONDS),
-        "StartPeriod": int(health.start_period * _NANOSECONDS),
-        "StartInterval": int(health.start_interval * _NANOSECONDS),
-        "Retries": health.retries,
     }
 
 

@@ -9,24 +9,15 @@ from cloudlet.shipped_files import TEMPLATE
 
 HERE = Path(__file__).parent
 SHOP = TEMPLATE / "stacks" / "shop"
-PORTAINER_TAG = "2.45.3"
-
-
-@dataclass(frozen=True, kw_only=True)
-class Health:
-    """Intervals in seconds. `start_interval` counts until the first success, from Docker 25 on."""
-
-    command: tuple[str, ...]
-    interval: float = 30
-    timeout: float = 5
-    retries: int = 3
-    start_period: float = 120
-    start_interval: float = 1
+PORTAINER_TAG = "2.45.4"
 
 
 @dataclass(frozen=True, kw_only=True)
 class GoImage:
-    """One static program out of a Go module and nothing else. `folder` is the module."""
+    """One static program out of a Go module and nothing else. `folder` is the module.
+
+    It has no health check, because the public images have none, and `up` waits differently then.
+    """
 
     reference: str
     folder: Path
@@ -34,7 +25,6 @@ class GoImage:
     ports: tuple[int, ...] = ()
     # GOMEMLIMIT leaves room below the memory limits of the stacks' files.
     environment: dict[str, str] = field(default_factory=dict[str, str])
-    health: Health | None = None
     user: str = ""
     volumes: tuple[str, ...] = ()
     # Where the public image can be pulled but has no build for most machines.
@@ -79,7 +69,6 @@ def _coffee(service: str, *, memory: str, ports: tuple[int, ...] = ()) -> GoImag
         entrypoint=("/coffee", service),
         ports=ports,
         environment={"GOMEMLIMIT": memory},
-        health=Health(command=("/coffee", "healthcheck")),
         user="65534:65534",
         only_on="arm",
     )
@@ -118,7 +107,6 @@ IMAGES: tuple[Image, ...] = (
         entrypoint=("/portainer", "server"),
         ports=(8000, 9000, 9443),
         environment={"GOMEMLIMIT": "64MiB"},
-        health=Health(command=("/portainer", "healthcheck")),
         volumes=("/data",),
     ),
     _prometheus("node-exporter:v1.13.1", package="prometheus-node-exporter"),

@@ -16,7 +16,7 @@ from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.images import building
 from cloudlet.simulator.images.archive import archive
-from cloudlet.simulator.images.catalogue import GOLANG, IMAGES, GoImage, Health
+from cloudlet.simulator.images.catalogue import GOLANG, IMAGES, GoImage
 from cloudlet.simulator.images.compiling import environment, go_command
 from cloudlet.simulator.images.naming import content_hash, stand_in_tag
 from cloudlet.simulator.images.needed import CADDY, needed_by
@@ -32,7 +32,6 @@ COFFEE = GoImage(
     entrypoint=("/coffee", "web"),
     ports=(8888,),
     environment={"GOMEMLIMIT": "32MiB"},
-    health=Health(command=("/coffee", "healthcheck"), start_interval=1),
     user="65534:65534",
 )
 
@@ -150,14 +149,13 @@ def test_an_archive_holds_what_docker_load_needs() -> None:
     assert (config["architecture"], config["variant"]) == ("arm", "v7")
 
 
-def test_a_stand_in_says_what_it_is_and_brings_its_health_check() -> None:
+def test_a_stand_in_says_what_it_is_and_has_no_health_check() -> None:
     files = unpack(archive({"lab/coffee:1": COFFEE}, b"program", "amd64"))
     entry = json.loads(files["manifest.json"])[0]
     inner = json.loads(files[entry["Config"]])["config"]
     assert "stand-in" in inner["Labels"]["cloudlet.lab.stand-in"]
     assert inner["Entrypoint"] == ["/coffee", "web"]
-    assert inner["Healthcheck"]["Test"] == ["CMD", "/coffee", "healthcheck"]
-    assert inner["Healthcheck"]["StartInterval"] == 1_000_000_000
+    assert "Healthcheck" not in inner
     assert inner["User"] == "65534:65534"
 
 

@@ -12,7 +12,6 @@ import (
 	"syscall"
 
 	"cloudlet.lab/portainer/internal/agent"
-	"cloudlet.lab/portainer/internal/listen"
 	"cloudlet.lab/portainer/internal/server"
 )
 
@@ -23,12 +22,6 @@ func main() {
 	}
 	var run func(context.Context, []string) error
 	switch command {
-	case "healthcheck":
-		if err := listen.CheckHealth(); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-		return
 	case "agent":
 		run = agent.Run
 	case "server":
@@ -36,7 +29,7 @@ func main() {
 	case "reset-password":
 		run = server.ResetPassword
 	default:
-		fmt.Fprintln(os.Stderr, "usage: portainer agent | server [flags] | reset-password | healthcheck")
+		fmt.Fprintln(os.Stderr, "usage: portainer agent | server [flags] | reset-password")
 		os.Exit(2)
 	}
 	log.SetFlags(log.LstdFlags | log.LUTC | log.Lmsgprefix)

@@ -35,7 +35,7 @@ func Run(ctx context.Context, _ []string) error {
 	if err != nil {
 		return fmt.Errorf("docker: %w", err)
 	}
-	// Portainer's agent sleeps as long before it listens, and has no health check.
+	// Portainer's agent sleeps as long before it listens.
 	time.Sleep(3 * time.Second)
 	return listen.Serve(ctx, listen.Port{Address: ":9001", TLS: true, Handler: Handler(secret, engine, atStart.Manager)})
 }

@@ -1,4 +1,4 @@
-// Package listen serves HTTP and HTTPS until a context ends, and the container's health check.
+// Package listen serves HTTP and HTTPS until a context ends.
 package listen
 
 import (
@@ -9,7 +9,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"errors"
 	"fmt"
 	"log"
 	"math/big"
@@ -18,9 +17,6 @@ import (
 	"time"
 )
 
-// healthAddress is inside the container only.
-const healthAddress = "127.0.0.1:9099"
-
 // Port is one address to serve; TLS makes it HTTPS with a certificate of its own.
 type Port struct {
 	Address string
@@ -28,9 +24,9 @@ type Port struct {
 	TLS     bool
 }
 
-// Serve serves all ports until the context ends or one fails. It is healthy once all listen.
+// Serve serves all ports until the context ends or one fails.
 func Serve(ctx context.Context, ports ...Port) error {
-	ended := make(chan error, len(ports)+1)
+	ended := make(chan error, len(ports))
 	servers := make([]*http.Server, 0, len(ports))
 	for _, port := range ports {
 		listener, err := net.Listen("tcp", port.Address)
@@ -50,14 +46,6 @@ func Serve(ctx context.Context, ports ...Port) error {
 		go func() { ended <- server.Serve(listener) }()
 		log.Printf("listening on %s", port.Address)
 	}
-	health := &http.Server{Addr: healthAddress, ReadHeaderTimeout: time.Second,
-		Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
-	defer health.Close()
-	go func() {
-		if err := health.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
-			ended <- fmt.Errorf("no health endpoint: %w", err)
-		}
-	}()
 	var err error
 	select {
 	case err = <-ended:
@@ -71,16 +59,6 @@ func Serve(ctx context.Context, ports ...Port) error {
 		}
 	}
 	return err
-}
-
-// CheckHealth asks the server in the same container.
-func CheckHealth() error {
-	client := http.Client{Timeout: 2 * time.Second}
-	answer, err := client.Get("http://" + healthAddress)
-	if err != nil {
-		return fmt.Errorf("not ready: %w", err)
-	}
-	return answer.Body.Close()
 }
 
 func selfSigned() (tls.Certificate, error) {
