@@ -43,6 +43,7 @@ _OF_LAB: Final = {
     "cloudlet:registry": "the RegistryPlace",
     "cloudlet:stacks": "your program",
     "registry.port": "RegistryPlace.port",
+    "swarm.addressPool": "address_pool",
     "swarm.dataPathPort": "data_path_port",
 }
 _OF_ONE_PHONE: Final = {

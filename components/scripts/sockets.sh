@@ -1,6 +1,7 @@
-# As root. Lists the TCP sockets on which tasks listen, and changes nothing. It needs no program in their images.
+# As root. Lists the TCP and UDP sockets on which tasks listen, and changes nothing. It needs no program in their images.
 # Each argument is PID,CONTAINER. For each container that still runs, it prints a line `CONTAINER AGE SOCKET...`.
-# AGE is in hundredths of a second. A SOCKET is ADDRESS:PORT, in the hexadecimal form of /proc/net/tcp.
+# AGE is in hundredths of a second. A SOCKET is ADDRESS:PORT, in the hexadecimal form of /proc/net/tcp, and ends in
+# /udp for that protocol.
 # shellcheck shell=sh
 
 # The task may have ended, and a different process may have its number now.
@@ -13,9 +14,11 @@ age() {
 	awk -v uptime="$uptime" '{ sub(/.*\) /, ""); printf "%.0f\n", uptime * 100 - $20 }' "/proc/$1/stat"
 }
 
-# listeners PID: prints `SOCKET INODE` for the process's network. A kernel without IPv6 lacks the second file.
+# listeners PID: prints `SOCKET INODE` for the process's network. A kernel without IPv6 lacks two of the files.
+# The state 0A is a listening TCP socket, and 07 a UDP socket without a fixed peer.
 listeners() {
 	cat "/proc/$1/net/tcp" "/proc/$1/net/tcp6" 2>/dev/null | awk '$4 == "0A" { print $2, $10 }'
+	cat "/proc/$1/net/udp" "/proc/$1/net/udp6" 2>/dev/null | awk '$4 == "07" { print $2 "/udp", $10 }'
 }
 
 # open_files CONTAINER

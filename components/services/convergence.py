@@ -3,7 +3,6 @@
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from components.compose.model import ENDLESS
 from components.compose.units import SECOND
 from components.project.hints import hint
 from components.remote.swarm_objects import ServiceObject, ServiceSpec, TaskObject
@@ -31,10 +30,6 @@ from .task_records import (
 ALIVE = ("assigned", "accepted", "preparing", "ready", "starting", "running")
 # States of a global service's task that has not reached its phone yet.
 _UNASSIGNED = ("new", "pending")
-# Docker's default interval of a health check.
-_CHECK_INTERVAL = 30 * SECOND
-CHECK_TIMEOUT = 30 * SECOND
-CHECK_RETRIES = 3
 # Swarm's default time to watch an updated task.
 _MONITOR = 5 * SECOND
 # Part of the scheduler's error if a task needs a host port that is in use.
@@ -72,8 +67,9 @@ class Progress:
     - ``failed`` maps the ids of failed tasks to their errors, oldest first. The service may have
       recovered since. ``given_up``: its restart policy does not restart one of them.
     - ``lost``: a task has lost its phone, and the restart policy does not replace it.
+    - ``unallocated`` tasks should run, but lack an address or a port (``allocation.py``).
     - ``waiting`` is the scheduler's reason if a task cannot be scheduled.
-    - ``stop_message`` is set if Swarm has paused the update, or rolls it back.
+    - ``stop_message`` is set if Swarm has paused the update, (``is_paused``), or rolls it back.
     - ``watched_seconds`` is the extra time for which cloudlet watches the tasks: the update's
       ``monitor`` period if only a phone that is down keeps the update from completing, or else 0.
     """
@@ -98,8 +94,10 @@ class Progress:
     failed: Mapping[str, str] = field(default_factory=dict[str, str])
     given_up: bool = False
     lost: bool = False
+    unallocated: int = 0
     waiting: str = ""
     stop_message: str = ""
+    is_paused: bool = field(default=False, compare=False)
 
     @property
     def starting(self) -> int:
@@ -120,6 +118,16 @@ class Progress:
         if self.updating or self.stop_message:
             return False
         return self.done if self.job else self.running == self.desired
+
+    @property
+    def runs_everywhere(self) -> bool:
+        """Whether all tasks run. ``converged`` is not enough for a global service, because Swarm
+        does not count a phone that waits for its next task."""
+        if self.phones is None:
+            return self.converged
+        delayed = sum(task["DesiredState"] == "ready" for task in self.tasks.values())
+        lacks_task = self.given_up or delayed > self.resting
+        return self.converged and not lacks_task and self.running + self.resting > 0
 
     @property
     def done(self) -> bool:
@@ -183,8 +191,10 @@ def assess(
         failed=_errors(spec, tasks, rolled_back=state in _ROLLED_BACK),
         given_up=state in ("", "completed") and any(map(is_given_up, newest)),
         lost=state in ("", "completed") and any(is_lost(task, down) for task in newest),
+        unallocated=len(_ids_in_state(current, "new")),
         waiting=_scheduling_error(spec, tasks, down),
         stop_message=_stop_message(state, service),
+        is_paused=state == "paused",
     )
 
 
@@ -201,6 +211,12 @@ def is_kept_ended(service: ServiceObject) -> bool:
     return ENDED_LABEL in spec.get("Labels", ()) and is_scaled_to_zero
 
 
+def is_done(*, ended: int, wanted: int, is_kept: bool) -> bool:
+    """Returns whether all of a service's tasks have completed, and Swarm will not start them again.
+    ``is_kept`` is the result of :func:`is_kept_ended`."""
+    return is_kept or 0 < wanted <= ended
+
+
 def update_state(service: ServiceObject) -> str:
     """Returns the state of the service's last update; empty if that replaced no task."""
     status = service.get("UpdateStatus") or {}
@@ -210,8 +226,11 @@ def update_state(service: ServiceObject) -> str:
 def without_stopped_update(service: ServiceObject) -> ServiceObject:
     """Drops the status of an update that Swarm has paused or rolled back. Swarm reports it until
     the next update, and :func:`assess` would describe that update instead of the present tasks."""
-    if update_state(service) not in STOPPED_UPDATE_STATES:
-        return service
+    return without_update(service) if update_state(service) in STOPPED_UPDATE_STATES else service
+
+
+def without_update(service: ServiceObject) -> ServiceObject:
+    """Drops the status of the service's last update."""
     service = service.copy()
     service.pop("UpdateStatus", None)
     return service
@@ -373,17 +392,6 @@ def _waits_only_for(down: Collection[str], tasks: Sequence[TaskObject]) -> bool:
 def _is_abandoned(task: TaskObject) -> bool:
     """Returns whether Swarm shut the task down before it reached a phone. Its state then stays."""
     return task["Status"]["State"] in _UNASSIGNED and task["DesiredState"] == "shutdown"
-
-
-def start_seconds(service: ServiceObject) -> float:
-    """Returns the longest time that the service's health check gives a task to turn healthy."""
-    container = service["Spec"]["TaskTemplate"].get("ContainerSpec") or {}
-    check = container.get("Healthcheck") or {}
-    if not check or check.get("Test") == ["NONE"]:
-        return 0.0
-    probe = (check.get("Interval") or _CHECK_INTERVAL) + (check.get("Timeout") or CHECK_TIMEOUT)
-    retries = 0 if check.get("Retries") == ENDLESS else check.get("Retries") or CHECK_RETRIES
-    return ((check.get("StartPeriod") or 0) + retries * probe) / SECOND
 
 
 def _count_desired(service: ServiceObject, tasks: Sequence[TaskObject], ended: int) -> int:

@@ -24,8 +24,12 @@ def explain(name: str, progress: Progress, log: Sequence[str], check: Sequence[s
     parts = [f"{name}: {_describe_counts(progress)}"]
     if progress.stop_message:
         parts.append(progress.stop_message)
-    if progress.preparing:
-        parts.append(f"{progress.preparing} are still pulling their image")
+    # The successor of a failed task is "preparing" for a moment, even if its phone has the image.
+    if progress.preparing and not progress.failed and not progress.stop_message:
+        verb = "is" if progress.preparing == 1 else "are"
+        parts.append(f"{progress.preparing} {verb} still pulling the image")
+    if progress.unallocated:
+        parts.append(f"Swarm has not allocated {progress.unallocated}")
     if progress.starting:
         parts.append(f"{progress.starting} started, but the health check has not passed")
     if progress.waiting:
@@ -40,7 +44,12 @@ def explain(name: str, progress: Progress, log: Sequence[str], check: Sequence[s
         parts.append(
             "Swarm does not start the task again, because deploy.restart_policy forbids it"
         )
-    text = "; ".join(parts)
+    return "; ".join(parts) + quote_output(check, log)
+
+
+def quote_output(check: Sequence[str], log: Sequence[str] = ()) -> str:
+    """Returns a health check's output and a task's log, as lines to append to a message."""
+    text = ""
     for what, lines in (
         ("what its health check printed", check),
         ("the last lines of the log", log),

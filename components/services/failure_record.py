@@ -11,7 +11,7 @@ from components.remote.swarm_objects import TaskObject
 
 from . import out_of_memory
 from .convergence import Progress
-from .explanation import explain
+from .explanation import explain, quote_output
 from .health_checks import FailedCheck, Prober, last_failed_check
 from .log_excerpt import SEARCHED_LINES, excerpt
 from .log_stream import read_log
@@ -113,7 +113,17 @@ class FailureRecord:
         if check is None:
             return explain(self.name, shown, self._read_log(progress))
         text = explain(self.name, shown, check.log or self._read_log(progress), check.lines())
-        return f"{text}\n{_MISSING_PROGRAM_ADVICE if check.lacks_its_program else _HEALTH_ADVICE}"
+        return f"{text}\n{_advice_for(check)}"
+
+    @property
+    def has_failed_check(self) -> bool:
+        return self._check is not None
+
+    def describe_check(self) -> str:
+        """Returns the last failed health check's output and remedy, as lines to append."""
+        if self._check is None:
+            return ""
+        return f"{quote_output(self._check.lines())}\n{_advice_for(self._check)}"
 
     def _check_to_blame(self, progress: Progress) -> FailedCheck | None:
         task = self._last_failed
@@ -154,3 +164,7 @@ class FailureRecord:
             lines = read_log(self.manager, f"/tasks/{task['ID']}", SEARCHED_LINES)
             return excerpt(lines, _LOG_LINES)
         return []
+
+
+def _advice_for(check: FailedCheck) -> str:
+    return _MISSING_PROGRAM_ADVICE if check.lacks_its_program else _HEALTH_ADVICE

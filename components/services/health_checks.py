@@ -25,7 +25,7 @@ from components.remote.swarm_objects import (
 )
 
 from . import unhealthy_exits
-from .convergence import CHECK_TIMEOUT
+from .check_times import CHECK_TIMEOUT
 from .log_excerpt import SEARCHED_LINES, excerpt
 from .log_stream import log_lines, read_log
 from .task_records import container_id, created_at, is_serving

@@ -3,6 +3,8 @@
 Few compose files declare all of that, so these rules also go by the names in a service's settings.
 """
 
+import re
+
 from components.compose import Service, StackSpec
 from components.compose.translation.run_time import mentions, settings_of
 from components.remote.swarm_objects import ServiceSpec
@@ -11,13 +13,29 @@ from components.remote.swarm_objects import ServiceSpec
 def later_names(service: Service, stack: StackSpec) -> list[str]:
     """Returns the names in the service's settings that `up` sets up only after its rollout: other
     services' hostnames, because the proxy comes last, and the services that wait for this one."""
-    settings = settings_of(service, stack)
+    variables = (f"{key}={value}" for key, value in service.environment.items())
+    settings = "\n".join([settings_of(service, stack), *variables])
     named = [
         key
         for key in _waiting_for(service, stack)
-        if mentions(settings, [key, f"{stack.name}_{key}"])
+        if _has_host(settings, [key, f"{stack.name}_{key}"])
     ]
     return sorted([*service.called_hostnames, *named])
+
+
+def _has_host(text: str, names: list[str]) -> bool:
+    """Returns whether ``text`` has one of ``names`` where a host belongs. Services have names such
+    as `app`, which are also those of modules, users and databases."""
+    host = rf"(?:tasks\.)?(?:{'|'.join(map(re.escape, names))})(?![\w.-])"
+    # In a URL, the user's name stands in the place of a host.
+    is_no_user = r"(?![^\s/@,]*@)"
+    forms = (
+        rf"(?://|@){host}{is_no_user}",
+        rf"(?<![\w./-]){host}:(?:\d+\b|\$){is_no_user}",
+        rf"""host(?:name)?s?["']?\s*[=:]\s*["']?{host}""",
+        rf"-host(?:name)?\s+{host}",
+    )
+    return any(re.search(form, text, re.IGNORECASE) for form in forms)
 
 
 def _waiting_for(service: Service, stack: StackSpec) -> list[str]:

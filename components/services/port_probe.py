@@ -1,7 +1,7 @@
 """Asks the phones whether a service's tasks listen. ``listening.py`` interprets the answers."""
 
 from collections import defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 
 from components.project.polling import clock
@@ -14,7 +14,8 @@ from components.remote.swarm_objects import TaskObject
 
 from .convergence import Progress
 from .listening import ServerStart, SocketReport, parse_reports
-from .task_records import container_id
+from .ports import AwaitedPorts, ContainerPort
+from .task_records import container_id, created_at, is_serving
 from .verdict import Listeners
 
 SCRIPT = "sockets.sh"
@@ -32,8 +33,9 @@ class PortProbe:
     A task that listens is probed again, because a busy phone reports its exit seconds late.
     """
 
-    def __init__(self, manager: Engine, ports: Collection[int], timeout_seconds: float) -> None:
-        self._manager, self._ports, self._timeout_seconds = manager, ports, timeout_seconds
+    def __init__(self, manager: Engine, ports: AwaitedPorts, timeout_seconds: float) -> None:
+        self._manager, self.ports, self._timeout_seconds = manager, ports, timeout_seconds
+        self._began = clock.now()
         # These three are by task id.
         self._starts: dict[str, ServerStart] = {}
         self._first_seen: dict[str, float] = {}
@@ -41,9 +43,16 @@ class PortProbe:
         self._image_has_check: bool | None = None
         self._is_update = False
 
+    @property
+    def has_waited_in_vain(self) -> bool:
+        """Whether the rollout has waited for tasks to listen, and none of them ever has."""
+        if not self._starts or self._image_has_check or not self._timeout_seconds:
+            return False
+        return not any(start.has_listened for start in self._starts.values())
+
     def observe(self, progress: Progress) -> Listeners:
         """Probes the running tasks that are due, and returns what is known about all of them."""
-        if not self._ports or self._image_has_check:
+        if not self.ports or self._image_has_check:
             return Listeners()
         if progress.updating:
             self._is_update = True
@@ -52,8 +61,12 @@ class PortProbe:
         starts = [self._starts[key] for key in sorted(progress.running_tasks)]
         if self._image_has_check:
             return Listeners()
+        awaited = [start for start in starts if start.is_awaited]
         return Listeners(
-            awaited=sum(start.is_awaited for start in starts),
+            awaited=len(awaited),
+            vanished=sum(start.has_vanished for start in starts),
+            listening=sum(start.listens for start in starts),
+            closed_ports=str(awaited[0].closed) if awaited else "",
             loading_seconds=max(
                 (start.loading_seconds for start in starts if start.listens), default=0.0
             ),
@@ -65,7 +78,7 @@ class PortProbe:
         for key in sorted(progress.running_tasks):
             if key not in self._starts:
                 self._starts[key] = ServerStart(
-                    ports=self._ports,
+                    awaited=self.ports,
                     timeout_seconds=self._timeout_seconds,
                     is_update=self._is_update,
                 )
@@ -87,9 +100,14 @@ class PortProbe:
         pause = max(PROBE_POLL_SECONDS, _PAUSE_FACTOR * (clock.now() - began))
         for task in tasks:
             start = self._starts[task["ID"]]
-            # Without a report, the process has ended, and Swarm will soon say so.
-            ended = SocketReport(age=clock.now() - self._first_seen[task["ID"]])
-            report = reports.get(container_id(task), ended)
+            report = reports.get(container_id(task))
+            if report is None:
+                start.add_missing_process(clock.now() - self._first_seen[task["ID"]])
+                self._due[task["ID"]] = clock.now() + pause
+                continue
+            if report.age > clock.now() - self._began + _YOUNG_SECONDS:
+                # With `start-first`, a task of the old version outlives a failed update.
+                start.is_update = False
             start.add_report(report)
             if start.listens or report.age >= _YOUNG_SECONDS:
                 self._due[task["ID"]] = clock.now() + pause
@@ -103,6 +121,20 @@ class PortProbe:
         with suppress(PhoneError), engine_of_node(self._manager, task.get("NodeID", "")) as phone:
             state = phone.get(f"/containers/{container_id(task)}/json")["State"]
             self._image_has_check = bool(state.get("Health"))
+
+
+def opened_ports(manager: Engine, name: str) -> frozenset[ContainerPort] | None:
+    """Returns the ports on which the service's oldest running task listens; ``None`` if no task
+    runs, or its phone cannot be asked."""
+    tasks: list[TaskObject] = manager.get("/tasks", filters={"service": [name]})
+    task = min(filter(is_serving, tasks), key=created_at, default=None)
+    if task is None:
+        return None
+    try:
+        report = read_sockets(manager, task.get("NodeID", ""), [task]).get(container_id(task))
+    except PhoneError:
+        return None
+    return report.reachable_ports if report else None
 
 
 def read_sockets(

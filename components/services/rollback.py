@@ -1,5 +1,6 @@
 """Resumes an update that Swarm has paused, or rolls a failed one back."""
 
+from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime
 
@@ -10,20 +11,30 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import CONFLICT_PAUSES, force_update, inspect_service, update_spec
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 
-from .convergence import IN_PROGRESS, Progress, retry_hint, update_state
+from .convergence import (
+    IN_PROGRESS,
+    Progress,
+    first_start_seconds,
+    retry_hint,
+    update_state,
+    without_update,
+)
 from .explanation import explain
 from .failure_record import FailureRecord
 from .health_checks import checked_tasks, hidden_test
 from .job_runs import time_of
-from .task_records import is_given_up, last_of_replicas
-from .verdict import ROLLOUT_POLL_SECONDS, STEADY_AFTER_FAILURE_SECONDS
+from .port_probe import PortProbe
+from .ports import AwaitedPorts
+from .task_records import created_at, is_given_up, last_of_replicas
+from .verdict import ROLLOUT_POLL_SECONDS, STEADY_AFTER_FAILURE_SECONDS, Goal
 from .volume_data import restore_advice
-from .waiting import progress_of
+from .waiting import ServiceFailedError, listen_timeout, progress_of, wait_old_version
 
 # A service that changed within this time was changed by this run.
 FRESH_SECONDS = 20.0
 # The compose file may configure a slow rollback.
 ROLLBACK_TIMEOUT_SECONDS = 120.0
+_FAILS_TOO = "the old version does not start either"
 _ROLLBACK_ENDED = ("rollback_completed", "rollback_paused")
 
 
@@ -61,29 +72,44 @@ def _age(manager: Engine, service: ServiceObject) -> float:
     return time_of(manager) - datetime.fromisoformat(service["UpdatedAt"]).timestamp()
 
 
-def roll_back(manager: Engine, name: str, *, has_crashed: bool = False) -> str:
+def roll_back(
+    manager: Engine,
+    name: str,
+    *,
+    has_crashed: bool = False,
+    ports: AwaitedPorts | None = None,
+    show: Callable[[str], None] = lambda _: None,
+) -> str:
     """Rolls back a failed update. Returns a message; empty if nothing was rolled back.
 
     If Swarm has already started a rollback (``failure_action``), this only waits for it.
-    ``has_crashed`` says that the failure was a :class:`ServerCrashedError`.
+    ``has_crashed`` says that the failure was a :class:`ServerCrashedError`. The old version must
+    listen on ``ports``, unless its image has a health check. ``show`` receives status lines.
     """
     _start_rollback(manager, name, has_crashed=has_crashed)
+    service = inspect_service(manager, name)
+    if update_state(service) not in (*_ROLLBACK_ENDED, "rollback_started"):
+        return ""
+    if not ports or not listen_timeout():
+        ports = AwaitedPorts()
+    probe = PortProbe(manager, ports, listen_timeout())
 
     def has_settled() -> bool:
+        if ports:
+            probe.observe(progress_of(manager, name))
         return update_state(inspect_service(manager, name)) != "rollback_started"
 
     wait_until(has_settled, ROLLBACK_TIMEOUT_SECONDS, every=0.5)
     service = inspect_service(manager, name)
     state = update_state(service)
-    if state not in (*_ROLLBACK_ENDED, "rollback_started"):
-        return ""
     progress, has_failed = _await_old_version(manager, name, state)
-    if _runs(progress):
-        return f"the old version runs again; {retry_hint()}"
     advice = restore_advice(service["Spec"])
+    if progress.runs_everywhere:
+        if problem := _watch_old_version(manager, service, progress, probe, show):
+            return f"{problem}\n{advice}"
+        return f"the old version runs again; {retry_hint()}"
     if has_failed or progress.given_up or state == "rollback_paused":
-        reason = _describe(manager, name, progress, "the old version does not start either")
-        return f"{reason}\n{advice}"
+        return f"{_describe(manager, name, progress, _FAILS_TOO)}\n{advice}"
     # The listed failures are from before the rollback.
     progress = replace(progress, failed={})
     if state == "rollback_completed":
@@ -128,7 +154,7 @@ def _await_old_version(manager: Engine, name: str, state: str) -> tuple[Progress
     """
     is_completed = state == "rollback_completed"
     first = progress = progress_of(manager, name, ignores_update=True)
-    if is_completed and _runs(first):
+    if is_completed and first.runs_everywhere:
         return first, False
     # Any other rollback has had its time, and its first failure if it is paused.
     seconds = ROLLBACK_TIMEOUT_SECONDS if is_completed else STEADY_AFTER_FAILURE_SECONDS
@@ -138,21 +164,38 @@ def _await_old_version(manager: Engine, name: str, state: str) -> tuple[Progress
     for _ in poll(seconds, every=ROLLOUT_POLL_SECONDS):
         progress = progress_of(manager, name, ignores_update=True)
         failed |= progress.failed.keys() - first.failed.keys()
-        if not _runs(progress) and not progress.waiting:
+        if not progress.runs_everywhere and not progress.waiting:
             settled.restart()
         if settled.expired or progress.given_up or len(failed) > tolerated_failures:
             break
     return progress, bool(failed)
 
 
-def _runs(progress: Progress) -> bool:
-    """Returns whether all tasks run. ``converged`` is not enough for a global service, because
-    Swarm does not count a phone that waits for its next task."""
-    if progress.phones is None:
-        return progress.converged
-    delayed = sum(task["DesiredState"] == "ready" for task in progress.tasks.values())
-    lacks_task = progress.given_up or delayed > progress.resting
-    return progress.converged and not lacks_task and progress.running + progress.resting > 0
+def _watch_old_version(
+    manager: Engine,
+    service: ServiceObject,
+    progress: Progress,
+    probe: PortProbe,
+    show: Callable[[str], None],
+) -> str:
+    """Demands of the old version what a new one must show, beyond the running tasks that Swarm
+    reports. Returns what it lacks; empty if it has started."""
+    name = service["Spec"]["Name"]
+    began = service.get("UpdateStatus", {}).get("StartedAt", "").rstrip("Z")
+    is_restarted = any(created_at(progress.tasks[key]) >= began for key in progress.running_tasks)
+    monitor_seconds = first_start_seconds(without_update(service)) if is_restarted else 0.0
+    if not (probe.ports or monitor_seconds or hidden_test(service["Spec"]["TaskTemplate"])):
+        return ""
+    goal = Goal(
+        timeout_seconds=ROLLBACK_TIMEOUT_SECONDS + monitor_seconds,
+        monitor_seconds=monitor_seconds,
+        fails_at_first_crash=True,
+    )
+    try:
+        warnings = wait_old_version(manager, name, probe, goal, show)
+    except ServiceFailedError as error:
+        return f"{_FAILS_TOO}: {error}"
+    return "\n".join(f"{name}: the old version {warning}" for warning in warnings)
 
 
 def _describe(manager: Engine, name: str, progress: Progress, message: str) -> str:

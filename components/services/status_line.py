@@ -1,11 +1,10 @@
 """Shows the user what a rollout is waiting for."""
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable
 
 from components.project import run_options
 
 from .convergence import Progress
-from .listening import describe_ports
 
 LOG_INTERVAL_SECONDS = 30.0
 
@@ -18,10 +17,15 @@ class StatusLine:
         self._status = ""
         self._shown_at = 0.0
 
-    def update(self, progress: Progress, seconds: float, ports: Collection[int] = ()) -> None:
-        """Shows the rollout's status. ``seconds`` is the time since the wait began. ``ports``
-        are given while the rollout waits for a task to listen on one of them."""
-        status = f"not listening on {describe_ports(ports)} yet" if ports else awaited(progress)
+    def update(
+        self, progress: Progress, seconds: float, *, closed_ports: str = "", has_check: bool = True
+    ) -> None:
+        """Shows the rollout's status. ``seconds`` is the time since the wait began.
+        ``closed_ports`` are given while the rollout waits for a task to listen on them.
+        ``has_check`` says that the service is known to have a health check."""
+        status = awaited(progress, has_check=has_check)
+        if closed_ports:
+            status = f"not listening on {closed_ports} yet"
         if run_options.current().is_live:
             if status != self._status:
                 self._show(f"{self._service}: {status}")
@@ -31,16 +35,18 @@ class StatusLine:
         self._status = status
 
 
-def awaited(progress: Progress) -> str:
+def awaited(progress: Progress, *, has_check: bool) -> str:
     """Returns a short status, such as "pulling the image"."""
     if progress.preparing:
         return "pulling the image"
     if progress.starting:
-        return "not healthy yet"
+        return "not healthy yet" if has_check else "starting"
     if progress.converged:
         return "watching the tasks"
     if progress.failed:
         return "a task has failed"
+    if progress.unallocated:
+        return "Swarm has not allocated its addresses yet"
     if progress.waiting:
         return "no phone fits yet"
     if progress.job:

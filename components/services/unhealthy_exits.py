@@ -18,7 +18,7 @@ from components.remote.ssh import Host
 from components.remote.swarm_objects import TaskObject
 from components.run import shared
 
-from .convergence import CHECK_RETRIES
+from .check_times import CHECK_RETRIES
 from .task_records import COMPLETED, as_unhealthy_exit, container_id
 
 

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 
-from .convergence import Progress
+from .convergence import ENDS, Progress
 
 ROLLOUT_POLL_SECONDS = 0.25
 
@@ -23,6 +23,8 @@ PULL_TIMEOUT_SECONDS = 1800.0
 JOB_TIMEOUT_SECONDS = 3600.0
 # A task that cannot be scheduled now seldom can be later.
 SCHEDULING_TIMEOUT_SECONDS = 45.0
+# The managers' leader allocates addresses and ports at once, or not at all.
+ALLOCATION_TIMEOUT_SECONDS = 20.0
 
 # This many failures while nothing else starts mean that the service will not recover. A database
 # needs about a minute on a phone to create its files.
@@ -78,6 +80,8 @@ class RolloutState(Enum):
     """A new task of an updated server has died during its start."""
     KEEPS_FAILING = auto()
     """Task after task fails, and nothing else has started for a while."""
+    UNALLOCATED = auto()
+    """Swarm cannot give a task its addresses or its published ports."""
     NO_PHONE = auto()
     """Swarm cannot schedule a task on any phone."""
     TIMED_OUT = auto()
@@ -90,6 +94,7 @@ FAILED = frozenset(
         RolloutState.CANNOT_START,
         RolloutState.CRASHED,
         RolloutState.KEEPS_FAILING,
+        RolloutState.UNALLOCATED,
         RolloutState.NO_PHONE,
         RolloutState.TIMED_OUT,
     }
@@ -144,6 +149,11 @@ class Listeners:
 
     awaited: int = 0
     """How many tasks do not listen yet, and still have time to."""
+    vanished: int = 0
+    """How many of the awaited tasks have lost their process."""
+    listening: int = 0
+    closed_ports: str = ""
+    """What an awaited task lacks, such as `port 80`."""
     loading_seconds: float = 0.0
     """The longest time that a task needed to listen."""
     warnings: Sequence[str] = ()
@@ -177,6 +187,7 @@ class Verdict:
     state: RolloutState = RolloutState.STARTING
     excused_until: float = 0.0
     ready_since: float | None = None
+    unallocated_since: float | None = None
     no_phone_since: float | None = None
     no_check_program_since: float | None = None
 
@@ -186,10 +197,12 @@ def judge(goal: Goal, before: Verdict, seen: RolloutSample) -> Verdict:
     the verdict's state is ``SUCCEEDED`` or a failure."""
     state = _interim_state(goal, seen)
     lacks_program = bool(seen.progress.starting) and seen.failures.check_lacks_program
+    is_unallocated = bool(seen.progress.unallocated)
     verdict = Verdict(
         state=state,
         excused_until=seen.at if state in _EXCUSED else before.excused_until,
         ready_since=_since(before.ready_since, seen.at, holds=_tasks_are_ready(goal, seen)),
+        unallocated_since=_since(before.unallocated_since, seen.at, holds=is_unallocated),
         no_phone_since=_since(before.no_phone_since, seen.at, holds=bool(seen.progress.waiting)),
         no_check_program_since=_since(before.no_check_program_since, seen.at, holds=lacks_program),
     )
@@ -214,6 +227,8 @@ def _final_state(goal: Goal, verdict: Verdict, seen: RolloutSample) -> RolloutSt
         return RolloutState.CRASHED
     if _keeps_failing(seen):
         return RolloutState.KEEPS_FAILING
+    if lasted(verdict.unallocated_since) > ALLOCATION_TIMEOUT_SECONDS:
+        return RolloutState.UNALLOCATED
     if lasted(verdict.no_phone_since) > SCHEDULING_TIMEOUT_SECONDS:
         return RolloutState.NO_PHONE
     if seen.at > _deadline(goal, verdict, seen):
@@ -229,7 +244,7 @@ def _interim_state(goal: Goal, seen: RolloutSample) -> RolloutState:
         return RolloutState.WAITING_FOR_OTHERS
     if _must_end(goal, seen) and progress.running + progress.starting > progress.ended:
         return RolloutState.WORKING
-    if progress.converged and seen.listeners.awaited:
+    if progress.converged and seen.listeners.awaited > seen.listeners.vanished:
         return RolloutState.LOADING
     return RolloutState.WATCHING if _is_reached(goal, seen) else RolloutState.STARTING
 
@@ -263,7 +278,7 @@ def _seconds_to_watch(goal: Goal, seen: RolloutSample) -> float:
     seconds = STEADY_AFTER_FAILURE_SECONDS if seen.failures.errors else STEADY_SECONDS
     after_loading = STEADY_AFTER_LOADING_FACTOR * seen.listeners.loading_seconds
     seconds = max(seconds, min(after_loading, MAX_STEADY_AFTER_LOADING_SECONDS))
-    if goal.may_end:
+    if goal.may_end and not seen.listeners.listening:
         seconds = max(seconds, END_SECONDS)
     if not seen.progress.ended:
         seconds = max(seconds, goal.monitor_seconds)
@@ -280,10 +295,18 @@ def _has_crashed(goal: Goal, seen: RolloutSample) -> bool:
     """Returns whether an updated server has died, and no starting service can be the reason."""
     if not goal.fails_at_first_crash or not seen.failures.errors:
         return False
+    if has_only_restarted_itself(seen.progress, seen.failures):
+        return False
     if seen.seconds_since_other_server < QUIET_SECONDS:
         return False
     # After a tolerated failure, the current task may be the one that succeeds.
     return seen.failures.is_failing
+
+
+def has_only_restarted_itself(progress: Progress, failures: Failures) -> bool:
+    """Returns whether the only failures are one exit with 0 for each replica. Some servers end
+    after they have migrated their data, and rely on their restart policy."""
+    return set(failures.errors) == {ENDS} and len(failures.errors) <= max(progress.wanted, 1)
 
 
 def _keeps_failing(seen: RolloutSample) -> bool:

@@ -6,9 +6,9 @@ This module polls Docker. ``verdict.py`` decides when a rollout has succeeded or
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 
 from components.project.errors import CloudletError
@@ -22,10 +22,13 @@ from components.remote.swarm_api import (
     inspect_service,
     name_of,
     nodes_by_id,
+    update_spec,
 )
 from components.remote.swarm_objects import ServiceObject
 
+from . import allocation
 from .activity import Work, busy, idle_seconds, seconds_since_needed_server
+from .check_times import start_seconds as healthy_after
 from .convergence import (
     STOPPED_UPDATE_STATES,
     Progress,
@@ -33,17 +36,19 @@ from .convergence import (
     first_start_seconds,
     has_port_conflict,
     update_state,
+    without_update,
 )
-from .convergence import start_seconds as healthy_after
 from .failure_record import FailureRecord
 from .health_checks import (
     checked_tasks,
+    declares_health_check,
     has_health_check,
     hidden_test,
 )
 from .listening import LISTEN_TIMEOUT_SECONDS
 from .one_time import has_ended_well, keep_ended
 from .port_probe import PROBE_POLL_SECONDS, PortProbe
+from .ports import AwaitedPorts
 from .status_line import StatusLine
 from .task_records import lacks_process
 from .verdict import (
@@ -54,16 +59,22 @@ from .verdict import (
     RolloutSample,
     RolloutState,
     Verdict,
+    has_only_restarted_itself,
     is_clean_start,
     is_overdue,
     is_stuck,
     judge,
+    never_ran,
 )
 
 _FAILED_RUN = "its run has failed, and Swarm repeats it only after deploy.restart_policy.delay"
 # Tests shorten the timeout of a rollout with this.
 _TIMEOUT_VARIABLE = "CLOUDLET_ROLLOUT_TIMEOUT"
 _LISTEN_VARIABLE = "CLOUDLET_LISTEN_TIMEOUT"
+_SKIP_ADVICE = (
+    "if it cannot listen until `up` has set up something later, such as another service's "
+    f"hostname, run this one `up` with {_LISTEN_VARIABLE}=0"
+)
 # A server that still loads after this time is polled less often: it may share the manager's phone.
 _SLOW_START_SECONDS = 10.0
 # Part of the scheduler's error for a node that is not ready.
@@ -72,6 +83,9 @@ _UNAVAILABLE = "not available"
 
 class ServiceFailedError(PhoneError):
     """The service itself has failed, unlike other PhoneErrors, which are connection problems."""
+
+    advice = ""
+    """What else to try, for the end of the caller's message."""
 
 
 class ServerCrashedError(ServiceFailedError):
@@ -82,8 +96,9 @@ class ServerCrashedError(ServiceFailedError):
 class Startup:
     """What a deployment knows about a service's start, and Swarm's spec does not tell."""
 
-    ports: Collection[int] = ()
-    """Unless its image has a health check, a task has started when it listens on one of these."""
+    ports: AwaitedPorts = field(default_factory=AwaitedPorts)
+    """Unless its image has a health check, a task has started when it listens on these."""
+    subnets: allocation.WantedSubnets = field(default_factory=dict[str, list[str]])
     rolls_back: bool = False
     """Whether the caller rolls back to an old version if this one fails."""
     may_end: bool = False
@@ -100,8 +115,7 @@ def progress_of(manager: Engine, name: str, *, ignores_update: bool = False) -> 
     """Fetches and counts the service's tasks. ``ignores_update`` disregards its update status."""
     service = _with_task_counts(manager, name)
     if ignores_update:
-        service = service.copy()
-        service.pop("UpdateStatus", None)
+        service = without_update(service)
     tasks = checked_tasks(manager, name)
     progress = assess(service, tasks)
     is_held_up = progress.updating and progress.running == progress.desired
@@ -161,21 +175,37 @@ def wait_converged(
     """
     startup = startup or Startup()
     with busy() as work:
-        observer = _Observer(
-            manager, name, work, startup, ignores_earlier_update=ignores_earlier_update
-        )
+        probe = PortProbe(manager, startup.ports, listen_timeout())
+        observer = _Observer(manager, name, work, startup, probe)
+        has_stopped = update_state(observer.service) in STOPPED_UPDATE_STATES
+        observer.ignores_update = ignores_earlier_update and has_stopped
         goal = Goal(
             timeout_seconds=rollout_timeout(),
             health_seconds=max(start_seconds, healthy_after(observer.service)),
             monitor_seconds=first_start_seconds(observer.service),
             until_done=until_done,
             may_end=startup.may_end,
-            fails_at_first_crash=bool(observer.ports)
+            fails_at_first_crash=bool(startup.ports)
             and startup.rolls_back
             and not _tolerates_failures(observer.service),
             check_start_period=startup.check_start_period,
         )
-        _wait(observer, goal, echo, StatusLine(name, show))
+        for warning in _wait(observer, goal, echo, StatusLine(name, show)):
+            echo(f"warning: {name} {warning}")
+        if observer.outlasts_pause:
+            # Not earlier, because resuming overwrites the spec that Swarm would roll back to.
+            update_spec(manager, f"/services/{name}", lambda _: None, even_unchanged=True)
+
+
+def wait_old_version(
+    manager: Engine, name: str, probe: PortProbe, goal: Goal, show: Callable[[str], None]
+) -> list[str]:
+    """Works like :func:`wait_converged` after a rollback, whose tasks ``probe`` has followed from
+    their start. Returns a warning for each task that is not known to listen."""
+    with busy() as work:
+        observer = _Observer(manager, name, work, Startup(may_serve=True), probe)
+        observer.ignores_update = True
+        return _wait(observer, goal, lambda _: None, StatusLine(name, show))
 
 
 def wait_restarted(
@@ -196,30 +226,41 @@ def _tolerates_failures(service: ServiceObject) -> bool:
     return bool(config.get("MaxFailureRatio"))
 
 
-def _wait(observer: _Observer, goal: Goal, echo: Callable[[str], None], status: StatusLine) -> None:
+def _wait(
+    observer: _Observer, goal: Goal, echo: Callable[[str], None], status: StatusLine
+) -> list[str]:
+    """Returns the warnings about tasks that are not known to listen."""
     name = observer.name
     verdict = Verdict()
+    was_overdue = False
     while True:
         seen = observer.observe(goal)
-        if is_overdue(goal, verdict, seen):
-            echo(f"{name}: is not healthy yet; `up` waits up to {goal.timeout_seconds:.0f} s more")
+        if is_overdue(goal, verdict, seen) and not was_overdue:
+            was_overdue = True
+            notice = (
+                f"{name}: is not healthy yet; `up` waits up to {goal.timeout_seconds:.0f} s more"
+            )
+            echo(notice + observer.failures.describe_check())
         verdict = judge(goal, verdict, seen)
         succeeded = verdict.state is RolloutState.SUCCEEDED
         if goal.may_end and observer.finds_task_that_ended_well(seen, is_last_poll=succeeded):
             keep_ended(observer.manager, name)
             echo(f"{name}: has completed, and does not run again until you change it")
-            return
+            return []
         if succeeded and seen.progress.resting and seen.failures.errors:
             failed = replace(seen.progress, running=0)
             raise ServiceFailedError(f"{observer.failures.explain(failed)}\n{_FAILED_RUN}")
         if succeeded:
-            for warning in dict.fromkeys(seen.listeners.warnings):
-                echo(f"warning: {name} {warning}")
-            return
+            return list(dict.fromkeys(seen.listeners.warnings))
         if verdict.state in FAILED:
-            raise _failure(observer, seen)
-        ports = observer.ports if verdict.state is RolloutState.LOADING else ()
-        status.update(replace(seen.progress, failed=observer.failures.errors), seen.at, ports)
+            raise _failure(observer, verdict.state, seen)
+        is_loading = verdict.state is RolloutState.LOADING
+        status.update(
+            replace(seen.progress, failed=observer.failures.errors),
+            seen.at,
+            closed_ports=seen.listeners.closed_ports if is_loading else "",
+            has_check=observer.shows_health_check,
+        )
         clock.sleep(_poll_seconds(verdict, seen))
 
 
@@ -231,13 +272,22 @@ def _poll_seconds(verdict: Verdict, seen: RolloutSample) -> float:
     return ROLLOUT_POLL_SECONDS
 
 
-def _failure(observer: _Observer, seen: RolloutSample) -> ServiceFailedError:
+def _failure(observer: _Observer, state: RolloutState, seen: RolloutSample) -> ServiceFailedError:
     started = replace(seen.progress, running=seen.progress.running - seen.listeners.awaited)
     reason = observer.failures.explain(seen.progress if seen.progress.stop_message else started)
     reason += _describe_down_phones(observer.manager, seen.progress)
-    if observer.ports and seen.failures.errors:
-        return ServerCrashedError(reason)
-    return ServiceFailedError(reason)
+    if state is RolloutState.UNALLOCATED:
+        spec = observer.service["Spec"]
+        cause = allocation.explain(observer.manager, spec, observer.startup.subnets)
+        return ServiceFailedError(f"{reason}\n{cause}")
+    if not observer.probe.ports or not (seen.failures.errors or seen.listeners.vanished):
+        return ServiceFailedError(reason)
+    error = ServerCrashedError(reason)
+    has_waited = state in (RolloutState.CRASHED, RolloutState.KEEPS_FAILING)
+    has_run = not any(map(never_ran, seen.failures.errors))
+    if has_waited and has_run and observer.probe.has_waited_in_vain:
+        error.advice = _SKIP_ADVICE
+    return error
 
 
 def _describe_down_phones(manager: Engine, progress: Progress) -> str:
@@ -253,37 +303,34 @@ def _describe_down_phones(manager: Engine, progress: Progress) -> str:
 
 class _Observer:
     def __init__(
-        self,
-        manager: Engine,
-        name: str,
-        work: Work,
-        startup: Startup,
-        *,
-        ignores_earlier_update: bool,
+        self, manager: Engine, name: str, work: Work, startup: Startup, probe: PortProbe
     ) -> None:
         self._started = clock.now()
         self.manager = manager
         self.name = name
         self.service = inspect_service(manager, name)
         self.failures = FailureRecord(manager=manager, name=name)
-        self.ports = startup.ports
-        self._port_probe = PortProbe(manager, self.ports, listen_timeout())
+        self.startup = startup
+        self.probe = probe
+        self.ignores_update = False
+        self.outlasts_pause = False
         self._work = work
         if startup.may_serve:
             work.server = self.service["Spec"]
-        has_stopped = update_state(self.service) in STOPPED_UPDATE_STATES
-        self._ignores_update = ignores_earlier_update and has_stopped
         self._is_check_hidden = bool(hidden_test(self.service["Spec"]["TaskTemplate"]))
         self._runs_check = self._is_check_hidden and startup.runs_hidden_check
         self._placed: frozenset[tuple[str, str]] = frozenset()
 
     def observe(self, goal: Goal) -> RolloutSample:
         """Polls the service once, and tells the run's other rollouts whether it keeps failing."""
-        progress = progress_of(self.manager, self.name, ignores_update=self._ignores_update)
+        progress = progress_of(self.manager, self.name, ignores_update=self.ignores_update)
         self.failures.add(progress)
+        self.outlasts_pause = self._is_paused_for_own_restart(progress)
+        if self.outlasts_pause:
+            progress = replace(progress, stop_message="")
         if progress.converged and self._runs_check:
             progress = self.failures.probe(progress)
-        listeners = self._port_probe.observe(progress)
+        listeners = self.probe.observe(progress)
         seen = RolloutSample(
             at=clock.now() - self._started,
             progress=progress,
@@ -301,6 +348,19 @@ class _Observer:
             # Not earlier, because the manager may have the image only when the tasks run.
             return replace(seen, has_health_check=self._has_health_check)
         return seen
+
+    def _is_paused_for_own_restart(self, progress: Progress) -> bool:
+        """Swarm pauses an update at any early exit, but still restarts the task. It would leave
+        further replicas at their old version."""
+        if not progress.is_paused or not self.startup.rolls_back or progress.wanted > 1:
+            return False
+        return has_only_restarted_itself(progress, self.failures.summary())
+
+    @property
+    def shows_health_check(self) -> bool:
+        """Whether the service has a health check, or one of its image has failed."""
+        template = self.service["Spec"]["TaskTemplate"]
+        return declares_health_check(template) or self.failures.has_failed_check
 
     @cached_property
     def _has_health_check(self) -> bool:

@@ -26,7 +26,7 @@ from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service, manager_of
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
-from components.services import filled_folders, stopping
+from components.services import allocation, filled_folders, stopping
 from components.services.adoption import keep_equivalent_parts, keep_unchanged_parts
 from components.services.convergence import is_kept_ended, without_recovered_failures
 from components.services.drift import (
@@ -161,13 +161,14 @@ class RolloutProvider(Provider):
                 words = rollout_drift.format_keys(changed)
                 echo_once(f"{props['service']}: differs from its file in {words}; updating it")
             rolls_back = was_running and rollout_wait.should_roll_back(manager, props, running)
+            ports = rollout_wait.choose_ports(manager, props, rolls_back=rolls_back)
             if changed or renewal.wanted(spec):
                 rolls_back = _send(manager, props, spec, running, rolls_back=rolls_back)
             else:
                 # The service was taken over, or an earlier `up` was interrupted, or failed.
                 rollout_wait.resume_update(manager, running, rolls_back=False)
             rollout_wait.wait_or_roll_back(
-                manager, props, rolls_back=rolls_back, was_running=was_running
+                manager, props, ports, rolls_back=rolls_back, was_running=was_running
             )
         return CreateResult(props["service"], outs)
 
@@ -212,6 +213,7 @@ class RolloutProvider(Provider):
                 manager, _news, running
             )
             was_running = bool(_news.get("may_end")) and rollout_wait.was_healthy(manager, running)
+            ports = rollout_wait.choose_ports(manager, _news, _olds, rolls_back=rolls_back)
             spec = whole_numbers(_news["spec"])
             if sent is None:
                 spec = _keep_legacy_form(spec, running["Spec"], _olds, _news)
@@ -228,7 +230,7 @@ class RolloutProvider(Provider):
             if applies_spec and not keeps_legacy_tasks:
                 sent = _news["spec"]
             rollout_wait.wait_or_roll_back(
-                manager, _news, rolls_back=rolls_back, was_running=was_running, before=_olds
+                manager, _news, ports, rolls_back=rolls_back, was_running=was_running
             )
         outs = {key: value for key, value in _news.items() if key != "spec"}
         if sent is not None:
@@ -326,6 +328,7 @@ def _send(
 ) -> bool:
     """Prepares the service's volumes, and sends ``spec``. Returns whether a failure still rolls
     back: the old version must not return once its data has moved, or was renewed."""
+    allocation.await_new_networks(manager, spec, running["Spec"], props.get("subnets", {}))
     rollout_wait.await_job_runs(manager, spec, running)
     has_moved = _move_unnamed_data(manager, props, running)
     has_renewed = renewal.renew(manager, spec)

@@ -17,7 +17,7 @@ from components.remote.swarm_api import Access
 from components.remote.swarm_objects import ServiceSpec
 from components.services import spec_secrets
 from components.services.health_checks import seconds_to_install_check
-from components.services.listening import server_ports
+from components.services.ports import ServerPorts, server_ports
 from components.services.spec_changes import KNOWN_SECRETS, Legend
 
 from .rollout_props import LATE_TEXTS
@@ -28,6 +28,8 @@ _DERIVED_INPUTS = {
     "start_seconds": "healthcheck",
     "check_start_period": "healthcheck",
     "ports": "ports",
+    "udp_ports": "ports",
+    "hostname_ports": "ports",
 }
 
 
@@ -69,8 +71,9 @@ class RolloutArgs:
     updating: str = ""
     storage: pulumi.Input[dict[str, Any]] | None = None
     """For the next plan; see ``moving_in/last_deployment.py``."""
-    ports: Sequence[int] = ()
-    """The container's TCP ports that are published, or have a hostname."""
+    ports: ServerPorts = field(default_factory=ServerPorts)
+    subnets: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
+    """The fixed subnets of the service's networks, by the network's name in Docker."""
     later_names: Sequence[str] = ()
     """What the service may need, but gets only after its rollout (``services/needs.py``)."""
     check_start_period: float | None = None
@@ -141,7 +144,10 @@ def _optional_inputs(args: RolloutArgs) -> dict[str, Any]:
     plain = {
         "job": args.job,
         "updating": args.updating,
-        "ports": list(args.ports),
+        "ports": list(args.ports.tcp),
+        "udp_ports": list(args.ports.udp),
+        "hostname_ports": list(args.ports.of_hostnames),
+        "subnets": {name: list(subnets) for name, subnets in args.subnets.items()},
         "later_names": list(args.later_names),
         "image_name": args.image_name,
         "legend": args.legend,

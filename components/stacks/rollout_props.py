@@ -40,7 +40,10 @@ class RolloutInputs(_CommonProps):
     first_digest: str
     parts: dict[str, str]
     takes_back: bool
-    ports: NotRequired[list[float]]
+    ports: NotRequired[list[float]]  # TCP, including those of hostnames
+    udp_ports: NotRequired[list[float]]
+    hostname_ports: NotRequired[list[float]]
+    subnets: NotRequired[dict[str, list[str]]]
     check_start_period: NotRequired[float]
     updating: NotRequired[str]
     storage: NotRequired[dict[str, Any]]

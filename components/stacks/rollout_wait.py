@@ -1,5 +1,9 @@
 """Waits for a service after its spec was sent, and rolls back a failed update."""
 
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
 from components.compose.identifiers import OWNER_STOPPED_LABEL
 from components.dynamic import echo_once, show
 from components.images import pull_errors
@@ -21,6 +25,8 @@ from components.services import (
 from components.services.early_start import EARLY_LABEL
 from components.services.health_checks import declares_health_check
 from components.services.needs import has_in_settings
+from components.services.port_probe import opened_ports
+from components.services.ports import AwaitedPorts, ServerPorts
 from components.services.rollback import resume, roll_back
 from components.services.sending import replicas_of, wants_tasks
 from components.services.updating import HELD, TRYING
@@ -37,6 +43,14 @@ from components.volumes import renewal, writers
 from .rollout_props import RolloutInputs, RolloutOutputs
 
 
+@dataclass(frozen=True, kw_only=True)
+class VersionPorts:
+    """The awaited ports of the ``new`` version, and after a rollback of the ``old`` one."""
+
+    new: AwaitedPorts = field(default_factory=AwaitedPorts)
+    old: AwaitedPorts = field(default_factory=AwaitedPorts)
+
+
 def await_job_runs(manager: Engine, spec: ServiceSpec, running: ServiceObject) -> None:
     """Waits for the runs that sending ``spec`` could break. `stop` does not wait."""
     if wants_tasks(running["Spec"]) and OWNER_STOPPED_LABEL not in spec.get("Labels", ()):
@@ -46,14 +60,14 @@ def await_job_runs(manager: Engine, spec: ServiceSpec, running: ServiceObject) -
 def wait_or_roll_back(
     manager: Engine,
     props: RolloutInputs,
+    ports: VersionPorts,
     *,
     rolls_back: bool,
     was_running: bool,
-    before: RolloutOutputs | None = None,
 ) -> None:
     """Waits until the service's tasks run. On failure, rolls back if ``rolls_back`` is true, and
     raises PhoneError. ``was_running`` is true if the old version was running and healthy before the
-    update; a new version that exits then counts as failed. ``before`` is the last rollout."""
+    update; a new version that exits then counts as failed."""
     name, stage = props["service"], props.get("updating")
     if stage == HELD or jobs.schedule_of(props["spec"]):
         return
@@ -69,7 +83,7 @@ def wait_or_roll_back(
             name,
             max(props["start_seconds"], JOB_TIMEOUT_SECONDS if stage == TRYING else 0),
             until_done=until_done,
-            startup=_startup(props, before, rolls_back=rolls_back, was_running=was_running),
+            startup=_startup(props, ports.new, rolls_back=rolls_back, was_running=was_running),
             echo=echo_once,
             show=show,
         )
@@ -81,9 +95,12 @@ def wait_or_roll_back(
             lines += mirror_undo.undo(props["storage"], host_cache.all_hosts(manager))
         if rolls_back:
             has_crashed = isinstance(error, ServerCrashedError)
-            lines.append(roll_back(manager, name, has_crashed=has_crashed))
+            lines.append(
+                roll_back(manager, name, has_crashed=has_crashed, ports=ports.old, show=show)
+            )
         if "built" in props and not renewal.wanted(props["spec"]):
             lines.append(renewal.advice(props["spec"]))
+        lines.append(error.advice)
         if any(lines[1:]):
             raise PhoneError("\n".join(filter(None, lines))) from None
         raise
@@ -95,12 +112,13 @@ def wait_or_roll_back(
 
 
 def _startup(
-    props: RolloutInputs, before: RolloutOutputs | None, *, rolls_back: bool, was_running: bool
+    props: RolloutInputs, ports: AwaitedPorts, *, rolls_back: bool, was_running: bool
 ) -> Startup:
-    if props.get("job") or props.get("until_done") or writers.is_filler(props["spec"]):
-        return Startup()
+    if _is_no_server(props):
+        return Startup(subnets=props.get("subnets", {}))
     return Startup(
-        ports=_awaited_ports(props, before),
+        ports=ports,
+        subnets=props.get("subnets", {}),
         rolls_back=rolls_back,
         may_end=bool(props.get("may_end")) and not was_running,
         may_serve=True,
@@ -108,20 +126,58 @@ def _startup(
     )
 
 
-def _awaited_ports(props: RolloutInputs, before: RolloutOutputs | None) -> list[int]:
-    if "ports" not in props or declares_health_check(props["spec"]["TaskTemplate"]):
-        return []
-    if props.get("updating") == TRYING:
+def _is_no_server(props: RolloutInputs) -> bool:
+    return bool(props.get("job") or props.get("until_done")) or writers.is_filler(props["spec"])
+
+
+def choose_ports(
+    manager: Engine, props: RolloutInputs, before: RolloutOutputs | None = None, *, rolls_back: bool
+) -> VersionPorts:
+    """Returns the ports to wait for. Call it before the new spec is sent, because it may ask the
+    old task. ``before`` is the last rollout."""
+    if _is_no_server(props) or OWNER_STOPPED_LABEL in props["spec"].get("Labels", ()):
+        return VersionPorts()
+    if props.get("updating") in (HELD, TRYING):
         # `cloudlet update` watches the new version's URLs itself, and allows for a long migration.
-        return []
+        return VersionPorts()
+    new = old = ServerPorts()
+    if not _has_check(props):
+        new = _server_ports(props)
+    if before is not None and rolls_back and not _has_check(before):
+        # An unchanged rollout keeps its old outputs, but Pulumi stores its new inputs.
+        old = _server_ports(recorded_inputs() or before)
+    opened = None
+    if before is not None and (new.depends_on_old_task or old.depends_on_old_task):
+        opened = opened_ports(manager, props["service"])
+    awaited = new.awaited(opened or ())
+    if awaited and _skips_wait(props, before):
+        awaited = AwaitedPorts()
+    return VersionPorts(new=awaited, old=old.awaited(opened or ()))
+
+
+def _has_check(props: Mapping[str, Any]) -> bool:
+    return "spec" in props and declares_health_check(props["spec"]["TaskTemplate"])
+
+
+def _server_ports(inputs: Mapping[str, Any]) -> ServerPorts:
+    def numbers(key: str) -> list[int]:
+        return [int(port) for port in inputs.get(key, ())]
+
+    return ServerPorts(
+        tcp=numbers("ports"), udp=numbers("udp_ports"), of_hostnames=numbers("hostname_ports")
+    )
+
+
+def _skips_wait(props: RolloutInputs, before: RolloutOutputs | None) -> bool:
+    """Returns whether the service newly needs something that is set up after it, and says so."""
     for name in props.get("later_names", ()):
         if not _was_called(name, before):
             echo_once(
                 f"{props['service']}: `up` does not wait until it listens, because it may need "
                 f"{name}, which is set up after it"
             )
-            return []
-    return [int(port) for port in props["ports"]]
+            return True
+    return False
 
 
 def _was_called(name: str, before: RolloutOutputs | None) -> bool:

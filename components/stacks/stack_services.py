@@ -23,8 +23,8 @@ from components.services.docker_spec import (
 )
 from components.services.early_start import EarlyStart, EarlyStarts, may_start_early
 from components.services.fingerprints import first_spec_digest, spec_digest, spec_parts
-from components.services.listening import server_ports
 from components.services.needs import later_names
+from components.services.ports import server_ports
 from components.services.service_args import IGNORED, service_args
 from components.services.stack_order import in_dependency_order
 from components.services.start_order import when_started
@@ -167,6 +167,7 @@ class StackServices:
             *(references.configs[item.source][1] for item in service.configs),
         ]
         resolved = pulumi.Output.all(filled, self._images.references[service.name], *contents)
+        networks = [scope.spec.networks[item.network] for item in service.attachments]
         return RolloutArgs.of(
             service,
             service=self._swarm_name(service),
@@ -189,6 +190,7 @@ class StackServices:
             access=scope.swarm.access,
             updating=stage,
             later_names=later_names(service, scope.spec) if server_ports(service) else (),
+            subnets={network.name: network.subnets for network in networks if network.subnets},
             storage=self._storage(service),
             image_name=self._images.shown_name(service),
             legend=spec_changes.legend(

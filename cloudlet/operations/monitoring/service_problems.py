@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.recorded import RecordedState
@@ -15,6 +15,7 @@ from components.placement.constraints import Node, candidates
 from components.project.hints import hint
 from components.project.own_program import is_in_code
 from components.project.program_terms import lab_source
+from components.services.listening import LISTEN_TIMEOUT_SECONDS
 from components.volumes.image_history import is_same_image
 from components.volumes.version_messages import contrast
 
@@ -22,6 +23,12 @@ EARLY_EXIT = "exit code 0, although the service should keep running"
 _ELSEWHERE = "where you made it, because cloudlet did not deploy it"
 # Swarm prepares the next task within this time after a task has ended.
 _SUCCESSOR_SECONDS = 45
+# Swarm watches a task for five seconds before it completes a rollback, and restarts it after five.
+_ROLLBACK_LAG_SECONDS = 10
+_RUN_ONCE = (
+    'If it should run only once, write restart: "no" in a stack with compose:, or '
+    "deploy.restart_policy.condition: on-failure"
+)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -170,10 +177,11 @@ def _fault(
     if loop := _crash_loop(service, failures):
         last = loop[-1]
         error = failed_tasks.explain(last.error, service.name, running)
-        return "service-restarts", (
-            f"keeps restarting: {len(loop)} tasks failed, the last one on {last.phone} "
-            f"with: {error}; {_remedy(service, recorded)}"
+        count = "1 task failed," if len(loop) == 1 else f"{len(loop)} tasks failed, the last one"
+        text = (
+            f"keeps restarting: {count} on {last.phone} with: {error}; {_remedy(service, recorded)}"
         )
+        return "service-restarts", f"{text}. {_RUN_ONCE}" if last.error == EARLY_EXIT else text
     deployed_replicas = recorded.replicas.get(service.name, 0)
     if service.wanted < deployed_replicas and not service.job and not service.is_kept_ended:
         return "service-scaled-down", (
@@ -198,7 +206,7 @@ def _crash_loop(service: SwarmService, failures: Sequence[TaskFailure]) -> Seque
     if service.given_up or service.ended:
         return ()
     errors = [failure for failure in failures if failure.error != EARLY_EXIT]
-    if keeps_restarting(errors, service.wanted):
+    if keeps_restarting(errors, service.wanted) or _fails_since_rollback(service, errors):
         return errors
     # An exit with 0 may be intended, so it adds up only with those of the same replica.
     by_replica: dict[int | str, list[TaskFailure]] = {}
@@ -206,6 +214,17 @@ def _crash_loop(service: SwarmService, failures: Sequence[TaskFailure]) -> Seque
         if failure.error == EARLY_EXIT:
             by_replica.setdefault(failure.slot or failure.phone, []).append(failure)
     return next((exits for exits in by_replica.values() if keeps_restarting(exits, 1)), ())
+
+
+def _fails_since_rollback(service: SwarmService, failures: Sequence[TaskFailure]) -> bool:
+    """Returns whether the old version has died during its start, and has not run for twice as long
+    since. It may be unable to read its data, so one failure is enough."""
+    if not service.is_rolled_back or not failures:
+        return False
+    lifetime = failures[0].at - service.changed
+    if lifetime > LISTEN_TIMEOUT_SECONDS:
+        return False
+    return failures[-1].ago <= 2 * lifetime + _ROLLBACK_LAG_SECONDS
 
 
 def _has_its_tasks(service: SwarmService) -> bool:
@@ -259,14 +278,22 @@ def _why_a_task_does_not_run(
         end = f"failed with: {error}; {_logs_advice(service)}" if error else "was stopped"
         restart = hint("restart", service=service.name)
         text = f"its last task {end}. Swarm does not start it again, but `{restart}` does"
-        if service.rollback_failed and not is_foreign(service, recorded):
+        if _follows_failed_update(service) and not is_foreign(service, recorded):
             return f"{text}. {_rollback_advice(service)}"
         return text
     if error:
         return f"its last task failed with: {error}; {_remedy(service, recorded)}"
     states = sorted({task.state for task in running.of(service.name) if task.state != "running"})
+    if "new" in states:
+        return (
+            "Swarm has not allocated a task's addresses or ports. If this does not change, look "
+            "for a full subnet, or for a network without a driver in `docker network ls`, whose "
+            "subnet is taken"
+        )
     detail = f"a task is in the state {' or '.join(states)}; " if states else ""
-    return f"{detail}if this does not change, {_remedy(service, recorded)}"
+    # An old version that is only slow is no reason to restore.
+    remedy = _remedy(replace(service, is_rolled_back=False), recorded)
+    return f"{detail}if this does not change, {remedy}"
 
 
 def _remedy(service: SwarmService, recorded: RecordedState) -> str:
@@ -274,16 +301,21 @@ def _remedy(service: SwarmService, recorded: RecordedState) -> str:
     logs = _logs_advice(service)
     if is_foreign(service, recorded):
         return f"{logs}. Remove the cause {_ELSEWHERE}"
-    if service.rollback_failed:
+    if _follows_failed_update(service):
         return f"{logs}. {_rollback_advice(service)}"
     return f"{logs}. Remove the cause, and run `{hint('refresh up')}`"
+
+
+def _follows_failed_update(service: SwarmService) -> bool:
+    return service.rollback_failed or service.is_rolled_back
 
 
 def _rollback_advice(service: SwarmService) -> str:
     # A plain `up` would send the failed version again.
     restore = hint("restore", file="<file>", volumes=service.stack)
+    outcome = "did not start either" if service.rollback_failed else "fails too"
     return (
-        "Its last update failed, and the old version did not start either, perhaps "
+        f"Its last update failed, and the old version {outcome}, perhaps "
         "because the new one has changed the data. If you have a backup from before the "
         f"update, `{restore}` brings the old data back. Or correct the new version, and run "
         f"`{hint('up')}`"

@@ -28,6 +28,7 @@ from components.services.convergence import (
     ENDS,
     Progress,
     assess,
+    is_done,
     is_kept_ended,
     update_state,
     without_stopped_update,
@@ -106,6 +107,8 @@ class SwarmService:
     error: str = ""
     given_up: bool = False
     rollback_failed: bool = False
+    is_rolled_back: bool = False
+    """Whether its last update ended in a completed rollback. A later crash does not undo that."""
     writes_volume: bool = False
     keeps_image_volumes: bool = False
     local_volumes: Sequence[str] = ()
@@ -130,7 +133,7 @@ class SwarmService:
     @property
     def is_done(self) -> bool:
         """Whether all its tasks have completed, and Swarm will not start them again."""
-        return self.is_kept_ended or 0 < self.wanted <= self.ended
+        return is_done(ended=self.ended, wanted=self.wanted, is_kept=self.is_kept_ended)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -318,6 +321,7 @@ def _service(
         error=_present_error(tasks, progress.failed),
         given_up=progress.given_up or progress.lost,
         rollback_failed=rollback_failed,
+        is_rolled_back=update_state(service) == "rollback_completed",
         keeps_image_volumes=unnamed_data.can_be_kept(spec),
         writes_volume=any(map(_is_writable_volume, mounts)) or any(map(_is_guard, ports)),
         local_volumes=_local_volumes(spec, mounts),

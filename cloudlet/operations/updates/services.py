@@ -16,7 +16,7 @@ from components.images.update_record import Versions
 from components.remote.engine_api import Engine, EngineError, engine
 from components.remote.swarm_api import inspect_service, name_of, nodes_by_id, update_spec
 from components.services import holds, job_runs, stopping, task_history, updating
-from components.services.convergence import assess, is_kept_ended
+from components.services.convergence import assess, is_done, is_kept_ended
 from components.services.health_checks import checked_tasks
 from components.services.holds import Hold
 from components.services.task_records import last_of_each, tasks_by_service
@@ -53,7 +53,9 @@ def read(manager: Engine) -> dict[str, RunningService]:
         phones = {nodes.get(task.get("NodeID", "")) for task in last_of_each(tasks)}
         for mount in container.get("Mounts") or ():
             phones.update(homes.get(mount.get("Source", ""), ()))
-        has_ended = is_kept_ended(service) or 0 < progress.ended == progress.desired
+        has_ended = is_done(
+            ended=progress.ended, wanted=progress.wanted, is_kept=is_kept_ended(service)
+        )
         found[spec["Name"]] = RunningService(
             stack=labels[NAMESPACE_LABEL],
             image=container["Image"],

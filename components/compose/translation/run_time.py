@@ -76,7 +76,8 @@ def _with_compose_check(
 
 
 def _is_server(service: Service) -> bool:
-    return bool(service.ports or service.healthcheck) or _has_several(service)
+    # A published port is no sign: a test runner may have one for its report.
+    return bool(service.healthcheck) or _has_several(service)
 
 
 def _run_once(service: Service) -> Service:

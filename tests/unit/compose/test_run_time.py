@@ -79,7 +79,7 @@ def test_only_compose_lets_a_service_start_before_the_other_is_healthy():
 
 @pytest.mark.parametrize(
     ("web", "may_end"),
-    [("", True), ("restart: always", False), ("ports: ['80:80']", False), (CHECK, False)],
+    [("", True), ("restart: always", False), ("ports: ['80:80']", True), (CHECK, False)],
 )
 def test_a_service_may_end_unless_its_file_shows_a_server(web, may_end):
     assert ours(app(web)).services["web"].may_end == may_end

@@ -6,7 +6,7 @@ from components.names import certificates
 from components.services.docker_spec import ServiceReferences, service_spec
 from components.services.drift import changed_keys
 from components.services.fingerprints import spec_digest, spec_parts
-from components.services.listening import server_ports
+from components.services.ports import server_ports
 from components.stacks.rollout import RolloutProvider
 from tests.unit.names.test_lab_names import NOW, preview, read  # noqa: F401  (a fixture)
 
@@ -47,7 +47,10 @@ def test_a_running_service_does_not_restart_to_get_its_names(tmp_path):
 def test_up_awaits_the_port_of_a_hostname_and_restarts_nothing_for_that(tmp_path):
     new = web(tmp_path)
     old = replace(new, proxied_ports=())
-    assert (server_ports(new), server_ports(old)) == ([22, 80], [22])
+    assert [str(server_ports(service).awaited()) for service in (new, old)] == [
+        "port 80",
+        "port 22",
+    ]
     assert spec_digest(new, []) == spec_digest(old, [])
     assert spec_parts(new, [], ()) == spec_parts(old, [], ())
 

@@ -8,6 +8,7 @@ import pytest
 
 from components.remote import shell
 from components.services.listening import ListeningSocket, parse_reports
+from components.services.ports import ContainerPort
 
 
 @pytest.fixture
@@ -30,7 +31,7 @@ def proc(tmp_path):
 def listener(proc):
     with socket.create_server(("127.0.0.1", 0)) as server:
         (proc / "1/fd/3").symlink_to(f"socket:[{os.fstat(server.fileno()).st_ino}]")
-        yield ListeningSocket(ip_address("127.0.0.1"), server.getsockname()[1])
+        yield ListeningSocket(ip_address("127.0.0.1"), ContainerPort(server.getsockname()[1]))
 
 
 def reports(phone, proc, *tasks):
@@ -49,6 +50,21 @@ def test_in_a_network_of_its_own_all_sockets_count(phone, proc, listener):
     (proc / "2/ns/net").unlink()
     (proc / "2/ns/net").symlink_to("net:[2]")
     assert listener in reports(phone, proc, "2,idle")["idle"].sockets
+
+
+def test_a_bound_udp_socket_counts_unless_it_has_a_fixed_peer(phone, proc):
+    with (
+        socket.socket(type=socket.SOCK_DGRAM) as server,
+        socket.socket(type=socket.SOCK_DGRAM) as client,
+    ):
+        server.bind(("127.0.0.1", 0))
+        client.connect(server.getsockname())
+        for opened in (server, client):
+            inode = os.fstat(opened.fileno()).st_ino
+            (proc / f"1/fd/{opened.fileno()}").symlink_to(f"socket:[{inode}]")
+        port = ContainerPort(server.getsockname()[1], "udp")
+        found = reports(phone, proc, "1,web")["web"].sockets
+    assert found == [ListeningSocket(ip_address("127.0.0.1"), port)]
 
 
 def test_a_task_that_has_ended_has_no_report(phone, proc):

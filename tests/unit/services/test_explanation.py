@@ -20,3 +20,9 @@ def test_a_phone_without_the_tunnel_device_gets_a_remedy():
     error = 'invalid mount config for type "bind": bind source path does not exist: /dev/net/tun'
     progress = Progress(running=0, desired=1, updating=False, failed={"task": error})
     assert "modprobe tun" in explain("vpn_client", progress, [])
+
+
+@pytest.mark.parametrize(("failed", "is_named"), [({}, True), ({"task": "exit (1)"}, False)])
+def test_a_pull_is_named_only_if_no_task_has_failed(failed, is_named):
+    progress = Progress(running=0, desired=1, updating=False, preparing=1, failed=failed)
+    assert ("still pulling" in explain("notes_web", progress, [])) is is_named

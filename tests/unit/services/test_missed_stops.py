@@ -62,7 +62,9 @@ def deploy_zero_replicas(swarm):
     swarm.spec["Mode"] = {"Replicated": {"Replicas": 0}}
     swarm.post("/services/app_web/update", swarm.spec)
     props = {"service": "app_web", "spec": swarm.spec, "start_seconds": 0}
-    rollout_wait.wait_or_roll_back(swarm, props, rolls_back=False, was_running=False)
+    rollout_wait.wait_or_roll_back(
+        swarm, props, rollout_wait.VersionPorts(), rolls_back=False, was_running=False
+    )
 
 
 def stop_the_lab(swarm):

@@ -1,6 +1,7 @@
 """Updates of a server without a health check, whose task Swarm calls running from its start."""
 
 from contextlib import nullcontext
+from dataclasses import replace
 from ipaddress import ip_address
 
 import pytest
@@ -16,6 +17,7 @@ from components.services.failure_record import HEALTH_POLL_SECONDS
 from components.services.health_checks import FailedCheck, seconds_to_install_check
 from components.services.listening import ListeningSocket, SocketReport, parse_reports
 from components.services.needs import later_names
+from components.services.ports import ContainerPort, ServerPorts, server_ports
 from components.stacks import rollout, rollout_wait
 
 NEVER = float("inf")
@@ -66,7 +68,8 @@ class Server(Manager):
     def tasks(self):
         if self.is_rolled_back:
             return [
-                self.task("old", "running", "running") | {"Spec": spec("web:1")["TaskTemplate"]}
+                self.task("old", "running", "running")
+                | {"Spec": spec("web:1")["TaskTemplate"], "age": 1000}
             ]
         tasks, age = [*self.history], self.seconds
         for number, life in enumerate([*self.lives, NEVER]):
@@ -83,8 +86,8 @@ class Server(Manager):
 
     def read_sockets(self, _manager, _node, tasks):
         (task,) = tasks
-        socket = ListeningSocket(ip_address(self.socket[0]), self.socket[1])
-        sockets = [socket] if task["age"] >= self.listens_after else []
+        socket = ListeningSocket(ip_address(self.socket[0]), ContainerPort(self.socket[1]))
+        sockets = [socket] if task["age"] >= self.listens_after or self.is_rolled_back else []
         return {task["ID"]: SocketReport(age=task["age"], sockets=sockets)}
 
     def fail_check(self, task, output):
@@ -244,6 +247,48 @@ def test_a_server_may_need_the_services_that_it_names_and_that_wait_for_it():
     assert later_names(stack.services["web"], stack) == ["login"]
 
 
+def names_for(settings, waits="[api]"):
+    text = f"services:\n  api: {{image: a, {settings}}}\n  app: {{image: a, depends_on: {waits}}}"
+    stack = compose.load(text, source="s.yml", stack="s", variables={}, read=str)
+    return stack, later_names(stack.services["api"], stack)
+
+
+@pytest.mark.parametrize(
+    ("settings", "is_host"),
+    [
+        ("command: 'serve http://app/login'", True),
+        ("command: 'serve amqp://me:secret@s_app'", True),
+        ("command: 'wait-for app:80'", True),
+        ("command: 'serve --peers=db:1,tasks.app:$$PORT'", True),
+        ("command: 'serve --login-host app'", True),
+        ("environment: {PGHOST: app}", True),
+        ("environment: {LOGIN_HOSTNAME: app}", True),
+        ("command: 'uvicorn app.main:app'", False),
+        ("command: 'gunicorn app:app --chdir /srv/app'", False),
+        ("command: 'celery -A app worker --host localhost app'", False),
+        ("environment: {MARIADB_DATABASE: app}", False),
+        ("environment: {DATABASE: 'postgres://app:1secret@db:5432/app'}", False),
+        ("environment: {URL: 'https://app.example.com', MAIL: 'me@app.org'}", False),
+        ("environment: {HOST: my.app, PEER: 'my.app:80'}", False),
+    ],
+)
+def test_a_name_switches_the_wait_off_only_where_it_is_a_host(settings, is_host):
+    assert names_for(settings)[1] == ["app"] * is_host
+
+
+def test_a_service_that_waits_only_for_the_servers_start_is_not_set_up_after_it():
+    stack, _ = names_for("command: 'serve http://app'")
+    stack.services["app"] = replace(stack.services["app"], depends_on_started=("api",))
+    assert later_names(stack.services["api"], stack) == []
+
+
+def test_the_rollout_gets_each_kind_of_port():
+    text = "services: {s: {image: a, ports: ['1:80', '2:53/udp', '3:9/sctp']}}"
+    service = compose.load(text, source="s.yml", stack="s", variables={}, read=str).services["s"]
+    found = server_ports(replace(service, proxied_ports=(81,)))
+    assert found == ServerPorts(tcp=(80, 81), udp=(53,), of_hostnames=(81,))
+
+
 def test_a_task_that_has_run_for_long_is_not_awaited(server):
     server.began, server.listens_after = server.began - 1000, NEVER
     server.up()
@@ -291,6 +336,17 @@ def test_a_command_has_time_to_install_its_health_checks_program(script, seconds
     check = Healthcheck(test=("CMD", "curl", "localhost"))
     service = Service(name="s", image="web", command=("sh", "-c", script), healthcheck=check)
     assert seconds_to_install_check(service) == seconds
+
+
+def test_a_failing_check_is_shown_with_its_remedy_long_before_up_gives_up(server, capsys):
+    server.state = "starting"
+    server.fail_check("t0", "connection refused")
+    with pytest.raises(PhoneError):
+        server.up(start_seconds=30)
+    printed = capsys.readouterr().out
+    notice = printed[printed.index("is not healthy yet") : printed.index("waiting after 60 s")]
+    assert "connection refused" in notice
+    assert "healthcheck: {disable: true}" in notice
 
 
 def test_a_crash_is_not_blamed_on_the_health_check_of_a_replica_that_still_starts(server):
@@ -342,6 +398,6 @@ def test_a_check_that_may_yet_pass_does_not_lack_its_program(test, status, outpu
     ],
 )
 def test_the_kernels_addresses_are_understood(digits, addresses):
-    sockets = [ListeningSocket(ip_address(address), 8000) for address in addresses]
+    sockets = [ListeningSocket(ip_address(address), ContainerPort(8000)) for address in addresses]
     reports = parse_reports(f"Welcome\nc 250 {digits}:1F40\n")
     assert reports == {"c": SocketReport(age=2.5, sockets=sockets)}

@@ -28,3 +28,9 @@ def test_a_log_gets_a_line_every_30_seconds():
 def test_the_live_display_gets_each_change(monkeypatch):
     monkeypatch.setenv(run_options.VARIABLE, json.dumps({"is_live": True}))
     assert said() == ["shop_web: pulling the image", "shop_web: not healthy yet"]
+
+
+def test_a_service_without_a_health_check_is_not_called_unhealthy():
+    lines = []
+    StatusLine("shop_web", lines.append).update(STARTING, 30, has_check=False)
+    assert lines == ["shop_web: still waiting after 30 s (starting)"]

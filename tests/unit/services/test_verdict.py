@@ -23,6 +23,7 @@ ENDED = replace(RUNS, ended=1)
 PULLS = replace(NONE_RUNS, preparing=1)
 NOT_HEALTHY = replace(NONE_RUNS, starting_tasks=frozenset({"task"}))
 UNPLACED = replace(NONE_RUNS, waiting="no suitable node")
+UNALLOCATED = replace(NONE_RUNS, unallocated=1)
 PAUSED = replace(NONE_RUNS, stop_message="the update was paused")
 JOB_RUNS = replace(RUNS, job=True)
 SERVER = Goal()
@@ -124,6 +125,18 @@ CASES = [
         (901, look(ENDED), RolloutState.WATCHING),
         (902, look(ENDED), RolloutState.SUCCEEDED),
         goal=Goal(until_done=True),
+    ),
+    case(
+        "a task that Swarm does not allocate fails soon, even while others start",
+        (5, look(UNALLOCATED, idle_seconds=0), RolloutState.STARTING),
+        (25, look(UNALLOCATED, idle_seconds=0), RolloutState.STARTING),
+        (26, look(UNALLOCATED, idle_seconds=0), RolloutState.UNALLOCATED),
+    ),
+    case(
+        "a task that listens is a server, and is not watched for its end",
+        (0, look(RUNS, listeners=Listeners(listening=1)), RolloutState.WATCHING),
+        (1, look(RUNS, listeners=Listeners(listening=1)), RolloutState.SUCCEEDED),
+        goal=Goal(may_end=True),
     ),
     case(
         "a paused update fails at once",

@@ -1,5 +1,7 @@
 """Servers without a health check on a worker, in Docker's networks and in the phone's own."""
 
+import re
+
 import pytest
 
 from tests.lab.support.edited_stack import EditedStack, report
@@ -67,3 +69,50 @@ class TestServerStarts:
     def test_the_corrected_health_check_passes(self, stack):
         stack.edit("late", "curl -f localhost", "pidof httpd")
         stack.up().ok()
+
+
+# The first server opens a debugger's port at once. The second refuses data with a later schema.
+TWO_SERVERS = """
+services:
+  debugged:
+    image: busybox:1
+    init: true
+    command: sh -c 'httpd -p 5678; exec httpd -f -p 80'
+    ports: ["8305:80", "8306:5678"]
+  migrating:
+    image: busybox:1
+    init: true
+    environment: {SCHEMA: "1"}
+    command: >-
+      sh -c '[ -e /data/2 ] && [ $$SCHEMA = 1 ] && { sleep 9; echo later schema; exit 1; };
+      touch /data/$$SCHEMA; [ $$SCHEMA = 2 ] && { sleep 9; exit 1; }; exec httpd -f -p 80'
+    ports: ["8307:80"]
+    volumes: ["data:/data"]
+volumes: {data: {}}
+"""
+
+
+class TestLateCrashes:
+    @pytest.fixture(scope="class")
+    def servers(self, own_stack):
+        made = EditedStack(own_stack, TWO_SERVERS)
+        made.up().ok()
+        return made
+
+    def test_a_side_port_does_not_hide_a_crash(self, servers):
+        servers.edit("debugged", "exec httpd", "sleep 12; exec htpd")
+        failed = servers.up()
+        servers.edit("debugged", "sleep 12; exec htpd", "exec httpd")
+        error = report(failed, f"{servers.name}_debugged")
+        assert "htpd: not found" in error
+        assert "the old version runs again" in error
+
+    def test_an_old_version_that_crashes_on_migrated_data_gets_the_advice_to_restore(self, servers):
+        servers.edit("migrating", 'SCHEMA: "1"', 'SCHEMA: "2"')
+        error = report(servers.up(), f"{servers.name}_migrating")
+        status = servers.lab.operations("status").output
+        assert "the old version does not start either" in error
+        assert "later schema" in error
+        assert "the old version runs again" not in error
+        for output in (error, status):
+            assert re.search(rf"restore\b.*{servers.name}`\s+brings\s+the\s+old\s+data", output)

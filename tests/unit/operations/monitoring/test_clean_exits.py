@@ -41,6 +41,7 @@ def problems(tmp_path):
 def test_a_service_that_exits_with_0_every_few_seconds_keeps_restarting(problems):
     message = problems(service("shop_db"), QUICK)["service-restarts"]
     assert "3 tasks failed, the last one on phone-2 with: exit code 0" in message
+    assert 'If it should run only once, write restart: "no"' in message
 
 
 def test_no_reboot_is_advised_for_the_name_of_a_service_that_keeps_restarting(problems):

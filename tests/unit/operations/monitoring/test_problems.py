@@ -143,6 +143,29 @@ def test_after_a_failed_rollback_the_advice_is_to_restore_the_data(failed) -> No
     assert "refresh" not in line
 
 
+@pytest.mark.parametrize(
+    ("state", "failed"), [("ready", [2]), ("running", [130, 70, 10]), ("running", [8])]
+)
+def test_an_old_version_that_crashes_after_its_rollback_gets_that_advice_too(state, failed) -> None:
+    web = {**WEB, "UpdateStatus": {"State": "rollback_completed"}}
+    web["UpdatedAt"] = time(failed[0] + 10)
+    (line,) = named(swarm([web], [task(web, 1, state, desired=state)]), failed)
+    assert "`make restore FILE=<file> VOLUMES=shop`" in line
+    assert "refresh" not in line
+
+
+@pytest.mark.parametrize(("changed", "failed"), [(20, []), (100, [90]), (3000, [8])])
+def test_an_old_version_that_has_run_for_long_enough_is_no_problem(changed, failed) -> None:
+    web = {**WEB, "UpdateStatus": {"State": "rollback_completed"}, "UpdatedAt": time(changed)}
+    assert named(swarm([web], [task(web)]), failed) == []
+
+
+def test_a_task_that_swarm_has_not_allocated_is_not_blamed_on_its_program() -> None:
+    (line,) = named(swarm([WEB], [task(WEB, 1, "new")]))
+    assert "Swarm has not allocated" in line
+    assert "logs" not in line
+
+
 def test_a_service_that_swarm_has_given_up_names_restart() -> None:
     once = service("shop_web", restart="none")
     (line,) = named(swarm([once], [task(once, 1, "failed", desired="shutdown", error=EXIT)]))

@@ -1,0 +1,88 @@
+"""Chooses the ports on which a server must listen before it counts as started. Does no I/O.
+
+Files often publish ports that the program never opens, and a debugger or a metrics endpoint may
+open its port long before the server itself. So neither all ports nor any one of them will do.
+"""
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+
+from components.compose import Service
+
+
+@dataclass(frozen=True, order=True)
+class ContainerPort:
+    """A port inside a container."""
+
+    number: int
+    protocol: str = "tcp"
+
+    def __str__(self) -> str:
+        return str(self.number) if self.protocol == "tcp" else f"{self.number}/{self.protocol}"
+
+
+@dataclass(frozen=True, kw_only=True)
+class AwaitedPorts:
+    """A task has started when it listens on one of ``ports``, or on all if ``needs_all``."""
+
+    ports: frozenset[ContainerPort] = frozenset()
+    needs_all: bool = False
+
+    def __bool__(self) -> bool:
+        return bool(self.ports)
+
+    def without(self, opened: Collection[ContainerPort]) -> "AwaitedPorts":
+        """Returns what is still awaited of a task that listens on the ``opened`` ports."""
+        if not self.needs_all and not self.ports.isdisjoint(opened):
+            return AwaitedPorts()
+        return AwaitedPorts(ports=self.ports.difference(opened), needs_all=self.needs_all)
+
+    def __str__(self) -> str:
+        return describe_ports(self.ports, "and" if self.needs_all else "or")
+
+
+@dataclass(frozen=True, kw_only=True)
+class ServerPorts:
+    """The container's ports to which a published port or a hostname leads."""
+
+    tcp: Sequence[int] = ()
+    udp: Sequence[int] = ()
+    of_hostnames: Sequence[int] = ()
+
+    def __bool__(self) -> bool:
+        return bool(self.tcp or self.udp)
+
+    @property
+    def depends_on_old_task(self) -> bool:
+        """Whether the result of :meth:`awaited` can depend on its argument."""
+        return not self.of_hostnames and (len(self.tcp) > 1 or bool(self.udp))
+
+    def awaited(self, opened_before: Collection[ContainerPort] = ()) -> AwaitedPorts:
+        """Returns the hostnames' ports, or else those that the old task had opened, or else any."""
+        if self.of_hostnames:
+            ports = frozenset(map(ContainerPort, self.of_hostnames))
+            return AwaitedPorts(ports=ports, needs_all=True)
+        udp = (ContainerPort(number, "udp") for number in self.udp)
+        published = frozenset([*map(ContainerPort, self.tcp), *udp])
+        if in_use := published.intersection(opened_before):
+            return AwaitedPorts(ports=in_use, needs_all=True)
+        # A VPN or a relay may bind its UDP port only when it has a peer.
+        return AwaitedPorts(ports=published) if self.tcp else AwaitedPorts()
+
+
+def server_ports(service: Service) -> ServerPorts:
+    """Returns the container's ports to which a hostname or a published port leads."""
+    declared = (*service.ports, *(service.host_ports or ()))
+    tcp = {port.target for port in declared if port.protocol == "tcp"}
+    return ServerPorts(
+        tcp=tuple(sorted({*tcp, *service.proxied_ports})),
+        udp=tuple(sorted({port.target for port in declared if port.protocol == "udp"})),
+        of_hostnames=tuple(sorted({*service.proxied_ports})),
+    )
+
+
+def describe_ports(ports: Collection[ContainerPort], conjunction: str = "or") -> str:
+    """Returns words such as "port 80 or 443". A published range may have hundreds of ports."""
+    if len(ports) > 3:
+        return f"a port between {min(ports)} and {max(ports)}"
+    return "port " + f" {conjunction} ".join(map(str, sorted(ports)))

@@ -1,0 +1,104 @@
+"""If Swarm does not allocate a network or a task, `up` fails within a minute, and says why."""
+
+import pytest
+from updated_service import UpdatedService, spec
+
+from components.remote.ssh import PhoneError
+
+SUBNETS = {"shop_inner": ["10.77.1.0/24"]}
+
+
+def network(name, subnet=None, **more):
+    """Docker reports neither a driver nor a subnet for a network that is not allocated."""
+    ipam = {"Config": [{"Subnet": subnet}] if subnet else None}
+    driver = "overlay" if subnet else ""
+    return {"Id": name, "Name": name, "Scope": "swarm", "Driver": driver, "IPAM": ipam, **more}
+
+
+class Unallocated(UpdatedService):
+    """The tasks of the new version stay in the state `new`."""
+
+    def update_state(self):
+        return "updating" if self.phase == "new" else super().update_state()
+
+    def tasks(self):
+        if self.phase != "new":
+            return super().tasks()
+        return [self.task(0, "new", "running") | {"NodeID": ""}]
+
+
+@pytest.fixture
+def service(clock, monkeypatch):
+    made = Unallocated(clock, monkeypatch)
+    made.new_spec = spec("web:2", "shop_inner")
+    made.answers["/swarm"] = {"DefaultAddrPool": ["10.20.0.0/23"], "SubnetSize": 24}
+    return made
+
+
+def error_of(service, networks, **inputs):
+    service.answers["/networks"] = networks
+    with pytest.raises(PhoneError) as raised:
+        service.up(**inputs)
+    assert service.seconds < 40
+    return str(raised.value)
+
+
+@pytest.mark.parametrize("held", ["10.77.1.0/24", "10.77.0.0/16", "10.77.1.128/25"])
+def test_a_service_keeps_running_if_its_new_network_overlaps_another(service, held):
+    networks = [network("v6", "fd00::/64"), network("shop_back", held), network("shop_inner")]
+    error = error_of(service, networks, subnets=SUBNETS)
+    assert f"shop_inner: its subnet 10.77.1.0/24 overlaps {held} of the network shop_back" in error
+    assert service.phase == "before"
+
+
+def test_a_service_that_has_such_a_network_already_gets_the_same_reason(service):
+    service.old_spec = spec("web:1", "shop_inner")
+    networks = [network("shop_back", "10.77.1.0/24"), network("shop_inner")]
+    assert "of the network shop_back" in error_of(service, networks, subnets=SUBNETS)
+
+
+def test_a_network_that_gets_its_subnet_late_is_awaited(clock, monkeypatch):
+    service = UpdatedService(clock, monkeypatch)
+    service.new_spec = spec("web:2", "shop_inner")
+    service.answers["/networks"] = lambda _: [
+        network("shop_inner", "10.77.1.0/24" if service.seconds > 10 else None)
+    ]
+    service.up()
+    assert service.changed_at - service.began > 10
+
+
+@pytest.mark.parametrize(
+    ("second", "reason"),
+    [
+        ("10.20.1.0/25", "swarm.addressPool (10.20.0.0/23) are taken, by a, b; remove a network"),
+        ("10.30.1.0/24", "a different network may have that subnet"),
+    ],
+)
+def test_the_address_pool_is_blamed_only_if_it_is_full(service, second, reason):
+    networks = [network("a", "10.20.0.0/24"), network("b", second), network("shop_inner")]
+    assert reason in error_of(service, networks)
+
+
+@pytest.mark.parametrize(
+    ("subnet", "reason"),
+    [
+        ("10.77.1.0/29", "the network shop_inner has no free address in 10.77.1.0/29"),
+        ("10.77.1.0/24", "finds no cause"),
+    ],
+)
+def test_a_full_subnet_is_named_and_the_update_is_rolled_back(service, subnet, reason):
+    addresses = [{"NetworkID": "shop_inner"}] * 5
+    other = {"Spec": {"Name": "other"}, "Endpoint": {"VirtualIPs": addresses}}
+    service.answers["/services"] = lambda _: [service.service(), other]
+    error = error_of(service, [network("shop_inner", subnet)])
+    assert reason in error
+    assert "the old version runs again" in error
+
+
+def test_a_port_of_the_mesh_is_named_with_its_holder(service):
+    endpoint = {"Ports": [{"PublishedPort": 8080, "TargetPort": 80, "Protocol": "tcp"}]}
+    service.new_spec["EndpointSpec"] = endpoint
+    other = {"Spec": {"Name": "wiki_web"}, "Endpoint": endpoint}
+    service.answers["/services"] = lambda _: [service.service(), other]
+    error = error_of(service, [network("shop_inner", "10.77.1.0/24")])
+    assert "cannot publish port 8080/tcp, because wiki_web has it" in error
