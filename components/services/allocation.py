@@ -16,7 +16,7 @@ from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_objects import ServiceObject, ServiceSpec, TaskObject
 
-from .task_records import has_ended
+from .task_records import is_wanted
 from .verdict import ALLOCATION_TIMEOUT_SECONDS, ROLLOUT_POLL_SECONDS
 
 # The subnets that the compose file asks for, by the network's name. Docker's API reports a subnet
@@ -24,8 +24,8 @@ from .verdict import ALLOCATION_TIMEOUT_SECONDS, ROLLOUT_POLL_SECONDS
 WantedSubnets = Mapping[str, Sequence[str]]
 # The first and the last address of a subnet, and its gateway.
 _RESERVED_ADDRESSES = 3
-# For the service, its first task, and that task's phone.
-_ADDRESSES_OF_NEW_SERVICE = 3
+# For a service and a phone that still wait for theirs, which the API does not show.
+_AWAITED_ADDRESSES = 2
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -170,24 +170,25 @@ def _taken_ports(spec: ServiceSpec, services: Sequence[ServiceObject]) -> Iterat
 def _is_full(
     network: _Network, services: Sequence[ServiceObject], tasks: Sequence[TaskObject]
 ) -> bool:
-    """Returns whether the network lacks the addresses for one more service, task and phone. The
+    """Returns whether the network has too few addresses for its services, tasks and phones. The
     phones' own addresses are not in the API, so they are counted by their tasks."""
-    attached = [
-        task
-        for task in tasks
-        for attachment in task.get("NetworksAttachments") or ()
-        if attachment["Network"]["ID"] == network.id and attachment.get("Addresses")
-    ]
+    users = [task for task in tasks if is_wanted(task) and network.id in _networks_of(task)]
     virtual = [
         address
         for service in services
         for address in (service.get("Endpoint") or {}).get("VirtualIPs") or ()
         if address.get("NetworkID") == network.id
     ]
-    phones = {task.get("NodeID") for task in attached}
-    used = sum(not has_ended(task) for task in attached) + len(virtual) + len(phones)
+    phones = {task.get("NodeID") for task in users if task.get("NodeID")}
+    needed = len(users) + len(virtual) + len(phones) + _AWAITED_ADDRESSES
     size = sum(subnet.num_addresses - _RESERVED_ADDRESSES for subnet in network.subnets)
-    return bool(network.subnets) and used + _ADDRESSES_OF_NEW_SERVICE > size
+    return bool(network.subnets) and needed > size
+
+
+def _networks_of(task: TaskObject) -> set[str]:
+    """A spec lacks the mesh's network, and a task that is not allocated has no attachments."""
+    attached = {attachment["Network"]["ID"] for attachment in task.get("NetworksAttachments") or ()}
+    return attached | {attachment["Target"] for attachment in task["Spec"].get("Networks") or ()}
 
 
 def _lacks_address(network: _Network) -> str:

@@ -25,7 +25,7 @@ from .health_checks import checked_tasks, hidden_test
 from .job_runs import time_of
 from .port_probe import PortProbe
 from .ports import AwaitedPorts
-from .task_records import created_at, is_given_up, last_of_replicas
+from .task_records import created_at, is_given_up, last_of_replicas, waits_for_unallocated
 from .verdict import ROLLOUT_POLL_SECONDS, STEADY_AFTER_FAILURE_SECONDS, Goal
 from .volume_data import restore_advice
 from .waiting import ServiceFailedError, listen_timeout, progress_of, wait_old_version
@@ -34,6 +34,10 @@ from .waiting import ServiceFailedError, listen_timeout, progress_of, wait_old_v
 FRESH_SECONDS = 20.0
 # The compose file may configure a slow rollback.
 ROLLBACK_TIMEOUT_SECONDS = 120.0
+# Swarm begins to replace the tasks at once.
+_REPLACE_TIMEOUT_SECONDS = 5.0
+# What the states of an update mean if that update only restarts the old version.
+_AS_ROLLBACK = {"completed": "rollback_completed", "paused": "rollback_paused"}
 _FAILS_TOO = "the old version does not start either"
 _ROLLBACK_ENDED = ("rollback_completed", "rollback_paused")
 
@@ -77,31 +81,37 @@ def roll_back(
     name: str,
     *,
     has_crashed: bool = False,
+    is_unallocated: bool = False,
     ports: AwaitedPorts | None = None,
     show: Callable[[str], None] = lambda _: None,
 ) -> str:
     """Rolls back a failed update. Returns a message; empty if nothing was rolled back.
 
     If Swarm has already started a rollback (``failure_action``), this only waits for it.
-    ``has_crashed`` says that the failure was a :class:`ServerCrashedError`. The old version must
-    listen on ``ports``, unless its image has a health check. ``show`` receives status lines.
+    ``has_crashed`` says that the failure was a :class:`ServerCrashedError`, and ``is_unallocated``
+    that it was an :class:`UnallocatedError`. The old version must listen on ``ports``, unless its
+    image has a health check. ``show`` receives status lines.
     """
     _start_rollback(manager, name, has_crashed=has_crashed)
-    service = inspect_service(manager, name)
-    if update_state(service) not in (*_ROLLBACK_ENDED, "rollback_started"):
+    if update_state(inspect_service(manager, name)) not in (*_ROLLBACK_ENDED, "rollback_started"):
         return ""
+    is_forced = is_unallocated and _pass_unallocated_tasks(manager, name)
     if not ports or not listen_timeout():
         ports = AwaitedPorts()
     probe = PortProbe(manager, ports, listen_timeout())
 
+    def state_of(service: ServiceObject) -> str:
+        state = update_state(service)
+        return _AS_ROLLBACK.get(state, "rollback_started") if is_forced else state
+
     def has_settled() -> bool:
         if ports:
             probe.observe(progress_of(manager, name))
-        return update_state(inspect_service(manager, name)) != "rollback_started"
+        return state_of(inspect_service(manager, name)) != "rollback_started"
 
     wait_until(has_settled, ROLLBACK_TIMEOUT_SECONDS, every=0.5)
     service = inspect_service(manager, name)
-    state = update_state(service)
+    state = state_of(service)
     progress, has_failed = _await_old_version(manager, name, state)
     advice = restore_advice(service["Spec"])
     if progress.runs_everywhere:
@@ -133,6 +143,19 @@ def _start_rollback(manager: Engine, name: str, *, has_crashed: bool) -> None:
         except EngineError as error:
             if "out of sequence" not in error.reason or is_last:
                 raise
+
+
+def _pass_unallocated_tasks(manager: Engine, name: str) -> bool:
+    """Restarts the old version if it waits for a task in the state ``new``, and returns whether it
+    has. No phone reports such a task's end, so Swarm would leave the service down for a minute."""
+
+    def is_held_up() -> bool:
+        return waits_for_unallocated([*progress_of(manager, name).tasks.values()])
+
+    if not wait_until(is_held_up, _REPLACE_TIMEOUT_SECONDS, every=ROLLOUT_POLL_SECONDS):
+        return False
+    update_spec(manager, f"/services/{name}", force_update)
+    return True
 
 
 def _needs_rollback(service: ServiceObject, *, has_crashed: bool) -> bool:

@@ -65,8 +65,20 @@ def last_of_each(tasks: Sequence[TaskObject]) -> list[TaskObject]:
     """
     last: dict[object, TaskObject] = {}
     for task in sorted(tasks, key=lambda task: (is_wanted(task), created_at(task))):
-        last[task.get("Slot") or task.get("NodeID") or task["ID"]] = task
+        last[_replica(task)] = task
     return list(last.values())
+
+
+def waits_for_unallocated(tasks: Sequence[TaskObject]) -> bool:
+    """Returns whether a task waits for the end of a predecessor that never got to a phone."""
+    stuck = {
+        _replica(task) for task in tasks if task["Status"]["State"] == "new" and not is_wanted(task)
+    }
+    return any(task["DesiredState"] == "ready" and _replica(task) in stuck for task in tasks)
+
+
+def _replica(task: TaskObject) -> int | str:
+    return task.get("Slot") or task.get("NodeID") or task["ID"]
 
 
 def last_of_replicas(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> list[TaskObject]:

@@ -25,6 +25,8 @@ JOB_TIMEOUT_SECONDS = 3600.0
 SCHEDULING_TIMEOUT_SECONDS = 45.0
 # The managers' leader allocates addresses and ports at once, or not at all.
 ALLOCATION_TIMEOUT_SECONDS = 20.0
+# The error of a task whose phone has waited in vain for its own address in the task's network.
+_PHONE_LACKS_ADDRESS = "ip addresses may be exhausted"
 
 # This many failures while nothing else starts mean that the service will not recover. A database
 # needs about a minute on a phone to create its files.
@@ -215,6 +217,8 @@ def _final_state(goal: Goal, verdict: Verdict, seen: RolloutSample) -> RolloutSt
 
     if _is_reached(goal, seen) and lasted(verdict.ready_since) >= _seconds_to_watch(goal, seen):
         return RolloutState.SUCCEEDED
+    if lasted(verdict.unallocated_since) > ALLOCATION_TIMEOUT_SECONDS or _lacks_address(seen):
+        return RolloutState.UNALLOCATED
     if seen.progress.stop_message:
         return RolloutState.STOPPED_BY_SWARM
     if seen.progress.given_up:
@@ -227,8 +231,6 @@ def _final_state(goal: Goal, verdict: Verdict, seen: RolloutSample) -> RolloutSt
         return RolloutState.CRASHED
     if _keeps_failing(seen):
         return RolloutState.KEEPS_FAILING
-    if lasted(verdict.unallocated_since) > ALLOCATION_TIMEOUT_SECONDS:
-        return RolloutState.UNALLOCATED
     if lasted(verdict.no_phone_since) > SCHEDULING_TIMEOUT_SECONDS:
         return RolloutState.NO_PHONE
     if seen.at > _deadline(goal, verdict, seen):
@@ -283,6 +285,10 @@ def _seconds_to_watch(goal: Goal, seen: RolloutSample) -> float:
     if not seen.progress.ended:
         seconds = max(seconds, goal.monitor_seconds)
     return seconds + seen.progress.watched_seconds
+
+
+def _lacks_address(seen: RolloutSample) -> bool:
+    return any(_PHONE_LACKS_ADDRESS in error for error in seen.failures.errors)
 
 
 def _cannot_start(failures: Failures) -> bool:

@@ -92,6 +92,10 @@ class ServerCrashedError(ServiceFailedError):
     """A server without a health check has died during its start, which Swarm may not notice."""
 
 
+class UnallocatedError(ServiceFailedError):
+    """Swarm cannot give a task its addresses or its published ports."""
+
+
 @dataclass(frozen=True, kw_only=True)
 class Startup:
     """What a deployment knows about a service's start, and Swarm's spec does not tell."""
@@ -279,7 +283,7 @@ def _failure(observer: _Observer, state: RolloutState, seen: RolloutSample) -> S
     if state is RolloutState.UNALLOCATED:
         spec = observer.service["Spec"]
         cause = allocation.explain(observer.manager, spec, observer.startup.subnets)
-        return ServiceFailedError(f"{reason}\n{cause}")
+        return UnallocatedError(f"{reason}\n{cause}")
     if not observer.probe.ports or not (seen.failures.errors or seen.listeners.vanished):
         return ServiceFailedError(reason)
     error = ServerCrashedError(reason)

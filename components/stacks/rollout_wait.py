@@ -35,6 +35,7 @@ from components.services.waiting import (
     ServerCrashedError,
     ServiceFailedError,
     Startup,
+    UnallocatedError,
     progress_of,
     wait_converged,
 )
@@ -94,10 +95,15 @@ def wait_or_roll_back(
         if props["takes_back"] and not stage and "storage" in props:
             lines += mirror_undo.undo(props["storage"], host_cache.all_hosts(manager))
         if rolls_back:
-            has_crashed = isinstance(error, ServerCrashedError)
-            lines.append(
-                roll_back(manager, name, has_crashed=has_crashed, ports=ports.old, show=show)
+            outcome = roll_back(
+                manager,
+                name,
+                has_crashed=isinstance(error, ServerCrashedError),
+                is_unallocated=isinstance(error, UnallocatedError),
+                ports=ports.old,
+                show=show,
             )
+            lines.append(outcome)
         if "built" in props and not renewal.wanted(props["spec"]):
             lines.append(renewal.advice(props["spec"]))
         lines.append(error.advice)

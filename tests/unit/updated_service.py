@@ -50,6 +50,7 @@ class UpdatedService(Manager):
         self.answers["/services/s"] = lambda _: self.service()
         self.answers["/services"] = lambda _: [self.service()]
         self.clock, self.began, self.probed = clock, clock.now, set()
+        self.error = "exit (1)"
         self.old_spec, self.new_spec = spec("web:1"), spec("web:2")
         self.before, self.new, self.restored = Program(), Program(), Program()
         self.phase, self.changed_at, self.is_resumed = "before", clock.now - 1000, False
@@ -89,7 +90,7 @@ class UpdatedService(Manager):
 
     def task(self, number, state, desired, age=0):
         key = f"{self.phase}{number}"
-        status = {"State": state, "Err": "exit (1)", "ContainerStatus": {"ContainerID": key}}
+        status = {"State": state, "Err": self.error, "ContainerStatus": {"ContainerID": key}}
         task = {"ID": key, "CreatedAt": key, "Slot": 1, "NodeID": "n", "Status": status, "age": age}
         return task | {"Spec": self.service()["Spec"]["TaskTemplate"], "DesiredState": desired}
 

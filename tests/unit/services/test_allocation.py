@@ -1,7 +1,7 @@
 """If Swarm does not allocate a network or a task, `up` fails within a minute, and says why."""
 
 import pytest
-from updated_service import UpdatedService, spec
+from updated_service import MONITOR, Program, UpdatedService, spec
 
 from components.remote.ssh import PhoneError
 
@@ -16,15 +16,32 @@ def network(name, subnet=None, **more):
 
 
 class Unallocated(UpdatedService):
-    """The tasks of the new version stay in the state `new`."""
+    """The task of the new version stays in the state `new`. After a rollback, Swarm waits a minute
+    for that task to stop, unless a further update replaces its successor."""
+
+    is_forced = False
+
+    def post(self, path, body=None, **query):
+        self.is_forced = "ForceUpdate" in body["TaskTemplate"]
+        self.enter("restored")
+
+    @property
+    def is_held(self):
+        is_recent = self.clock.now - self.changed_at < 60
+        return self.phase == "restored" and is_recent and not self.is_forced
 
     def update_state(self):
+        if self.is_forced:
+            return "updating" if self.clock.now - self.changed_at < MONITOR else "completed"
+        if self.is_held:
+            return "rollback_started"
         return "updating" if self.phase == "new" else super().update_state()
 
     def tasks(self):
-        if self.phase != "new":
-            return super().tasks()
-        return [self.task(0, "new", "running") | {"NodeID": ""}]
+        unallocated = self.task("unallocated", "new", "running") | {"NodeID": ""}
+        if self.is_held:
+            return [self.task(0, "ready", "ready"), unallocated | {"DesiredState": "shutdown"}]
+        return [unallocated] if self.phase == "new" else super().tasks()
 
 
 @pytest.fixture
@@ -93,6 +110,14 @@ def test_a_full_subnet_is_named_and_the_update_is_rolled_back(service, subnet, r
     error = error_of(service, [network("shop_inner", subnet)])
     assert reason in error
     assert "the old version runs again" in error
+
+
+def test_a_phone_that_gets_no_address_ends_the_wait_at_its_first_task(clock, monkeypatch):
+    service = UpdatedService(clock, monkeypatch)
+    service.new_spec, service.new = spec("web:2", "shop_inner"), Program({}, lives=(30,) * 99)
+    service.error = "node is missing network attachments, ip addresses may be exhausted"
+    error = error_of(service, [network("shop_inner", "10.77.1.0/30")], takes_back=False)
+    assert "the network shop_inner has no free address in 10.77.1.0/30" in error
 
 
 def test_a_port_of_the_mesh_is_named_with_its_holder(service):
