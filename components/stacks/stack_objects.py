@@ -74,10 +74,10 @@ class StackObjects:
         return self._scope.docker_options(kind, docker_name, self._checks, cleared, **more)
 
     def _network(self, name: str, network: Network) -> tuple[pulumi.Input[str], pulumi.Input[str]]:
-        # Swarm adds an option and a gateway. The provider would plan to remove them.
-        opts = self._options(
-            "networks", network.name, network.name, ignore_changes=["options", "ipamConfigs"]
-        )
+        # Swarm adds an option and a gateway, and reports no drivers until it has allocated the
+        # network. The provider would plan to replace it. An edit changes the resource's name.
+        ignored = ["options", "ipamConfigs", "driver", "ipamDriver"]
+        opts = self._options("networks", network.name, network.name, ignore_changes=ignored)
         made, docker_id = self._adopt_or_create(
             lambda: self._new_network(f"{name}{network_suffix(network)}", network, opts),
             kind="networks",

@@ -15,7 +15,8 @@ from .schema_objects import CONFIG, NETWORK, SECRET
 # Swarm can delete a network only after its last task has stopped, which takes some seconds.
 _RELEASE_TIMEOUT_SECONDS: Final = 60.0
 _RELEASE_POLL_SECONDS: Final = 0.5
-_ALLOCATION_TIMEOUT_SECONDS: Final = 30.0
+# The official plugin reads a network after this time, even if Swarm has not allocated it.
+_ALLOCATION_TIMEOUT_SECONDS: Final = 2.0
 
 
 class Manager(Protocol):

@@ -92,13 +92,14 @@ volumes: {data: {}}
 """
 
 
-class TestLateCrashes:
-    @pytest.fixture(scope="class")
-    def servers(self, own_stack):
-        made = EditedStack(own_stack, TWO_SERVERS)
-        made.up().ok()
-        return made
+@pytest.fixture(scope="class")
+def servers(own_stack):
+    made = EditedStack(own_stack, TWO_SERVERS)
+    made.up().ok()
+    return made
 
+
+class TestLateCrashes:
     def test_a_side_port_does_not_hide_a_crash(self, servers):
         servers.edit("debugged", "exec httpd", "sleep 12; exec htpd")
         failed = servers.up()
