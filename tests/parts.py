@@ -30,6 +30,7 @@ SOAK = (
     "campaign",
     "database_drops",
     "drops",
+    "edit_series",
     "no_symptoms",
     "owner",
     "shop",

@@ -49,6 +49,7 @@ PROMISES = {
     "mesh": "With the default routing, each phone answers on a published port",
     # Stacks and images
     "stack-deploy": "A stack file and each edit of it give the result of `docker stack deploy`",
+    "any-edit": "One `up` deploys any edit, or refuses it before any change, with a remedy",
     "rollout": "`up` waits for the services; a failed update shows its log and is rolled back",
     "server-start": "A server that dies before it listens is rolled back, and `up` says why",
     "compose": "A compose folder behaves as with `docker compose`, or the plan says how it differs",

@@ -1,0 +1,152 @@
+"""Compares swarms, without what differs between two fresh deployments. Does no I/O."""
+
+from collections.abc import Iterator, Mapping
+from copy import deepcopy
+from typing import Any
+
+from components.compose.identifiers import VOLUME_LABEL
+from components.services.docker_spec import OWN_HOST
+from tests.lab.support import parity
+
+Objects = dict[tuple[str, str], Any]
+# Swarm chooses such a subnet if the file has none.
+_FROM_THE_POOL = "10.20."
+# What Docker fills in for a field that cloudlet does not send.
+_DEFAULTS = {
+    "service.TaskTemplate.Runtime": "container",
+    "service.TaskTemplate.ContainerSpec.Isolation": "default",
+    "service.TaskTemplate.RestartPolicy.Condition": "any",
+}
+_ENDED = ("complete", "shutdown", "failed", "rejected")
+
+
+def objects(lists: Mapping[str, Any]) -> Objects:
+    """Returns the swarm's objects by kind and name, from the lists of Docker's API."""
+    names = {network["Id"]: network["Name"] for network in lists["networks"]}
+    names |= {each["ID"]: each["Spec"]["Name"] for each in (*lists["secrets"], *lists["configs"])}
+    names |= {external["ID"]: external["Name"] for external in lists.get("externals", ())}
+    found: Objects = {}
+
+    def add(kind: str, name: str, value: Any) -> None:
+        # Swarm allows two networks with one name.
+        found[kind, f"{name} (a second one)" if (kind, name) in found else name] = value
+
+    for service in lists["services"]:
+        spec = service["Spec"]
+        add("service", spec["Name"], spec | {"TaskTemplate": _task(spec["TaskTemplate"], names)})
+    for network in lists["networks"]:
+        if network["Scope"] == "swarm" and not network.get("Ingress"):
+            add("network", network["Name"], _network(network))
+    for kind in ("secret", "config"):
+        for content in lists[f"{kind}s"]:
+            if _belongs_to_a_stack(content["Spec"]):
+                add(kind, content["Spec"]["Name"], content["Spec"])
+    return found
+
+
+def differences(fresh: Objects, edited: Objects) -> list[str]:
+    common = fresh.keys() & edited.keys()
+    fields = parity.differences(*({key: side[key] for key in common} for side in (fresh, edited)))
+    return [
+        *(f"the {kind} {name} is missing" for kind, name in sorted(fresh.keys() - common)),
+        *(f"the {kind} {name} is left over" for kind, name in sorted(edited.keys() - common)),
+        *(
+            f"{field.name}: {field.path} is {field.ours!r}, but {field.docker!r} in a fresh lab"
+            for field in fields
+            if not _is_default(field)
+        ),
+    ]
+
+
+def faults(lists: Mapping[str, Any]) -> Iterator[str]:
+    """Yields what shows that Swarm does not run what its specs say."""
+    names = {service["ID"]: service["Spec"]["Name"] for service in lists["services"]}
+    for service in lists["services"]:
+        name, template = service["Spec"]["Name"], service["Spec"]["TaskTemplate"]
+        tasks = [task for task in _live_tasks(lists) if task["ServiceID"] == service["ID"]]
+        states = [(task["Status"]["State"], task["Status"].get("Err")) for task in tasks]
+        if [state for state, _ in states] != ["running"]:
+            yield f"{name} needs one running task, and has {states}"
+        elif _runtime_part(tasks[0]["Spec"]) != _runtime_part(template):
+            yield f"the task of {name} has an old spec"
+        update = service.get("UpdateStatus", {}).get("State", "")
+        if "rollback" in update or update == "paused":
+            yield f"the last update of {name} has the state {update}"
+    for network in lists["networks"]:
+        if network["Scope"] == "swarm" and not network["Driver"]:
+            yield f"Swarm has not allocated the network {network['Name']}"
+    for container in lists["containers"]:
+        labels = container["Labels"]
+        if labels.get("com.docker.swarm.service.id") not in (None, *names):
+            yield f"a container of the removed {labels['com.docker.swarm.service.name']} still runs"
+
+
+def identities(lists: Mapping[str, Any]) -> set[str]:
+    """Returns a line for each object and task. Any change of the swarm changes one of them."""
+    names = {service["ID"]: service["Spec"]["Name"] for service in lists["services"]}
+    return {
+        *(
+            f"{kind}: {each['Spec']['Name']} {each['ID']} {each['Spec']}"
+            for kind in ("services", "secrets", "configs")
+            for each in lists[kind]
+            if _belongs_to_a_stack(each["Spec"]) or kind == "services"
+        ),
+        *(f"networks: {network['Name']} {network['Id']}" for network in lists["networks"]),
+        *(f"tasks: {names.get(task['ServiceID'])} {task['ID']}" for task in _live_tasks(lists)),
+        *(f"nodes: {node['Spec']}" for node in lists["nodes"]),
+    }
+
+
+def node_labels(lists: Mapping[str, Any]) -> set[str]:
+    """Returns the phones' labels. Those of volumes stay as long as the data, by design."""
+    return {
+        f"{key}={value}"
+        for node in lists["nodes"]
+        for key, value in node["Spec"]["Labels"].items()
+        if not key.startswith(VOLUME_LABEL)
+    }
+
+
+def _belongs_to_a_stack(spec: Mapping[str, Any]) -> bool:
+    """cloudlet keeps records, such as the lab's lock, in configs without a stack."""
+    return parity.NAMESPACE in (spec.get("Labels") or {}) or spec["Name"].startswith("site")
+
+
+def _live_tasks(lists: Mapping[str, Any]) -> list[Any]:
+    return [task for task in lists["tasks"] if task["DesiredState"] not in (*_ENDED, "remove")]
+
+
+def _runtime_part(task: Mapping[str, Any]) -> list[Any]:
+    """Swarm keeps a task whose phone meets new constraints."""
+    return [task.get(key) for key in ("ContainerSpec", "Networks", "Resources")]
+
+
+def _is_default(field: parity.Difference) -> bool:
+    return field.docker == parity.ABSENT and field.ours in (0, _DEFAULTS.get(field.path))
+
+
+def _task(template: Mapping[str, Any], names: Mapping[str, str]) -> dict[str, Any]:
+    task = deepcopy(dict(template))
+    # Counts forced restarts.
+    task.pop("ForceUpdate", None)
+    # The mocks know neither the image's digest nor its platforms.
+    task.get("Placement", {}).pop("Platforms", None)
+    container = task["ContainerSpec"]
+    container["Image"] = container["Image"].partition("@")[0]
+    # By design, a running service gets a new hostname's entry only at its next update.
+    container["Hosts"] = [line for line in container.get("Hosts", ()) if OWN_HOST not in line]
+    for attachment in task.get("Networks", ()):
+        attachment["Target"] = names.get(attachment["Target"], attachment["Target"])
+    for kind in ("Secret", "Config"):
+        for mount in container.get(f"{kind}s", ()):
+            # The mocks give an external object its id as its name.
+            for key in (f"{kind}ID", f"{kind}Name"):
+                mount[key] = names.get(mount[key], mount[key])
+    return task
+
+
+def _network(network: Mapping[str, Any]) -> dict[str, Any]:
+    subnets = [pool["Subnet"] for pool in network["IPAM"].get("Config") or ()]
+    return {key: network.get(key) for key in ("Driver", "Attachable", "Internal", "Labels")} | {
+        "Subnets": [subnet for subnet in subnets if not subnet.startswith(_FROM_THE_POOL)]
+    }

@@ -1,0 +1,164 @@
+"""The generator of edits, and the checks that the lab tests apply to their results."""
+
+from copy import deepcopy
+from datetime import UTC, datetime
+from functools import cache
+
+import pytest
+import yaml
+
+from components.names import certificates
+from components.stacks.existing import changed_network
+from components.stacks.fixed_names import problems
+from tests.lab.support.any_edit import comparison, files, remedies
+from tests.lab.support.any_edit.changes import CHANGES
+from tests.lab.support.any_edit.generator import first_site, next_edit
+from tests.lab.support.any_edit.handovers import HANDOVERS, handovers
+from tests.lab.support.any_edit.model import Resource, Service, Site, Stack, is_valid
+from tests.lab.support.any_edit.reference import fresh_deployment
+
+LAB = {
+    "phones": {"phone-1": {"address": "10.0.0.1", "role": "manager"}},
+    "ssh": {"user": "user", "privateKeyFile": "key"},
+    "routing": "host",
+}
+
+
+def chain(seed, number, steps, is_wanted=lambda _: True):
+    site, edits = first_site(seed, number), []
+    for step in range(steps):
+        edits.append(next_edit(site, seed, step, is_wanted))
+        site = edits[-1].after
+    return edits
+
+
+@cache
+def many_edits():
+    return [edit for seed in range(20) for number in (0, 1) for edit in chain(seed, number, 40)]
+
+
+@cache
+def authority():
+    return certificates.new_authority("dev", "local", datetime.now(UTC))
+
+
+def deployed(sites, folder):
+    files.write(sites, folder, 4000)
+    settings = {key: value for key, value in files.settings(sites, folder).items() if value}
+    return fresh_deployment(LAB | settings | {"authority": authority()}, "dev")
+
+
+def small_site():
+    return Site(
+        number=1,
+        stacks={1: Stack(name="site1a"), 2: Stack(name="site1c", is_compose=True)},
+        services={
+            3: Service(stack=1, key="web", text="one", ports=[21020], resources=[5, 6]),
+            4: Service(stack=2, key="api", text="two", resources=[5, 6]),
+        },
+        resources={
+            5: Resource(kind="network", stack=1, key="back", subnet="10.101.0.0/24"),
+            6: Resource(kind="config", stack=1, key="page", fixed_name="site1-x", content="three"),
+        },
+        hostnames={"site1wiki": 4},
+        counter=6,
+    )
+
+
+def test_a_seed_always_gives_the_same_edits_and_another_seed_different_ones():
+    assert chain(1, 0, 5) == chain(1, 0, 5) != chain(2, 0, 5)
+
+
+def test_a_saved_site_loads_unchanged():
+    for edit in chain(1, 0, 5):
+        assert Site.from_data(yaml.safe_load(yaml.safe_dump(edit.after.to_data()))) == edit.after
+
+
+def test_a_filter_selects_the_edits():
+    assert all(edit.handovers for edit in chain(1, 0, 10, lambda edit: bool(edit.handovers)))
+
+
+@pytest.mark.integration
+def test_each_kind_of_change_and_of_handover_occurs_in_edits_of_one_to_three_changes():
+    edits = many_edits()
+    assert {name for edit in edits for name in edit.changes} == {*CHANGES}
+    assert {kind for edit in edits for kind in edit.handovers} == {*HANDOVERS}
+    assert {len(edit.changes) for edit in edits} == {1, 2, 3}
+    assert all(files.outline(edit.before) != files.outline(edit.after) for edit in edits)
+
+
+@pytest.mark.integration
+def test_cloudlet_accepts_the_result_of_each_kind_of_change_as_a_new_lab(tmp_path):
+    results = {name: edit.after for edit in many_edits() for name in edit.changes[-1:]}
+    assert results.keys() == CHANGES.keys()
+    for index, (name, site) in enumerate(results.items()):
+        found = {
+            name for kind, name in deployed([site], tmp_path / str(index)) if kind == "service"
+        }
+        assert found - {"cloudlet-names_proxy"} == {
+            *map(site.docker_name, site.services.values())
+        }, name
+
+
+@pytest.mark.integration
+def test_sites_fit_into_one_lab(tmp_path):
+    sites = [chain(3, number, 5)[-1].after for number in (0, 1, 10, 49)]
+    services = [name for kind, name in deployed(sites, tmp_path) if kind == "service"]
+    assert sum(name.startswith("site") for name in services) == sum(
+        len(site.services) for site in sites
+    )
+
+
+def test_a_page_has_the_contents_of_its_service_at_each_port_and_hostname():
+    assert files.pages(small_site()) == {"21020": "one\nthree\n", "site1wiki": "two\nthree\n"}
+
+
+@pytest.mark.parametrize(
+    ("table", "number", "expected"),
+    [
+        ("services", 3, ["port"]),
+        ("services", 4, []),
+        ("resources", 5, ["subnet"]),
+        ("resources", 6, ["name"]),
+    ],
+)
+def test_a_rename_hands_over_what_the_old_object_holds(table, number, expected):
+    after = small_site()
+    getattr(after, table)[number].key = "new"
+    assert handovers(small_site(), after) == expected
+
+
+@pytest.mark.integration
+def test_the_comparison_finds_a_leftover_a_missing_object_and_each_changed_field(tmp_path):
+    fresh = deployed([small_site()], tmp_path)
+    assert comparison.differences(fresh, deepcopy(fresh)) == []
+    edited = deepcopy(fresh)
+    edited["config", "old"] = edited.pop(("config", "site1-x"))
+    edited["network", "site1a_back"]["Subnets"] = []
+    edited["service", "site1a_web"]["Labels"]["held"] = "yes"
+    edited["service", "site1a_web"]["Mode"]["Replicated"]["Replicas"] = 0
+    assert [line.split(" is ")[0] for line in comparison.differences(fresh, edited)] == [
+        "the config site1-x",
+        "the config old",
+        "site1a_back: network.Subnets[0]",
+        "site1a_web: service.Labels.held",
+        "site1a_web: service.Mode.Replicated.Replicas",
+    ]
+
+
+def test_the_remedies_follow_cloudlets_own_messages_and_no_others():
+    def contents(fingerprint):
+        return {
+            "contents": {"configs/site1-x": {"key": "configs.page", "fingerprint": fingerprint}}
+        }
+
+    lines = [
+        changed_network("site1a", "back", "site1a_back"),
+        *problems(contents("old"), {"stack": "site1a"} | contents("new")),
+    ]
+    site = small_site()
+    assert remedies.apply("stacks.site1a: networks.back: is wrong", [site]) == []
+    assert site == small_site()
+    assert len(remedies.apply("\n".join(lines * 2), [site])) == 2
+    assert is_valid(site)
+    assert not {*map(site.docker_name, site.resources.values())} & {"site1a_back", "site1-x"}
