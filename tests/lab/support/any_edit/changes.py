@@ -231,11 +231,16 @@ class Editor:
         self.site.hostnames[staying] = self.site.hostnames.pop(removed)
 
     def _put(self, member: Service | Resource, stack: int) -> None:
+        """A resource needs a user in its new stack: one of that stack, or an old one."""
         member.stack = stack
+        services = [service for service in self.site.services.values() if service.stack == stack]
         for number, resource in self.site.resources.items():
-            if resource is member:
-                services = (each for each in self.site.services.values() if each.stack == stack)
+            if resource is not member:
+                continue
+            if services and self._chance(0.5):
                 self._pick(services).resources.append(number)
+            else:
+                self._pick(self.site.users(number)).stack = stack
 
     def _touch(self, member: Service | Resource) -> None:
         """Half of the renames also change a page, or keep the name in Docker with `name:`."""

@@ -10,8 +10,8 @@ from .changes import CHANGES, Editor
 from .handovers import handovers
 from .model import RESOURCE_KINDS, Site, is_valid, tidy
 
-# A site has several objects of the other kinds, but each change of these can stop a page.
-_WEIGHTS = {"service": 2, "network": 2, "stack": 2}
+# Changes with these words are twice as likely. Without `add`, a site would soon lose its resources.
+_FAVOURED = {"service", "network", "stack", "add"}
 _ATTEMPTS_FOR_A_CHANGE = 20
 _ATTEMPTS_FOR_AN_EDIT = 2000
 
@@ -66,7 +66,7 @@ def next_edit(
 
 
 def _with_one_change(site: Site, random: Random) -> tuple[str, Site]:
-    weights = [_WEIGHTS.get(name.split()[-1], 1) for name in CHANGES]
+    weights = [2 if _FAVOURED.intersection(name.split()) else 1 for name in CHANGES]
     while True:
         (name,) = random.choices(list(CHANGES), weights)
         # Several attempts, so that a change which seldom fits is not much rarer than the others.
