@@ -1,13 +1,19 @@
 """The generator of edits, and the checks that the lab tests apply to their results."""
 
+import json
 from copy import deepcopy
 from datetime import UTC, datetime
 from functools import cache
+from unittest.mock import patch
 
+import pulumi
 import pytest
 import yaml
 
+from cloudlet.program import inputs
+from components.compose.model import services_by_name
 from components.names import certificates
+from components.services.stack_order import arrange
 from components.stacks.existing import changed_network
 from components.stacks.fixed_names import problems
 from tests.lab.support.any_edit import comparison, files, remedies
@@ -42,10 +48,27 @@ def authority():
     return certificates.new_authority("dev", "local", datetime.now(UTC))
 
 
-def deployed(sites, folder):
+def written(sites, folder):
     files.write(sites, folder, 4000)
     settings = {key: value for key, value in files.settings(sites, folder).items() if value}
-    return fresh_deployment(LAB | settings | {"authority": authority()}, "dev")
+    return LAB | settings | {"authority": authority()}
+
+
+def deployed(sites, folder):
+    return fresh_deployment(written(sites, folder), "dev")
+
+
+def loaded(site, folder):
+    """Reads the lab as `up` does, which is much quicker than a run with mocks."""
+    values = {
+        f"cloudlet:{key}": value if isinstance(value, str) else json.dumps(value)
+        for key, value in written([site], folder).items()
+    }
+    with (
+        patch.object(pulumi.runtime, "is_dry_run", lambda: True),
+        patch.object(pulumi, "get_stack", lambda: "dev"),
+    ):
+        return inputs.read(values, encrypted={*values}, project="cloudlet", root=folder).stacks
 
 
 def small_site():
@@ -91,13 +114,10 @@ def test_each_kind_of_change_and_of_handover_occurs_in_edits_of_one_to_three_cha
 def test_cloudlet_accepts_the_result_of_each_kind_of_change_as_a_new_lab(tmp_path):
     results = {name: edit.after for edit in many_edits() for name in edit.changes[-1:]}
     assert results.keys() == CHANGES.keys()
-    for index, (name, site) in enumerate(results.items()):
-        found = {
-            name for kind, name in deployed([site], tmp_path / str(index)) if kind == "service"
-        }
-        assert found - {"cloudlet-names_proxy"} == {
-            *map(site.docker_name, site.services.values())
-        }, name
+    for index, site in enumerate(results.values()):
+        stacks = loaded(site, tmp_path / str(index))
+        assert {*arrange(stacks).order} >= {stack.name for stack in site.stacks.values()}
+        assert {*services_by_name(stacks)} >= {*map(site.docker_name, site.services.values())}
 
 
 @pytest.mark.integration

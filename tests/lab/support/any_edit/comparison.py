@@ -25,6 +25,10 @@ def objects(lists: Mapping[str, Any]) -> Objects:
     names = {network["Id"]: network["Name"] for network in lists["networks"]}
     names |= {each["ID"]: each["Spec"]["Name"] for each in (*lists["secrets"], *lists["configs"])}
     names |= {external["ID"]: external["Name"] for external in lists.get("externals", ())}
+    # Swarm has its own id for the phones' network, which only tasks reveal.
+    for task in lists.get("tasks", ()):
+        networks = (attachment["Network"] for attachment in task.get("NetworksAttachments", ()))
+        names |= {each["ID"]: "host" for each in networks if each["Spec"]["Name"] == "host"}
     found: Objects = {}
 
     def add(kind: str, name: str, value: Any) -> None:

@@ -17,7 +17,7 @@ from typing import Any
 
 from components.names import certificates
 from tests.lab.support import small_swarm
-from tests.lab.support.harness import PHONES, Lab, Run, cloudlet, python_on
+from tests.lab.support.harness import PHONES, Lab, Run, python_on
 from tests.lab.support.https import make_authority
 from tests.lab.support.shared_lab import change_settings
 
@@ -201,11 +201,7 @@ class EditedLab:
 
     def _pulumi(self, *arguments: str) -> Run:
         lab, started = self._lab, time.monotonic()
-        options = ["--yes", "--non-interactive", f"--stack={lab.stack}"]
-        process = lab.start(
-            cloudlet("pulumi", *arguments, *options, "--config-file", str(lab.config)),
-            stdin=subprocess.DEVNULL,
-        )
+        process = lab.start(lab._pulumi(*arguments, "--yes"), stdin=subprocess.DEVNULL)
         try:
             output, _ = process.communicate(timeout=self._up_seconds)
         except subprocess.TimeoutExpired as error:

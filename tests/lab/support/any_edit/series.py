@@ -76,7 +76,7 @@ class _Series:
     def __init__(self, options: Options, folder: Path, seed: int) -> None:
         self._options, self._seed = options, seed
         self._lab = EditedLab(
-            folder / "lab",
+            folder / "Jürgen M lab",
             phones=options.phones,
             up_seconds=options.up_seconds,
             proxy_network="perStack" if seed % 2 else "shared",
