@@ -136,7 +136,7 @@ def _task(template: Mapping[str, Any], names: Mapping[str, str]) -> dict[str, An
     # The mocks know neither the image's digest nor its platforms.
     task.get("Placement", {}).pop("Platforms", None)
     container = task["ContainerSpec"]
-    container["Image"] = container["Image"].partition("@")[0]
+    container["Image"] = container["Image"].partition("@")[0].removeprefix("docker.io/library/")
     # By design, a running service gets a new hostname's entry only at its next update.
     container["Hosts"] = [line for line in container.get("Hosts", ()) if OWN_HOST not in line]
     for attachment in task.get("Networks", ()):

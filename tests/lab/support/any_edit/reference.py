@@ -4,10 +4,9 @@ The program has no state there, so no earlier edit can affect the result. Each s
 ends with a real fresh deployment, which must equal this reference, too.
 """
 
-import io
 import json
+import logging
 from collections.abc import Mapping
-from contextlib import redirect_stderr
 from typing import Any
 
 import pulumi
@@ -29,12 +28,14 @@ def fresh_deployment(settings: Mapping[str, Any], lab_name: str) -> Objects:
         for key, value in settings.items()
     }
     mocks = Mocks()
-    pulumi.runtime.set_mocks(mocks, project="cloudlet", stack=lab_name, preview=False)
+    # The real `up` prints the same warnings.
+    quiet = logging.getLogger(__name__)
+    quiet.setLevel(logging.ERROR)
+    pulumi.runtime.set_mocks(mocks, project="cloudlet", stack=lab_name, preview=False, logger=quiet)
     pulumi.runtime.set_all_config(config, [*config])
     begin_run()
     try:
-        # The real `up` has printed the same warnings.
-        with without_source_positions(), redirect_stderr(io.StringIO()):
+        with without_source_positions():
             pulumi.runtime.test(_program)()
     finally:
         pulumi.runtime.set_all_config({}, [])
