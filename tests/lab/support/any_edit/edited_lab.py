@@ -28,8 +28,6 @@ from .reference import fresh_deployment
 
 MANAGER = PHONES[0]
 _VOLUMES = "/var/lib/docker/volumes"
-# One plan may end at its first refusal.
-_MAX_REFUSALS = 8
 
 
 class DefectError(AssertionError):
@@ -74,7 +72,8 @@ class EditedLab:
     def deploy(self, sites: Sequence[Site]) -> list[Site]:
         """Deploys edited sites with one `up`. Returns them with the remedies for any refusals."""
         sites = deepcopy(list(sites))
-        for _ in range(_MAX_REFUSALS):
+        # A plan may end at its first refusal, and each of a site's three changes may cause one.
+        for _ in range(3 * len(sites) + 1):
             self._write(sites)
             with self._timed("up"):
                 run = self._up()

@@ -10,7 +10,8 @@ from .model import Resource, Service, Site
 
 CONTAINER_PORT = 8000
 # With `init`, httpd is not process 1, so SIGTERM ends it at once.
-_SERVER = "{{ echo $$TEXT; cat {files}; }} >/tmp/index.html; {more}exec httpd -f -h /tmp -p {port}"
+_PAGE = "{{ echo $$TEXT; grep -h . {files}; }} >/tmp/index.html; "
+_SERVER = _PAGE + "{more}exec httpd -f -h /tmp -p {port}"
 _FOLDERS = {"volume": "/volumes", "secret": "/run/secrets", "config": ""}
 
 
@@ -105,7 +106,7 @@ def _definition(site: Site, resource: Resource, stack: int) -> dict[str, Any]:
     if resource.subnet:
         definition["ipam"] = {"config": [{"subnet": resource.subnet}]}
     if resource.kind == "config":
-        definition["content"] = f"{resource.content}\n"
+        definition["content"] = resource.content
     if resource.kind == "secret":
         definition["file"] = f"{resource.content}.txt"
     return definition
