@@ -54,10 +54,14 @@ def pages(site: Site) -> dict[str, str]:
     """Returns the text at each port and each hostname."""
     found = {name: _page(site, site.services[number]) for name, number in site.hostnames.items()}
     for number, service in site.services.items():
-        # A hostname leads to the first port, and replaces only that one.
-        first = 0 if service.is_on_host or _publishes(site, number) else 1
-        found |= {str(port): _page(site, service) for port in service.ports[first:]}
+        found |= {str(port): _page(site, service) for port in held_ports(site, number)}
     return found
+
+
+def held_ports(site: Site, number: int) -> list[int]:
+    """Returns the phone's ports at which a service answers. A hostname may replace the first."""
+    service = site.services[number]
+    return service.ports if service.is_on_host or _publishes(site, number) else service.ports[1:]
 
 
 def _publishes(site: Site, number: int) -> bool:

@@ -5,6 +5,7 @@ The result selects and counts edits. No check depends on it.
 
 from collections.abc import Iterator
 
+from .files import held_ports
 from .model import Resource, Service, Site, kind_of, subnet_parts
 
 HANDOVERS = ("port", "host port", "subnet", "name", "memory", "volume")
@@ -16,10 +17,13 @@ def handovers(before: Site, after: Site) -> list[str]:
     removed = [member for member in before.members() if _identity(before, member) not in staying]
     needed = {thing for member in after.members() for thing in _held(after, member)}
     found = {kind for member in removed for kind, _ in needed.intersection(_held(before, member))}
-    ports = {port for service in after.services.values() for port in service.ports}
-    old_services = [member for member in removed if isinstance(member, Service)]
-    for service in old_services:
-        if ports.intersection(service.ports):
+    ports = {port for number in after.services for port in held_ports(after, number)}
+    old_services = []
+    for number, service in before.services.items():
+        if _identity(before, service) in staying:
+            continue
+        old_services.append(service)
+        if ports.intersection(held_ports(before, number)):
             found.add("host port" if service.is_on_host else "port")
     if sum(service.memory_percent for service in (*old_services, *after.services.values())) > 100:
         found.add("memory")
