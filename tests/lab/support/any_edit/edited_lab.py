@@ -236,6 +236,11 @@ def _changes(before: dict[str, Any], after: dict[str, Any]) -> list[str]:
 
 
 def _errors(run: Run) -> list[str]:
-    """Returns the lines of Pulumi's closing diagnostics that report an error."""
-    lines = map(str.strip, run.output.rpartition("Diagnostics:")[2].splitlines())
-    return list(dict.fromkeys(line for line in lines if re.match(r"error|\* |stacks\.", line)))
+    """Returns the errors in Pulumi's closing diagnostics, each with its resource's name."""
+    errors, resource = [], ""
+    for line in map(str.strip, run.output.rpartition("Diagnostics:")[2].splitlines()):
+        if heading := re.fullmatch(r"\S+ \((\S+)\):", line):
+            resource = heading[1]
+        elif re.match(r"error|\* |stacks\.", line):
+            errors.append(f"{resource}: {line}")
+    return errors
