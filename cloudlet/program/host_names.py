@@ -16,14 +16,15 @@ from components.compose import StackSpec
 from components.compose.model import services_by_name
 from components.compose.secret_marks import marked_values
 from components.config.names import Names
-from components.names import acme, login, port_handover, proxy, public, site
+from components.dynamic import program_state
+from components.names import acme, login, proxy, public, site
 from components.names.proxy import Route
 from components.names.proxy_site import ProxySite, ProxySiteArgs
 from components.names.server_certificate import CertificateError, ServerCertificate, expiry
 from components.project import localhost
 from components.project.hints import hint, set_secret
 
-from . import applications, public_before, stack_variables, web_pages
+from . import applications, public_before, route_switch, stack_variables, web_pages
 from .stack_files import LabStacks
 
 if TYPE_CHECKING:
@@ -38,9 +39,11 @@ _NOT_SIGNED = ServerCertificate(chain="", key="", expires=datetime.fromtimestamp
 @dataclass(frozen=True, kw_only=True)
 class LabNames:
     """The HTTPS proxy's configuration for a lab. ``managers`` has IP addresses by phone, ``pages``
-    has the URLs of the proxied web UIs by title, and ``output`` is the Pulumi output ``names``."""
+    has the URLs of the proxied web UIs by title, and ``output`` is the Pulumi output ``names``.
+    ``targets`` has where each hostname and path leads."""
 
     site: ProxySiteArgs
+    targets: Mapping[str, route_switch.Target]
     acme: Mapping[str, str] | None
     managers: Mapping[str, str]
     pages: Mapping[str, str]
@@ -102,6 +105,11 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
             root=certificate.root,
             expires=int(certificate.expires.timestamp()),
         ),
+        targets={
+            host + route.path: route_switch.Target(route.service, route.in_words)
+            for host, routes in sites.items()
+            for route in routes
+        },
         acme=acme_settings,
         managers={phone.name: phone.address for phone in lab.managers},
         pages={FRONT_PAGE_TITLE: front_page_url, **named_pages},
@@ -120,8 +128,7 @@ def make(
     """Creates the Pulumi resources that put the HTTPS proxy's certificate and configuration on the
     managers. Returns, for each Docker stack, the resources that it must wait for."""
     if names is None:
-        opts = pulumi.ResourceOptions(depends_on=[swarm], deleted_with=swarm.end)
-        return port_handover.before(stacks.values(), swarm.access, opts)
+        return {}
     ordered: list[pulumi.Resource] = []
     if names.acme:
         for name in names.managers:
@@ -131,14 +138,18 @@ def make(
     for warning in names.warnings:
         pulumi.warn(warning)
     pulumi.export("names", names.output)
-    sites: list[pulumi.Resource] = [
-        ProxySite(
+    saved = program_state.reader()()
+    sites: list[pulumi.Resource] = []
+    for name, own_address in names.managers.items():
+        successors = route_switch.awaited(f"{name}-names", names.targets, saved, stacks, swarm)
+        made = ProxySite(
             f"{name}-names",
             replace(names.site, phone=phones[name].host, own_address=own_address),
-            pulumi.ResourceOptions(depends_on=[phones[name], *ordered]),
+            pulumi.ResourceOptions(depends_on=[phones[name], *ordered, *successors]),
         )
-        for name, own_address in names.managers.items()
-    ]
+        # The successors need the proxy's network, and this manager has the proxy's files already.
+        if not successors:
+            sites.append(made)
     # So a failed certificate order changes neither the proxy nor the stacks.
     return dict.fromkeys(stacks, ordered) | {proxy.STACK: sites}
 

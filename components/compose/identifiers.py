@@ -13,6 +13,8 @@ if TYPE_CHECKING:
 PROXY_STACKS = ("cloudlet-names", "cloudlet-network", "cloudlet-public")
 # `docker stack deploy` sets these labels on everything that it creates, and so does cloudlet.
 NAMESPACE_LABEL = "com.docker.stack.namespace"
+# Marks an external network that `up` has created, because it was missing.
+CREATED_EXTERNAL_LABEL = "cloudlet.external"
 IMAGE_LABEL = "com.docker.stack.image"
 # A label PAGE_LABEL + PORT of a service holds the title of the page at this port.
 PAGE_LABEL = "cloudlet.page."

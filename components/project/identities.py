@@ -64,12 +64,25 @@ def swarms_on(saved: Saved, marks: Collection[str]) -> list[SavedResource]:
 
 def stack(saved: Saved, swarm_id: object, name: str) -> list[SavedResource]:
     """Returns the children of the ``Stack`` that deploys the Docker stack ``name`` to a swarm."""
-    named = {
-        it["parent"] for it in of_type(saved, "Compatibility") if it["inputs"]["stack"] == name
+    stacks = docker_stacks(saved)
+    return [child for child in of_stacks(saved, swarm_id) if stacks[child["parent"]] == name]
+
+
+def of_stacks(saved: Saved, swarm_id: object) -> list[SavedResource]:
+    """Returns the children of each ``Stack`` of a swarm."""
+    stacks = docker_stacks(saved)
+    children = [child for child in saved if child.get("parent") in stacks]
+    own = {
+        child["parent"]
+        for child in children
+        if child.get("inputs", {}).get("swarm_id", "") == swarm_id
     }
-    children = [it for it in saved if it.get("parent") in named]
-    own = {it["parent"] for it in children if it.get("inputs", {}).get("swarm_id", "") == swarm_id}
-    return [it for it in children if it["parent"] in own]
+    return [child for child in children if child["parent"] in own]
+
+
+def docker_stacks(saved: Saved) -> dict[str, str]:
+    """Returns the name in Docker of each ``Stack``, by its URN."""
+    return {check["parent"]: check["inputs"]["stack"] for check in of_type(saved, "Compatibility")}
 
 
 def missing_alias(old: str, new: str) -> str:

@@ -30,7 +30,9 @@ class Hold(StrEnum):
     RENEWAL = "cloudlet.stopped-for-renewal"
     """`up --renew` empties a volume. If it is killed, the next `up` ends the hold."""
     PORTS = "cloudlet.stopped-for-ports"
-    """The proxy has handed its ports to a service, and waits for its deletion."""
+    """An older release has handed the proxy's ports to a service."""
+    HANDOVER = "cloudlet.stopped-for-handover"
+    """A successor needs what the service had. Its own rollout, or its deletion, ends the hold."""
 
 
 def of(spec: ServiceSpec) -> list[Hold]:

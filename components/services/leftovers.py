@@ -5,7 +5,7 @@ with the same name and the same stack label is deleted: never a volume, a deploy
 the object that ``--replace`` wants to create a second time.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from functools import partial
 from typing import Any
@@ -40,10 +40,11 @@ def remove_leftover(
     then: Callable[[], None] | None = None,
     *,
     component: str,
+    first: Callable[[], Awaitable[None]] | None = None,
 ) -> pulumi.ResourceHookBinding:
     """Returns a ``before_create`` hook that deletes an object of this name left by a killed `up`,
-    and then calls ``then``. ``kind`` is services, networks, secrets or configs. The name of the
-    ``component`` tells the hooks for two swarms apart."""
+    after ``first`` and before ``then``. ``kind`` is services, networks, secrets or configs. The
+    name of the ``component`` tells the hooks for two swarms apart."""
     read_state, is_preview = program_state.reader(), pulumi.runtime.is_dry_run()
 
     async def before_create(args: pulumi.ResourceHookArgs) -> None:
@@ -54,6 +55,8 @@ def remove_leftover(
         if old and kind != "services":
             await in_thread(_refuse_replacement, kind, name, old["id"], known)
         if not is_preview:
+            if first is not None:
+                await first()
             await in_thread(_remove, kind, name, stack, known, is_recorded=bool(old))
             await in_thread(start_control_master, known["swarm_id"], known["managers"])
             if then is not None:

@@ -12,11 +12,12 @@ _IN_USE = re.compile(r"\bin use\b")
 def remove_orphan(manager: Engine, kind: str, docker_id: str, *, name: str, maker: str) -> bool:
     """Removes an unused network, secret or config of the stack ``maker``. Returns whether it did.
 
-    While that stack still has services, the object is kept, unless the stack has already created a
-    replacement with new content. ``name`` is the object's name in that stack's compose file.
+    A stack may have a secret or config that no service uses. So while that stack still has
+    services, such an object is kept, unless the stack has already created a replacement with new
+    content. ``name`` is the object's name in that stack's compose file.
     """
     label = f"{NAMESPACE_LABEL}={maker}"
-    if manager.get("/services", filters={"label": [label]}):
+    if kind != "networks" and manager.get("/services", filters={"label": [label]}):
         own: list[dict[str, Any]] = manager.get(f"/{kind}", filters={"label": [label]})
         newer = re.compile(rf"{re.escape(name)}-[0-9a-f]{{8}}")
         others = [item for item in own if (item.get("ID") or item.get("Id")) != docker_id]

@@ -79,6 +79,7 @@ _SKIP_ADVICE = (
 _SLOW_START_SECONDS = 10.0
 # Part of the scheduler's error for a node that is not ready.
 _UNAVAILABLE = "not available"
+_NO_ROOM = "insufficient resources"
 
 
 class ServiceFailedError(PhoneError):
@@ -111,6 +112,8 @@ class Startup:
     """Whether other services may connect to this one, and fail until it is ready."""
     check_start_period: float = float("inf")
     """The ``start_period`` of the compose file's own health check, in seconds."""
+    make_room: Callable[[], None] = lambda: None
+    """Is called while no phone has the memory or the CPUs that a task reserves."""
     runs_hidden_check: bool = True
     """Whether to wait for a health check that is hidden from Swarm."""
 
@@ -245,6 +248,8 @@ def _wait(
                 f"{name}: is not healthy yet; `up` waits up to {goal.timeout_seconds:.0f} s more"
             )
             echo(notice + observer.failures.describe_check())
+        if _NO_ROOM in seen.progress.waiting:
+            observer.startup.make_room()
         verdict = judge(goal, verdict, seen)
         succeeded = verdict.state is RolloutState.SUCCEEDED
         if goal.may_end and observer.finds_task_that_ended_well(seen, is_last_poll=succeeded):

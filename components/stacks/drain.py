@@ -4,6 +4,7 @@ Deleting a ``Rollout`` resource also stops the tasks, but Pulumi records no reso
 fails. So a ``Drain`` resource, whose creation cannot fail, is created before the rollout.
 """
 
+from collections.abc import Mapping
 from typing import TypedDict
 
 import pulumi
@@ -11,6 +12,8 @@ from pulumi.dynamic import CreateResult, Resource
 
 from components.dynamic import Provider
 from components.dynamic.props import SwarmProps
+from components.handover.claims import Claims
+from components.handover.service_plan import CLAIMS, STOPPED
 from components.pulumi_compat import recorded_inputs
 from components.remote.swarm_api import Access, inspect_service, manager_of
 from components.services import stopping
@@ -47,7 +50,8 @@ class DrainProvider(Provider):
 
 
 class Drain(Resource, module="cloudlet", name="Drain"):
-    """A resource whose deletion stops a service's tasks. Creating it has no effect."""
+    """A resource whose deletion stops a service's tasks. Creating it has no effect. Its inputs
+    record what the rollout is about to take, and from whom."""
 
     def __init__(
         self,
@@ -56,7 +60,15 @@ class Drain(Resource, module="cloudlet", name="Drain"):
         service: str,
         service_id: pulumi.Input[str],
         access: Access,
+        claims: Claims | None = None,
+        predecessors: pulumi.Input[Mapping[str, str] | None] = None,
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
-        inputs = {"service": service, "service_id": service_id, **access.to_inputs()}
+        inputs = {
+            "service": service,
+            "service_id": service_id,
+            CLAIMS: claims.to_input() if claims else None,
+            STOPPED: predecessors,
+            **access.to_inputs(),
+        }
         super().__init__(DrainProvider(), name, inputs, opts)

@@ -6,7 +6,7 @@ existed, ``retain_on_delete`` has kept it, or somebody has deployed it by hand.
 """
 
 import asyncio
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -14,20 +14,16 @@ import pulumi
 
 from components.compose import StackSpec
 from components.dynamic import program_state
-from components.project import identities
-from components.project.hints import hint
 from components.project.hook_threads import in_thread
 from components.project.saved_state import SavedResource, of_type
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import manager_of
 from components.services import leftovers
-from components.services.fingerprints import network_suffix
 from components.swarm import Swarm
 
-_NETWORK = "docker:index/network:Network"
 _KINDS = {
     "docker:index/service:Service": "services",
-    _NETWORK: "networks",
+    "docker:index/network:Network": "networks",
     "docker:index/secret:Secret": "secrets",
     "docker:index/serviceConfig:ServiceConfig": "configs",
 }
@@ -47,15 +43,13 @@ class Adoption:
 
 def adoption(spec: StackSpec, swarm: Swarm) -> pulumi.Output[Adoption]:
     """Returns the decision for one stack. It is known in a preview, which reaches no
-    phone and so takes a stack that the state lacks for new. Fails for a changed network."""
+    phone and so takes a stack that the state lacks for new."""
     is_taken_over = swarm.end.has_taken_over(spec.name)
     state = asyncio.ensure_future(in_thread(program_state.reader()))
 
     async def decide() -> Adoption:
         saved = await state
         swarm_id = await swarm.init.id.future()
-        if lines := [*changed_networks(spec, identities.stack(saved, swarm_id, spec.name))]:
-            raise pulumi.RunError("\n".join(lines))
         if await is_taken_over.future():
             return Adoption(recorded={}, adopts_others=True)
         found = from_state(spec, saved, swarm_id)
@@ -91,26 +85,6 @@ def from_state(
     own = [("services", it) for it in _services(spec)]
     own += [("networks", it.name) for it in spec.networks.values() if not it.external]
     return Adoption(recorded=recorded, adopts_others=any(map(recorded.get, own)))
-
-
-def changed_networks(spec: StackSpec, own: Sequence[SavedResource]) -> Iterator[str]:
-    """Yields an error for each network whose settings or key differ from those among the stack's
-    ``own`` resources. A URN ends with the key and the settings' hash, and a refresh keeps it."""
-    existing = {str(it["inputs"].get("name")): it["urn"] for it in own if it["type"] == _NETWORK}
-    for key, network in spec.networks.items():
-        if network.external or network.name not in existing:
-            continue
-        if not existing[network.name].endswith(f"-{key}{network_suffix(network)}"):
-            yield changed_network(spec.name, key, network.name)
-
-
-def changed_network(stack: str, key: str, name: str) -> str:
-    """Returns the error for a changed network, from its compose key and its name in Docker."""
-    return (
-        f"stacks.{stack}: networks.{key}: has changed, but Swarm cannot change a network. Write a "
-        f"different `name:` for it than {name}; or remove the stacks that use it, run "
-        f"`{hint('up')}`, and add them again"
-    )
 
 
 def _services(spec: StackSpec) -> list[str]:

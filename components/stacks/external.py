@@ -15,6 +15,7 @@ import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 from pulumi.output import Unknown
 
+from components.compose.identifiers import CREATED_EXTERNAL_LABEL
 from components.dynamic import RUN_SECONDS, Provider, echo, echo_once, for_saved_plan
 from components.dynamic.memo import cached
 from components.dynamic.props import PREVIEW
@@ -26,8 +27,6 @@ from components.services.stack_order import closest_name
 
 from .shared_object import ObjectProps, delete_unused
 
-# The label of a network that this module created.
-_CREATED_LABEL = "cloudlet.external"
 # Every Docker engine has these networks, and Swarm has counterparts for services.
 PREDEFINED_NETWORKS = ("bridge", "host")
 
@@ -173,7 +172,7 @@ def _existing_objects(manager: Engine, kind: str) -> list[str]:
         item.get("Name") or item["Spec"]["Name"]
         for item in manager.get(f"/{kind}")
         if item.get("Scope", "swarm") == "swarm"
-        and _CREATED_LABEL not in (item.get("Labels") or {})
+        and CREATED_EXTERNAL_LABEL not in (item.get("Labels") or {})
     ]
 
 
@@ -196,7 +195,12 @@ def _knows_managers(props: _Inputs) -> bool:
 
 
 def _create_network(manager: Engine, name: str) -> str | None:
-    wanted = {"Name": name, "Driver": "overlay", "Attachable": True, "Labels": {_CREATED_LABEL: ""}}
+    wanted = {
+        "Name": name,
+        "Driver": "overlay",
+        "Attachable": True,
+        "Labels": {CREATED_EXTERNAL_LABEL: ""},
+    }
     with suppress_status(409):
         network_id: str = manager.post("/networks/create", wanted)["Id"]
         echo(f"Created the network {name}, which no stack of this lab creates")
@@ -209,7 +213,7 @@ def _remove_if_created_here(props: _Outputs) -> None:
     # The network may still be in use, or already deleted. It contains no data.
     with suppress(PhoneError), manager_of(props) as manager:
         path = f"/networks/{props['docker_id']}"
-        if _CREATED_LABEL in (manager.get(path).get("Labels") or {}):
+        if CREATED_EXTERNAL_LABEL in (manager.get(path).get("Labels") or {}):
             manager.delete(path)
 
 

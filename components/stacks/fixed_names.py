@@ -12,6 +12,7 @@ from pulumi.dynamic import CheckResult, CreateResult, Resource, UpdateResult
 
 from components.compose import Content, StackSpec
 from components.dynamic import Provider
+from components.handover.name_plan import new_content
 from components.project.errors import CloudletError
 from components.services.fingerprints import fingerprint
 
@@ -70,8 +71,7 @@ def problems(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
     """Returns an error for each new content under an old name, from the resource's inputs."""
     before: dict[str, _ContentProps] = olds.get("contents", {})
     return [
-        f"stacks.{news['stack']}: {each['key']}: has new content, but Swarm cannot change what "
-        f"is named {name.partition('/')[2]}; write a different name:, or remove name:"
+        new_content(news["stack"], each["key"], name.partition("/")[2])
         for name, each in news["contents"].items()
         if name in before and before[name]["fingerprint"] != each["fingerprint"]
     ]

@@ -6,8 +6,10 @@ deletes a service to change other fields, and restarts all tasks to scale a serv
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Generator, Iterable, Mapping
+from contextlib import contextmanager
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 import pulumi
@@ -16,6 +18,8 @@ from pulumi.dynamic import CheckResult, CreateResult, DiffResult, ReadResult, Re
 from components.compose.units import whole_numbers
 from components.dynamic import Provider, echo_once, plan_words
 from components.dynamic.props import DRIFT, UNSETTLED
+from components.handover.service_plan import CLAIMS
+from components.handover.services import ServiceHandover
 from components.images import arrivals
 from components.project import run_log
 from components.project.errors import CloudletError
@@ -56,6 +60,7 @@ from .external import look_up
 from .rollout_args import RolloutArgs, inputs_of
 from .rollout_props import (
     DRIFTED_KEYS,
+    HANDOVER,
     RolloutInputs,
     RolloutOutputs,
     has_spec,
@@ -142,33 +147,31 @@ class RolloutProvider(Provider):
         yield from rollout_plan.data_messages(olds, news)
 
     def create(self, props: RolloutInputs) -> CreateResult:
-        outs = dict(props)
-        _await_image(props)
-        with manager_of(props) as manager, renewal.resuming_users(manager, props["spec"]):
+        outs = _outputs_of(props)
+        with _deploying(props) as (manager, handover):
             spec = whole_numbers(props["spec"])
-            filled_folders.await_releases(manager, spec)
             if not props["service_id"]:
                 # The docker provider cannot create a job.
                 job_id = look_up(manager, "services", spec["Name"])
                 outs["docker_id"] = job_id or create_service(manager, spec, props.get("login", ""))
-            running = inspect_service(manager, props["service"])
-            changed = changed_keys(spec, running["Spec"])
-            if changed and not changed_since_first_release(spec, running["Spec"]):
-                del outs["spec"]
-                changed = []
-            was_running = bool(changed) and rollout_wait.was_healthy(manager, running)
-            if was_running:
-                words = rollout_drift.format_keys(changed)
-                echo_once(f"{props['service']}: differs from its file in {words}; updating it")
-            rolls_back = was_running and rollout_wait.should_roll_back(manager, props, running)
-            ports = rollout_wait.choose_ports(manager, props, rolls_back=rolls_back)
-            if changed or renewal.wanted(spec):
-                rolls_back = _send(manager, props, spec, running, rolls_back=rolls_back)
-            else:
-                # The service was taken over, or an earlier `up` was interrupted, or failed.
-                rollout_wait.resume_update(manager, running, rolls_back=False)
+            with handover.own_turn() as running:
+                changed = changed_keys(spec, running["Spec"])
+                if changed and not changed_since_first_release(spec, running["Spec"]):
+                    del outs["spec"]
+                    changed = []
+                was_running = bool(changed) and rollout_wait.was_healthy(manager, running)
+                if was_running:
+                    words = rollout_drift.format_keys(changed)
+                    echo_once(f"{props['service']}: differs from its file in {words}; updating it")
+                rolls_back = was_running and rollout_wait.should_roll_back(manager, props, running)
+                ports = rollout_wait.choose_ports(manager, props, rolls_back=rolls_back)
+                if changed or renewal.wanted(spec):
+                    rolls_back &= _send(manager, props, spec, running, handover)
+                else:
+                    # The service was taken over, or an earlier `up` was interrupted, or failed.
+                    rollout_wait.resume_update(manager, running, rolls_back=False)
             rollout_wait.wait_or_roll_back(
-                manager, props, ports, rolls_back=rolls_back, was_running=was_running
+                manager, props, ports, handover, rolls_back=rolls_back, was_running=was_running
             )
         return CreateResult(props["service"], outs)
 
@@ -205,34 +208,36 @@ class RolloutProvider(Provider):
     def update(self, _id: str, _olds: RolloutOutputs, _news: RolloutInputs) -> UpdateResult:
         # The spec that was sent last; ``None`` if the first release created the service.
         sent: ServiceSpec | None = _olds.get("spec")
-        _await_image(_news)
-        with manager_of(_news) as manager, renewal.resuming_users(manager, _news["spec"]):
-            filled_folders.await_releases(manager, _news["spec"])
-            running = inspect_service(manager, _news["service"])
-            rolls_back = _is_new_version(_olds, _news) and rollout_wait.should_roll_back(
-                manager, _news, running
-            )
-            was_running = bool(_news.get("may_end")) and rollout_wait.was_healthy(manager, running)
-            ports = rollout_wait.choose_ports(manager, _news, _olds, rolls_back=rolls_back)
-            spec = whole_numbers(_news["spec"])
-            if sent is None:
-                spec = _keep_legacy_form(spec, running["Spec"], _olds, _news)
+        with _deploying(_news) as (manager, handover):
+            with handover.own_turn() as running:
+                rolls_back = _is_new_version(_olds, _news) and rollout_wait.should_roll_back(
+                    manager, _news, running
+                )
+                may_end = bool(_news.get("may_end"))
+                was_running = may_end and rollout_wait.was_healthy(manager, running)
+                ports = rollout_wait.choose_ports(manager, _news, _olds, rolls_back=rolls_back)
+                spec = whole_numbers(_news["spec"])
+                if sent is None:
+                    spec = _keep_legacy_form(spec, running["Spec"], _olds, _news)
 
-            renews = bool(renewal.wanted(spec))
-            applies_spec = renews or _applies_spec(_olds, _news, running)
-            has_new_login = _news.get("login", "") != _olds.get("login", "")
-            if applies_spec and (renews or has_new_login or changed_keys(spec, running["Spec"])):
-                rolls_back = _send(manager, _news, spec, running, rolls_back=rolls_back)
-            else:
-                rollout_wait.resume_update(manager, running, rolls_back=rolls_back)
+                renews = bool(renewal.wanted(spec))
+                applies_spec = (
+                    renews or handover.was_stopped or _applies_spec(_olds, _news, running)
+                )
+                has_new_login = _news.get("login", "") != _olds.get("login", "")
+                differs = renews or has_new_login or changed_keys(spec, running["Spec"])
+                if applies_spec and differs:
+                    rolls_back &= _send(manager, _news, spec, running, handover)
+                else:
+                    rollout_wait.resume_update(manager, running, rolls_back=rolls_back)
 
             keeps_legacy_tasks = spec["TaskTemplate"] is running["Spec"]["TaskTemplate"]
             if applies_spec and not keeps_legacy_tasks:
                 sent = _news["spec"]
             rollout_wait.wait_or_roll_back(
-                manager, _news, ports, rolls_back=rolls_back, was_running=was_running
+                manager, _news, ports, handover, rolls_back=rolls_back, was_running=was_running
             )
-        outs = {key: value for key, value in _news.items() if key != "spec"}
+        outs = {key: value for key, value in _outputs_of(_news).items() if key != "spec"}
         if sent is not None:
             outs["spec"] = sent
         return UpdateResult({**outs, "docker_id": _olds.get("docker_id", "")})
@@ -259,15 +264,17 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
     def __init__(
         self, name: str, args: RolloutArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
+        # A job's Drain has a different name than a service's. With one name, a service that becomes
+        # a job would replace its Drain, and so be stopped before the rollout can refuse that.
+        drain_name = f"{name.removesuffix('-rollout')}-{'job-' if args.job else ''}drain"
         self.drain = Drain(
-            # A job's Drain has a different name than a service's. With one name, a service that
-            # becomes a job would replace its Drain, and so be stopped before the rollout can refuse
-            # that change.
-            f"{name.removesuffix('-rollout')}-{'job-' if args.job else ''}drain",
+            drain_name,
             service=args.service,
             service_id=args.service_id,
             access=args.access,
-            opts=opts,
+            claims=args.claims,
+            predecessors=args.predecessors,
+            opts=pulumi.ResourceOptions.merge(opts, args.moved("Drain", drain_name)),
         )
         inputs, secret_inputs = inputs_of(args)
         own = pulumi.ResourceOptions(
@@ -278,7 +285,7 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
             # the changes instead.
             hide_diffs=["spec", *secret_inputs],
         )
-        opts = pulumi.ResourceOptions.merge(opts, own)
+        opts = pulumi.ResourceOptions.merge(opts, own.merge(args.moved("Rollout", name)))
         super().__init__(RolloutProvider(), name, inputs, opts)
         self.running_id = self.docker_id if args.job else self.service_id
 
@@ -314,8 +321,28 @@ def _applies_spec(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObj
     tasks, as after a restore or a change of the managers."""
     if any(olds.get(key) != news.get(key) for key in ("spec_digest", "replicas", "login", DRIFT)):
         return True
+    if news.get(HANDOVER, {}).get("is_forced"):
+        return True
     # `cloudlet update` stops services behind Pulumi's back. A completed one must not run again.
     return "updating" in news and not is_kept_ended(running)
+
+
+@contextmanager
+def _deploying(props: RolloutInputs) -> Generator[tuple[Engine, ServiceHandover]]:
+    """Waits for the service's image and files, and only then stops its predecessors."""
+    _await_image(props)
+    with manager_of(props) as manager, renewal.resuming_users(manager, props["spec"]):
+        filled_folders.await_releases(manager, whole_numbers(props["spec"]))
+        handover = ServiceHandover(manager, props["service"], props.get(HANDOVER))
+        # `cloudlet update` brings the old data back before it starts an old version.
+        is_wanted = props["takes_back"] and "updating" not in props
+        with handover.undone_on_failure(is_wanted=is_wanted):
+            handover.stop_predecessors()
+            yield manager, handover
+
+
+def _outputs_of(props: RolloutInputs) -> dict[str, Any]:
+    return {key: value for key, value in props.items() if key not in (CLAIMS, HANDOVER)}
 
 
 def _send(
@@ -323,23 +350,22 @@ def _send(
     props: RolloutInputs,
     spec: ServiceSpec,
     running: ServiceObject,
-    *,
-    rolls_back: bool,
+    handover: ServiceHandover,
 ) -> bool:
-    """Prepares the service's volumes, and sends ``spec``. Returns whether a failure still rolls
+    """Prepares the service's volumes, and sends ``spec``. Returns whether a failure may still roll
     back: the old version must not return once its data has moved, or was renewed."""
     allocation.await_new_networks(manager, spec, running["Spec"], props.get("subnets", {}))
     rollout_wait.await_job_runs(manager, spec, running)
     has_moved = _move_unnamed_data(manager, props, running)
     has_renewed = renewal.renew(manager, spec)
     spec = keep_equivalent_parts(spec, running["Spec"])
-    update_service(manager, props["service"], spec, props.get("login", ""))
-    return rolls_back and not has_moved and not has_renewed
+    handover.send(partial(update_service, manager, props["service"], spec, props.get("login", "")))
+    return not has_moved and not has_renewed
 
 
 def _is_new_attempt(olds: RolloutOutputs, news: RolloutInputs) -> bool:
-    """Returns whether a new run of `cloudlet update` is deploying the service. This is false in a
-    Pulumi refresh, which passes the inputs from its state as ``news``."""
+    """Returns whether a new run of `cloudlet update`, or a handover, may have stopped the service.
+    This is false in a Pulumi refresh, which passes the inputs from its state as ``news``."""
     return "attempt" in news and news["attempt"] != olds.get("attempt")
 
 

@@ -13,6 +13,9 @@ from components.compose import Service
 from components.compose.model import ENDLESS
 from components.compose.units import SECOND
 from components.dynamic import lab_lock
+from components.handover.claims import Claims
+from components.handover.service_plan import CLAIMS
+from components.handover.services import HandoverProps
 from components.remote.swarm_api import Access
 from components.remote.swarm_objects import ServiceSpec
 from components.services import spec_secrets
@@ -20,7 +23,7 @@ from components.services.health_checks import seconds_to_install_check
 from components.services.ports import ServerPorts, server_ports
 from components.services.spec_changes import KNOWN_SECRETS, Legend
 
-from .rollout_props import LATE_TEXTS
+from .rollout_props import HANDOVER, LATE_TEXTS
 
 # The inputs that reveal the numbers of a compose key, which may come from a secret.
 _DERIVED_INPUTS = {
@@ -87,6 +90,12 @@ class RolloutArgs:
     image_name: str = ""
     legend: Legend | None = None
     known_secrets: Collection[pulumi.Input[str]] = field(default=(), repr=False)
+    claims: Claims = field(default_factory=Claims)
+    handover: pulumi.Output[HandoverProps | None] | None = None
+    predecessors: pulumi.Input[Mapping[str, str] | None] = None
+    """For the next `up`; see ``handover/service_plan.py``."""
+    moved: Callable[[str, str], pulumi.ResourceOptions | None] = lambda _noun, _name: None
+    """Returns the alias of a resource, if a different stack had a service of this name."""
 
     @classmethod
     def of(cls, service: Service, /, **known: Any) -> RolloutArgs:
@@ -153,16 +162,19 @@ def _optional_inputs(args: RolloutArgs) -> dict[str, Any]:
         "legend": args.legend,
         "built": args.is_built,
         "in_code": args.is_in_code,
+        CLAIMS: args.claims.to_input(),
     }
     inputs: dict[str, Any] = {key: value for key, value in plain.items() if value}
     if args.login != "":
         inputs["login"] = pulumi.Output.secret(args.login)
     if args.may_end:
         inputs["may_end"] = "yes"
+    if args.handover is not None:
+        inputs[HANDOVER] = args.handover
     if args.updating:
-        # A saved plan allows any value for an unknown input.
-        attempt: Any = UNKNOWN if pulumi.runtime.is_dry_run() else lab_lock.new_id()
-        inputs["attempt"] = pulumi.Output.from_input(attempt)
+        inputs["attempt"] = pulumi.Output.from_input(_new_attempt())
+    elif args.handover is not None:
+        inputs["attempt"] = args.handover.apply(_attempt_if_forced)
     if args.storage is not None:
         inputs["storage"] = args.storage
     if args.check_start_period is not None:
@@ -170,6 +182,15 @@ def _optional_inputs(args: RolloutArgs) -> dict[str, Any]:
     if args.late_texts:
         inputs[LATE_TEXTS] = pulumi.Output.secret(args.late_texts)
     return inputs
+
+
+def _attempt_if_forced(handover: HandoverProps | None) -> Any:
+    return _new_attempt() if handover and handover.get("is_forced") else None
+
+
+def _new_attempt() -> Any:
+    # A saved plan allows any value for an unknown input.
+    return UNKNOWN if pulumi.runtime.is_dry_run() else lab_lock.new_id()
 
 
 def _derived_from_secrets(args: RolloutArgs) -> list[str]:

@@ -1,11 +1,12 @@
 """Types and accessors for the inputs and outputs of a rollout in Pulumi's state."""
 
 from collections.abc import Mapping
-from typing import Any, NotRequired
+from typing import Any, Final, NotRequired
 
 from pulumi.output import UNKNOWN, Unknown
 
 from components.dynamic.props import SwarmProps
+from components.handover.services import HandoverProps
 from components.remote.swarm_objects import ServiceSpec
 from components.services.spec_changes import Legend
 from components.services.spec_secrets import mapped
@@ -14,6 +15,7 @@ from components.services.spec_secrets import mapped
 DRIFTED_KEYS = "drifted_keys"
 # The input with ``RolloutArgs.late_texts``.
 LATE_TEXTS = "late_texts"
+HANDOVER: Final = "handover"
 
 
 class _CommonProps(SwarmProps):
@@ -29,7 +31,7 @@ class _CommonProps(SwarmProps):
     may_end: NotRequired[str]
     job: NotRequired[str]
     later_names: NotRequired[list[str]]
-    attempt: NotRequired[str]  # differs in each run with ``updating``
+    attempt: NotRequired[str]  # differs in each run with ``updating``, or that must roll it out
 
 
 class RolloutInputs(_CommonProps):
@@ -40,6 +42,7 @@ class RolloutInputs(_CommonProps):
     first_digest: str
     parts: dict[str, str]
     takes_back: bool
+    handover: NotRequired[HandoverProps]
     ports: NotRequired[list[float]]  # TCP, including those of hostnames
     udp_ports: NotRequired[list[float]]
     hostname_ports: NotRequired[list[float]]

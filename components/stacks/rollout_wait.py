@@ -1,11 +1,12 @@
 """Waits for a service after its spec was sent, and rolls back a failed update."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from components.compose.identifiers import OWNER_STOPPED_LABEL
 from components.dynamic import echo_once, show
+from components.handover.services import ServiceHandover
 from components.images import pull_errors
 from components.moving_in import mirror_undo
 from components.pulumi_compat import recorded_inputs
@@ -62,6 +63,7 @@ def wait_or_roll_back(
     manager: Engine,
     props: RolloutInputs,
     ports: VersionPorts,
+    handover: ServiceHandover,
     *,
     rolls_back: bool,
     was_running: bool,
@@ -77,6 +79,10 @@ def wait_or_roll_back(
         return
     if props["spec"]["Mode"].get("Replicated") == {"Replicas": 0}:
         missed_stops.repeat(manager, name)
+    rolls_back = rolls_back and not handover.was_stopped
+    handover.keeps_new_spec = not rolls_back
+    has_old_version = rolls_back or (handover.has_old_version and props["takes_back"])
+    startup = _startup(props, ports.new, rolls_back=has_old_version, was_running=was_running)
     try:
         until_done = props.get("until_done", False)
         wait_converged(
@@ -84,7 +90,7 @@ def wait_or_roll_back(
             name,
             max(props["start_seconds"], JOB_TIMEOUT_SECONDS if stage == TRYING else 0),
             until_done=until_done,
-            startup=_startup(props, ports.new, rolls_back=rolls_back, was_running=was_running),
+            startup=replace(startup, make_room=handover.make_room),
             echo=echo_once,
             show=show,
         )

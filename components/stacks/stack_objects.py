@@ -74,24 +74,34 @@ class StackObjects:
         return self._scope.docker_options(kind, docker_name, self._checks, cleared, **more)
 
     def _network(self, name: str, network: Network) -> tuple[pulumi.Input[str], pulumi.Input[str]]:
-        # Swarm adds an option and a gateway, and reports no drivers until it has allocated the
-        # network. The provider would plan to replace it. An edit changes the resource's name.
-        ignored = ["options", "ipamConfigs", "driver", "ipamDriver"]
-        opts = self._options("networks", network.name, network.name, ignore_changes=ignored)
+        succession = self._scope.succession
+        opts = self._options(
+            "networks",
+            network.name,
+            network.name,
+            first=partial(succession.clear_for, network),
+            # Swarm adds an option and a gateway, and reports no drivers until it has allocated the
+            # network. The provider would plan to replace it. An edit changes the resource's name.
+            ignore_changes=["options", "ipamConfigs", "driver", "ipamDriver"],
+        )
         made, docker_id = self._adopt_or_create(
-            lambda: self._new_network(f"{name}{network_suffix(network)}", network, opts),
+            lambda: self._new_network(name, network, opts),
             kind="networks",
             spec=network_spec(network, self._conceal),
             options=opts,
+            naming=partial(succession.network_name, network),
         )
         self.networks.append(made)
-        return docker_id, network.name
+        return docker_id.apply(partial(succession.when_cleared, network)), network.name
 
     def _new_network(
-        self, full: str, network: Network, opts: pulumi.ResourceOptions
+        self, stem: str, network: Network, opts: pulumi.ResourceOptions
     ) -> docker.Network:
+        suffix = network_suffix(network)
         if opts.retain_on_delete:
-            self._use_kept(full, network, opts)
+            self._use_kept(stem + suffix, network, opts)
+        full, aliases = self._scope.succession.network_name(network, stem, suffix)
+        opts.aliases = [*aliases]
         return docker.Network(
             full,
             name=network.name,
@@ -124,7 +134,8 @@ class StackObjects:
             ),
         )
         opts.depends_on = [*before, kept]
-        opts.transforms = None if is_mocked() else [kept.take_over()]
+        if not is_mocked() and not self._scope.succession.has_predecessor(network):
+            opts.transforms = [kept.take_over()]
 
     def _content(
         self, name: str, kind: Kind, content: Content
@@ -144,7 +155,7 @@ class StackObjects:
     def _known_content(
         self, name: str, kind: Kind, content: Content
     ) -> tuple[pulumi.Output[Any], pulumi.Output[str], str]:
-        driver = content.template_driver
+        driver, succession = content.template_driver, self._scope.succession
         name = f"{name}-templated" if driver else name
         opts = self._options(
             kind,
@@ -153,6 +164,8 @@ class StackObjects:
             delete_before_replace=False,
             # In older states, the resource's name has no fingerprint.
             aliases=[pulumi.Alias(name=name)],
+            # The resource's name has a hash of all labels but the stack's, which `relabel` sets.
+            ignore_changes=["labels"],
         )
         spec: dict[str, Any] = {
             "Name": content_name(content),
@@ -163,6 +176,7 @@ class StackObjects:
 
         def create() -> pulumi.CustomResource:
             full = f"{name}-{fingerprint(content)}"
+            opts.aliases = [*(opts.aliases or ()), *succession.aliases(kind, spec["Name"], full)]
             if driver:
                 # A dynamic resource cannot use the docker provider.
                 opts.provider = None
@@ -176,4 +190,5 @@ class StackObjects:
             )
 
         made, docker_id = self._adopt_or_create(create, kind=kind, spec=spec, options=opts)
+        docker_id = docker_id.apply(partial(succession.relabel, kind, spec["Name"]))
         return made, docker_id, content_name(content)

@@ -1,6 +1,6 @@
 """What the images, checks, objects and services of one stack have in common."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
@@ -17,6 +17,7 @@ from components.swarm import Swarm
 from . import existing
 from .placeholders import Placeholders
 from .stack_links import StackLinks
+from .succession import Succession
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -35,9 +36,14 @@ class StackScope:
     secret_values: frozenset[str]
 
     @cached_property
+    def succession(self) -> Succession:
+        """What the stack takes over from the objects in Pulumi's state."""
+        return Succession(self.swarm, self.spec)
+
+    @cached_property
     def adoption(self) -> pulumi.Output[existing.Adoption]:
-        """Which of the stack's Docker objects are adopted."""
-        return existing.adoption(self.spec, self.swarm)
+        """Which of the stack's Docker objects are adopted. Known only after :attr:`succession`."""
+        return self.succession.before(existing.adoption(self.spec, self.swarm))
 
     @cached_property
     def is_taken_over(self) -> pulumi.Output[bool]:
@@ -54,10 +60,12 @@ class StackScope:
         docker_name: str,
         after: Sequence[pulumi.Input[pulumi.Resource]],
         when_cleared: Callable[[], None] | None,
+        first: Callable[[], Awaitable[None]] | None = None,
         **more: Any,
     ) -> pulumi.ResourceOptions:
         """Returns the options for the resource of a service, network, secret or config.
-        ``when_cleared`` is called just before it is created, when its name is free."""
+        ``when_cleared`` is called just before it is created, when its name is free. ``first`` is
+        called before that name is checked."""
         return pulumi.ResourceOptions(
             parent=self.parent,
             provider=self.provider,
@@ -72,6 +80,7 @@ class StackScope:
                 self.swarm.access,
                 when_cleared,
                 component=self.name,
+                first=first,
             ),
             # If the whole swarm is deleted, its objects need not be deleted one by one.
             deleted_with=self.swarm.init,

@@ -10,6 +10,7 @@ import pulumi_docker as docker
 from pulumi.output import UNKNOWN
 
 from components.compose import Service, secret_marks
+from components.handover.claims import Claims
 from components.images.update_record import Stage, Update
 from components.moving_in.last_deployment import storage_of
 from components.project.own_program import is_in_code
@@ -121,12 +122,22 @@ class StackServices:
         self, service: Service, gate: Sequence[_Dependency], early: EarlyStart | None
     ) -> tuple[_Dependency, pulumi.Output[str]]:
         """Creates the service without tasks. Returns its resource and its id in Docker."""
-        scope = self._scope
+        scope, full = self._scope, self._swarm_name(service)
+        name = f"{scope.name}-{service.name}"
+
+        def start_early() -> None:
+            if early and not scope.succession.is_successor(full):
+                early.begin()
+
+        def create() -> docker.Service:
+            opts.aliases = [*scope.succession.aliases("services", full, name)]
+            return docker.Service(name, **given, opts=opts)
+
         opts = scope.docker_options(
             "services",
-            self._swarm_name(service),
+            full,
             [*self._objects.before_services, *gate],
-            early.begin if early else None,
+            start_early,
             ignore_changes=[*IGNORED],
             # A refresh reads what the rollout wrote, which may contain secrets.
             additional_secret_outputs=["taskSpec", "labels"],
@@ -137,10 +148,10 @@ class StackServices:
         inputs = partial(
             service_args, scope.spec.name, service, self._images.references[service.name]
         )
-        given = watched(f"{scope.name}-{service.name}", inputs, scope.parent)
+        given = watched(name, inputs, scope.parent)
         made, docker_id = adopt_or_create(
             scope.adoption,
-            lambda: docker.Service(f"{scope.name}-{service.name}", **given, opts=opts),
+            create,
             kind="services",
             spec=idle_service(scope.spec.name, service),
             access=scope.swarm.access,
@@ -201,6 +212,10 @@ class StackServices:
                 scope.spec.secret_places,
             ),
             known_secrets=secrets,
+            claims=Claims.of_service(service, scope.spec),
+            handover=scope.succession.handover(self._swarm_name(service)),
+            predecessors=scope.succession.predecessors(self._swarm_name(service)),
+            moved=partial(scope.succession.moved, self._swarm_name(service), scope.parent),
         )
 
     def _late_texts(self, service: Service) -> dict[str, str]:

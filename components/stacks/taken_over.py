@@ -35,6 +35,14 @@ if TYPE_CHECKING:
 _WITH_DEFAULTS = ("labels", "mode", "task_spec", "ipam_driver", "ipam_configs")
 
 
+# Returns a resource's name and aliases, from the stem and the suffix of its usual name.
+Naming = Callable[[str, str], tuple[str, list[str]]]
+
+
+def _usual_name(stem: str, suffix: str) -> tuple[str, list[str]]:
+    return stem + suffix, []
+
+
 class TakenOverProvider(TemplatedContentProvider):
     """Adopts or creates a service, network, secret or config, but never updates one. A changed
     secret or config gets a new name and resource, and a service is updated by its rollout."""
@@ -77,15 +85,21 @@ class TakenOver(Resource, module="cloudlet", name="TakenOver"):
         spec: Mapping[str, Any],
         access: Access,
         options: pulumi.ResourceOptions,
+        naming: Naming = _usual_name,
     ) -> None:
-        name = spec["Name"]
+        inputs = {"kind": kind, "name": spec["Name"], "spec": pulumi.Output.secret(spec)}
+        if kind == "networks" and spec["Driver"] == "overlay":
+            # The program cannot read them from the encrypted spec.
+            inputs["subnets"] = [pool["Subnet"] for pool in spec["IPAM"]["Config"]] or None
+        # Named after the object in Docker, not after its key in the compose file. Otherwise a
+        # renamed key would give two resources the same object.
+        name, aliases = naming(spec["Name"], f"-{kind.removesuffix('s')}")
         super().__init__(
             TakenOverProvider(),
-            # Named after the object in Docker, not after its key in the compose file. Otherwise a
-            # renamed key would give two resources the same object.
-            f"{name}-{kind.removesuffix('s')}",
-            {"kind": kind, "name": name, "spec": pulumi.Output.secret(spec), **access.to_inputs()},
+            name,
+            {**inputs, **access.to_inputs()},
             pulumi.ResourceOptions(
+                aliases=aliases,
                 parent=options.parent,
                 depends_on=options.depends_on,
                 deleted_with=options.deleted_with,
@@ -102,6 +116,7 @@ def adopt_or_create(
     spec: Mapping[str, Any],
     access: Access,
     options: pulumi.ResourceOptions,
+    naming: Naming = _usual_name,
 ) -> tuple[pulumi.Output[Any], pulumi.Output[str]]:
     """Returns the Pulumi resource and Docker id of a service, network, secret or config. Adopts the
     object if ``adoption`` says so; otherwise ``provided`` creates it."""
@@ -112,7 +127,7 @@ def adopt_or_create(
             options.transformations = [*(options.transformations or ()), _with_unknown_defaults]
         with without_source_positions():
             return (
-                TakenOver(kind=kind, spec=spec, access=access, options=options)
+                TakenOver(kind=kind, spec=spec, access=access, options=options, naming=naming)
                 if decided.adopts(kind, spec["Name"])
                 else provided()
             )

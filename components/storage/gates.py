@@ -20,6 +20,7 @@ from components import pulumi_compat
 from components.compose import StackSpec
 from components.compose.data_folders import DataFolder, FolderRole
 from components.compose.secret_places import masked
+from components.dynamic import program_state
 from components.images.image_facts import Registries
 from components.images.lock_file import LockFile
 from components.moving_in import releases
@@ -30,6 +31,7 @@ from components.names import proxy
 from components.project import run_log, run_options
 from components.project.folder import lab_folder
 from components.project.hook_threads import in_thread
+from components.project.saved_state import of_type
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import manager_of
 from components.services.stack_order import StackOrder, in_dependency_order
@@ -156,12 +158,15 @@ class Gates:
         return ruling
 
     async def _prepare_start(self, spec: StackSpec, planned: Sequence[PlannedService]) -> None:
+        # A handover stops those of the state, and starts them again after a failure.
+        rollouts = of_type(await in_thread(program_state.reader()), "Rollout")
+        known = [rollout["inputs"]["service"] for rollout in rollouts]
         try:
-            stopped = await in_thread((await self._admission).prepare_start, spec, planned)
+            stopped = await in_thread((await self._admission).prepare_start, spec, planned, known)
         except PhoneError as error:
             raise pulumi.RunError(str(error)) from None
         for name in stopped:
-            pulumi.info(f"{name} stops first, because a new service may use its volume")
+            pulumi.info(f"{name} is not in the state, and stops, as a new service uses its volume")
 
     async def _check_volumes(self, spec: StackSpec) -> _Hold:
         """Blocks a stack's services that mount volumes, and their dependents, if several phones
@@ -275,10 +280,25 @@ class Gates:
         # blocked.
         names = self._first if stack in self._first else self._plan.order
         names = names if stack in names else (stack,)
-        holds = [await it for name, it in self._holds.items() if name in names]
+        holds = [await hold for name, hold in self._holds.items() if name in names]
+        await self._wait_for_others(self._held_services(holds), names)
+        raise self._refusal(stack, holds)
+
+    async def refuse_if_held(self, own: str, others: Collection[str]) -> None:
+        """Raises pulumi.RunError at once if one of these stacks is blocked. It does not wait for a
+        stack that may itself wait for ``own``."""
+        independent = self._first or self._plan.order
+        names = [own, *(name for name in others if name in independent)]
+        holds = [await hold for name, hold in self._holds.items() if name in names]
+        if any(hold.services for hold in holds):
+            raise self._refusal(own, holds)
+
+    def _held_services(self, holds: Sequence[_Hold]) -> set[str]:
         stopped = [service for hold in holds for service in hold.services]
-        held = with_dependents(self._specs, self._plan, stopped)
-        await self._wait_for_others(held, names)
+        return with_dependents(self._specs, self._plan, stopped)
+
+    def _refusal(self, stack: str, holds: Sequence[_Hold]) -> pulumi.RunError:
+        held = self._held_services(holds)
         if questions := [it.question for it in holds if it.question]:
             _write_question("\n".join(questions))
         stacks = [name for name, it in self._specs.items() if held & {*writers.declared([it])}]
@@ -287,7 +307,7 @@ class Gates:
         error = pulumi.RunError("\n".join([headline, *dict.fromkeys(reasons)]))
         if stack == stacks[0]:
             run_log.failure_in_pulumi("program", error)
-        raise error
+        return error
 
     async def _wait_for_others(self, held: Collection[str], stacks: Sequence[str]) -> None:
         others = [

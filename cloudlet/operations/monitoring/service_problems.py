@@ -174,6 +174,11 @@ def _fault(
     failures: Sequence[TaskFailure],
 ) -> tuple[str, str] | None:
     """Returns the kind and the description of the service's problem, if it has one."""
+    if service.is_handed_over:
+        return "service-scaled-down", (
+            f"was stopped for a handover by an `up` that did not succeed; run `{hint('up')}` "
+            "again, with the corrected or the old files"
+        )
     if loop := _crash_loop(service, failures):
         last = loop[-1]
         error = failed_tasks.explain(last.error, service.name, running)

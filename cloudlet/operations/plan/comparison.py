@@ -1,20 +1,21 @@
 """Turns two previews of an empty state into the events of a change between them. Does no I/O."""
 
 import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import product
 from typing import Any, Final, cast
 
 from cloudlet.pulumi_run.events import Diagnostic, EngineStep, Event, Props, name_of
+from components.handover.services import HandoverProps
 from components.project.plan_data import SERVICE_PLAN
 from components.project.redaction import SECRET
 from components.services.drift import moved_proxy
 from components.services.spec_changes import KNOWN_SECRETS, NEW_SECRET, NOT_KNOWN_YET
 from components.stacks import rollout_plan
-from components.stacks.rollout_props import has_spec, image_of, with_stand_ins
+from components.stacks.rollout_props import HANDOVER, has_spec, image_of, with_stand_ins
 
-from . import preview, refusals, renames
+from . import handovers, preview, refusals, renames
 from .events import SIGNATURE, UNKNOWN, begun, messages
 from .model import Plan
 
@@ -67,10 +68,17 @@ def events(base: Creation, head: Creation) -> Iterator[Event]:
     yield from (it for it in head.events if isinstance(it, Diagnostic))
     olds, news = base.steps(), head.steps()
     kept = renames.old_urns(olds, news, head.aliases)
+    sides = handovers.as_saved(olds, base.inputs), handovers.as_saved(news, head.inputs)
+    kept |= handovers.renamed_networks(*sides)
+    planned = handovers.between(*sides)
+    yield from (Diagnostic(text=line) for line in planned.notes)
     for it in (olds[urn] for urn in olds.keys() - kept.values()):
         yield replace(it, op="delete", old={**it.new, "outputs": it.inputs}, new={})
-    for urn, it in news.items():
-        yield from _change(olds[kept[urn]], it, base, head) if urn in kept else [it]
+    for urn, step in news.items():
+        if urn in kept:
+            yield from _change(olds[kept[urn]], step, base, head, planned.paused)
+        else:
+            yield step
 
 
 def _refusals(base: Creation, head: Creation) -> Iterator[str]:
@@ -81,12 +89,13 @@ def _refusals(base: Creation, head: Creation) -> Iterator[str]:
             yield from refusals.of_change(news[new].kind, base.inputs[old], head.inputs[new])
     for old, new in product(sorted(olds.keys() - kept.values()), sorted(news.keys() - kept)):
         if olds[old].type == news[new].type and "cloudlet:index:" in news[new].parent:
-            stays = kept.get(news[new].parent) == olds[old].parent
             sides = olds[old], news[new], base.inputs[old], head.inputs[new]
-            yield from refusals.of_successor(*sides, keeps_parent=stays)
+            yield from refusals.of_successor(*sides)
 
 
-def _change(was: EngineStep, step: EngineStep, base: Creation, head: Creation) -> Iterator[Event]:
+def _change(
+    was: EngineStep, step: EngineStep, base: Creation, head: Creation, paused: Collection[str]
+) -> Iterator[Event]:
     old, new = base.inputs.get(was.urn, {}), head.inputs.get(step.urn, {})
     is_service = all("legend" in it and has_spec(it) for it in (old, new))
     if is_service:
@@ -103,6 +112,9 @@ def _change(was: EngineStep, step: EngineStep, base: Creation, head: Creation) -
         inputs[SERVICE_PLAN] = rollout_plan.describe(old, new)
         replaces |= old["spec"]["Mode"].keys() != new["spec"]["Mode"].keys()
         yield from (Diagnostic(text=it) for it in rollout_plan.data_messages(old, new))
+    if is_service and new["service"] in paused:
+        inputs[HANDOVER] = HandoverProps(pauses=True)
+        keys.add(HANDOVER)
     op = "replace" if replaces else "update" if keys else "same"
     state = {**was.new, "outputs": was.inputs}
     step = replace(step, new={**step.new, "inputs": inputs})

@@ -1,13 +1,11 @@
 """Finds the changes between two commits that `up` would refuse because of its state. No I/O."""
 
-import re
 from collections.abc import Iterator
 
-from cloudlet.pulumi_run.events import EngineStep, Props, name_of
+from cloudlet.pulumi_run.events import EngineStep, Props
 from components.members.swarm_init import immutable_changes
 from components.project import identities
 from components.stacks import fixed_names, rollout_plan
-from components.stacks.existing import changed_network
 
 from .events import UNKNOWN
 
@@ -25,16 +23,9 @@ def of_change(kind: str, old: Props, new: Props) -> list[str]:
             return []
 
 
-def of_successor(
-    removed: EngineStep, added: EngineStep, old: Props, new: Props, *, keeps_parent: bool
-) -> Iterator[str]:
+def of_successor(removed: EngineStep, added: EngineStep, old: Props, new: Props) -> Iterator[str]:
     """Yields an error if two resources of one type stand for the same real object."""
-    if added.type == "docker:index/network:Network" and ":Stack::" in added.parent:
-        if keeps_parent and old["name"] == new["name"]:
-            stack = name_of(added.parent)
-            key = re.sub("-[0-9a-f]{8}$", "", added.name.removeprefix(f"{stack}-"))
-            yield changed_network(stack, key, new["name"])
-    elif _marks(added.kind, old) & _marks(added.kind, new):
+    if _marks(added.kind, old) & _marks(added.kind, new):
         yield identities.missing_alias(removed.parent, added.parent)
 
 

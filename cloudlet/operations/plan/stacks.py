@@ -101,6 +101,11 @@ def _service(rollout: PreviewStep, item: Item, phones: int) -> Item | None:
         remarks.append("is repaired")
     if "updating" in rollout.new:
         remarks.append("its update has not ended")
+    handover = section(rollout.new, "handover")
+    if handover.get("pauses"):
+        remarks.append("stops for a handover")
+    elif handover.get("is_forced"):
+        remarks.append("starts again, if an earlier handover has left it stopped")
     if not changes and not remarks:
         if edited:
             remarks.append(f"cloudlet's own part of {', '.join(sorted(edited))} changes")
@@ -159,6 +164,8 @@ def _effect(rollout: PreviewStep, edited: set[str], phones: int) -> Effect | Non
         return Effect.STOP
     if 0 in (old, new):
         return Effect.STOP if old != 0 else None
+    if section(rollout.new, "handover").get("pauses"):
+        return Effect.PAUSE
     keys = edited - _WITHOUT_RESTART
     is_replaced = rollout.action is PlanAction.REPLACE
     restarts = is_replaced or touches(keys, "TaskTemplate") or touches(keys, "EndpointSpec")

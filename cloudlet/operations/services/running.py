@@ -34,6 +34,7 @@ from components.services.convergence import (
     without_stopped_update,
 )
 from components.services.docker_spec import constraints_of, is_remote_mount
+from components.services.holds import Hold
 from components.services.jobs import JobState, state_of
 from components.services.task_records import (
     FAILED,
@@ -125,6 +126,7 @@ class SwarmService:
     is_stopped: bool = False
     """Whether its stack has ``stopped: true``."""
     is_kept_ended: bool = False
+    is_handed_over: bool = False
     """Whether `up` has scaled it to 0 because it has completed."""
     filled_version: str = ""
     """For a release's filler: its version, which other services mount as one of ``subpaths``."""
@@ -314,6 +316,7 @@ def _service(
         early_exits=frozenset(task for task, error in progress.failed.items() if error == ENDS),
         is_stopped=OWNER_STOPPED_LABEL in labels,
         is_kept_ended=is_kept_ended(service),
+        is_handed_over=Hold.HANDOVER in labels,
         filled_version=labels.get(RELEASE_LABEL, ""),
         subpaths=[path for it in mounts if (path := it.get("VolumeOptions", {}).get("Subpath"))],
         changed=seconds_of(service["UpdatedAt"]),

@@ -7,6 +7,7 @@ import pytest
 from fake_manager import Manager
 
 from cloudlet.operations.volumes import downtime
+from components.handover.services import ServiceHandover
 from components.remote.ssh import PhoneError
 from components.services import holds, jobs, missed_stops, one_time, stopping
 from components.services.holds import Hold
@@ -62,8 +63,9 @@ def deploy_zero_replicas(swarm):
     swarm.spec["Mode"] = {"Replicated": {"Replicas": 0}}
     swarm.post("/services/app_web/update", swarm.spec)
     props = {"service": "app_web", "spec": swarm.spec, "start_seconds": 0}
+    ports, handover = rollout_wait.VersionPorts(), ServiceHandover(swarm, "app_web", None)
     rollout_wait.wait_or_roll_back(
-        swarm, props, rollout_wait.VersionPorts(), rolls_back=False, was_running=False
+        swarm, props, ports, handover, rolls_back=False, was_running=False
     )
 
 

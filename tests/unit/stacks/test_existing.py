@@ -9,7 +9,7 @@ from components.project import identities
 from components.services.adoption import idle_service
 from components.services.early_start import EARLY_LABEL
 from components.services.leftovers import deployed_services
-from components.stacks.existing import changed_networks, from_state
+from components.stacks.existing import from_state
 
 SWARM = {"type": "dynamic/cloudlet:SwarmInit", "id": "s1"}
 NETWORK = {
@@ -43,25 +43,16 @@ def test_a_different_swarm_decides_nothing():
 
 
 @pytest.mark.parametrize(
-    ("network", "errors"),
-    [("{}", 0), ("{attachable: true}", 1), ("{attachable: true, name: new}", 0)],
+    ("stack", "swarm_id", "count"), [("shop", "s1", 1), ("blog", "s1", 0), ("shop", "s2", 0)]
 )
-def test_a_network_can_change_only_under_a_new_name(network, errors):
-    for urn in ("a::shop-default", "a::renamed-default"):
-        assert len([*changed_networks(shop(network), [NETWORK | {"urn": urn}])]) == errors
-
-
-@pytest.mark.parametrize(
-    ("stack", "swarm_id", "errors"), [("shop", "s1", 1), ("blog", "s1", 0), ("shop", "s2", 0)]
-)
-def test_the_network_of_another_stack_or_swarm_is_no_changed_network(stack, swarm_id, errors):
+def test_the_network_of_another_stack_or_swarm_is_not_the_stacks_own(stack, swarm_id, count):
     def check(parent, **inputs):
         return {"type": "dynamic/cloudlet:Compatibility", "parent": parent, "inputs": inputs}
 
     owner = check(NETWORK["parent"], stack=stack, swarm_id=swarm_id)
     saved = [SWARM, NETWORK, owner, check("a::mine", stack="shop", swarm_id="s1")]
     own = identities.stack(saved, "s1", "shop")
-    assert len([*changed_networks(shop("{attachable: true}"), own)]) == errors
+    assert own.count(NETWORK) == count
 
 
 def test_what_a_killed_up_leaves_is_not_adopted():

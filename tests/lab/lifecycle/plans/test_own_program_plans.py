@@ -30,7 +30,7 @@ CASES = {
     "no alias": ([stack('"web", stack_name="shop"')], ["has a new name or parent"]),
     "network": (
         [("shop.yml", "\nvolumes:", "\nnetworks: {default: {attachable: true}}\nvolumes:")],
-        ["Swarm cannot change a network"],
+        ["stops for a handover", "pause"],
     ),
     "fixed name": ([("shop.yml", "fresh", "stale")], ["has new content"]),
     "job": ([("page.yml", "mode: global", "mode: global-job")], ["into a job"]),

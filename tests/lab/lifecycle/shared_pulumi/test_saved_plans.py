@@ -92,9 +92,9 @@ class TestSavedPlan:
         change_settings(lab, phones=phones, stacks=stacks)
         assert differences == {"managers", "stack database"}
 
-    def test_the_preview_refuses_a_changed_network(self, lab):
+    def test_the_plan_of_a_changed_network_is_applied(self, lab, tmp_path):
         edit(lab, "networks: {front:", "networks: {default: {attachable: true}, front:")
-        refused = lab.operations("preview")
-        assert refused.status
-        assert refused.output.count("stacks.app: networks.default: has changed") == 1
-        assert "Traceback" not in refused.output
+        assert "is created again" in lab.operations("preview").ok().output
+        apply(lab, Clone(lab, tmp_path).save_plan()).ok()
+        attachable = lab.on("phone-1", "docker network inspect -f '{{.Attachable}}' app_default")
+        assert attachable.strip() == "true"

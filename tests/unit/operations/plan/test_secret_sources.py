@@ -348,7 +348,7 @@ def test_hiding_names_and_numbers_restarts_nothing(tmp_path):
     with mock.patch("components.compose.secret_places.find", return_value=SecretPlaces()):
         olds = planted(tmp_path, "compose", ".env", "sesame", fields=fields).rollout
     news = planted(tmp_path, "compose", ".env", "sesame", fields=fields).rollout
-    assert {key for key in news if news[key] != olds[key]} == {"legend"}
+    assert {key for key in news if news[key] != olds[key]} == {"legend", "claims"}
     assert (
         not RolloutProvider().diff("id", olds, RolloutProvider().check(olds, news).inputs).changes
     )

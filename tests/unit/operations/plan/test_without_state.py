@@ -15,6 +15,7 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.program.sandbox import SandboxFolder
 from cloudlet.pulumi_run.events import parse
 from components import compose, config
+from components.compose.identifiers import NAMESPACE_LABEL
 from components.project import run_options
 from tests.lab.support.git_commits import commit
 from tests.unit.config_samples import changed, handed
@@ -118,15 +119,19 @@ def test_the_commit_is_the_old_side_and_both_see_the_folders_around_them(against
 
 
 @pytest.mark.integration
-def test_a_changed_network_fails_as_it_does_with_a_state(against_head):
+def test_a_changed_network_is_named_as_it_is_with_a_state(against_head):
     def preview_of(file):
-        made, own = creation(""), {"name": "shop_default"}
+        made = creation("")
+        own = {"name": "shop_default", "labels": [NAMESPACE_LABEL, file.read_text()]}
         kind = "docker:index/network:Network", file.read_text(), "create"
         network = parse(step(*kind, {}, own, made.events[0].urn))
-        return comparison.Creation([*made.events, network], {**made.inputs, network.urn: own})
+        kind = "pulumi-python:dynamic/cloudlet:Compatibility", "shop-compatibility", "create"
+        check = parse(step(*kind, {}, {"stack": "shop"}, made.events[0].urn))
+        inputs = {network.urn: own, check.urn: check.inputs}
+        return comparison.Creation([*made.events, check, network], {**made.inputs, **inputs})
 
     plan, status = against_head("shop-default", "shop-default-0123abcd", preview_of)
-    assert (plan.errors[0][:42], status) == ("stacks.shop: networks.default: has changed", 1)
+    assert (plan.notes[0][:41], status) == ("the network shop_default is created again", 0)
 
 
 def test_a_sandbox_reads_its_own_ignored_folder_but_no_other(tmp_path, monkeypatch):

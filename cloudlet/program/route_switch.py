@@ -1,0 +1,56 @@
+"""Keeps a hostname on its old service until the new service to which it leads has started."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, NamedTuple
+
+import pulumi
+
+from components.compose import StackSpec
+from components.compose.model import services_by_name
+from components.project.identities import Saved
+from components.project.saved_state import of_type
+
+if TYPE_CHECKING:
+    from components.swarm import Swarm
+
+
+class Target(NamedTuple):
+    """Where a hostname leads. The state has it ``in_words``."""
+
+    service: str
+    in_words: str
+
+
+def awaited(
+    site: str,
+    targets: Mapping[str, Target],
+    saved: Saved,
+    stacks: Mapping[str, StackSpec],
+    swarm: Swarm,
+) -> list[pulumi.Input[pulumi.Resource]]:
+    """Returns the dependencies that let the ``ProxySite`` of this name wait for new services."""
+    services = services_by_name(stacks)
+
+    async def when_running(name: str) -> pulumi.Resource:
+        spec, service = services[name]
+        await swarm.stacks.complete
+        await swarm.storage.gates.stacks[spec.name].running_ids[service.name].future()
+        return swarm.end
+
+    names = successors(site, targets, saved) & services.keys()
+    return [pulumi.Output.from_input(when_running(name)) for name in sorted(names)]
+
+
+def successors(site: str, targets: Mapping[str, Target], saved: Saved) -> set[str]:
+    """Returns the services that have never run, and get a hostname that leads somewhere now."""
+    deployed = {rollout["inputs"]["service"] for rollout in of_type(saved, "Rollout")}
+    old_routes: dict[str, str] = {}
+    for old in of_type(saved, "ProxySite"):
+        if old["urn"].endswith(f"::{site}"):
+            old_routes = old["inputs"]["routes"]
+    moved = (
+        new for url, new in targets.items() if old_routes.get(url, new.in_words) != new.in_words
+    )
+    return {target.service for target in moved} - deployed

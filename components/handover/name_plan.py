@@ -1,0 +1,65 @@
+"""Finds the services, secrets and configs that keep their Docker name under a different key, or in
+a different stack. Does no I/O.
+
+Such an object stays, and only its resource gets a new name.
+"""
+
+import re
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass
+
+from components.compose import StackSpec
+from components.project.identities import Saved, docker_stacks
+from components.services.fingerprints import fingerprint
+
+_KINDS = {
+    "docker:index/service:Service": "services",
+    "docker:index/secret:Secret": "secrets",
+    "docker:index/serviceConfig:ServiceConfig": "configs",
+}
+_DYNAMIC = ("cloudlet:TemplatedContent", "cloudlet:TakenOver")
+_FINGERPRINT = re.compile(r"-([0-9a-f]{8})$")
+
+
+@dataclass(frozen=True, kw_only=True)
+class Holder:
+    """The resource that has a name in Docker, and its stack."""
+
+    urn: str
+    stack: str
+
+
+def holders(saved: Saved) -> dict[tuple[str, str], Holder]:
+    """Returns the holders among one swarm's ``saved`` resources, by kind and name in Docker."""
+    stacks = docker_stacks(saved)
+    by_name: dict[tuple[str, str], Holder] = {}
+    for resource in saved:
+        inputs = resource.get("inputs", {})
+        kind = inputs["kind"] if resource["type"].endswith(_DYNAMIC) else None
+        if kind := _KINDS.get(resource["type"], kind):
+            holder = Holder(urn=resource["urn"], stack=stacks[resource["parent"]])
+            by_name[kind, str(inputs.get("name"))] = holder
+    return by_name
+
+
+def problems(
+    held: Mapping[tuple[str, str], Holder], stacks: Collection[StackSpec]
+) -> Iterator[str]:
+    """Yields an error for each secret or config that has new content under its old fixed name."""
+    for stack in stacks:
+        for kind, contents in (("secrets", stack.secrets), ("configs", stack.configs)):
+            for key, content in contents.items():
+                holder = held.get((kind, content.name))
+                if holder is None or content.external or not content.pinned_name:
+                    continue
+                old = _FINGERPRINT.search(holder.urn)
+                if old and old[1] != fingerprint(content):
+                    yield new_content(stack.name, f"{kind}.{key}", content.name)
+
+
+def new_content(stack: str, key: str, name: str) -> str:
+    """Returns the error for new content, from its key in the compose file and its Docker name."""
+    return (
+        f"stacks.{stack}: {key}: has new content, but Swarm cannot change what is named {name}; "
+        "write a different name:, or remove name:"
+    )

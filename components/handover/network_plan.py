@@ -1,0 +1,182 @@
+"""Matches the networks of the files with those of the state. Does no I/O.
+
+Swarm cannot change a network, and gives a name or a subnet to only one. So a network with a
+predecessor's name or subnet is created after cloudlet has deleted that predecessor. Pulumi learns
+this only when it deletes the old resource, at the end of a successful run. Until then, the state
+has both, and only the newer one exists.
+"""
+
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from ipaddress import ip_network
+from itertools import count
+from typing import Any, cast
+
+from components.compose import Network, StackSpec
+from components.compose.identifiers import NAMESPACE_LABEL
+from components.project.identities import Saved, docker_stacks
+from components.project.saved_state import SavedResource, of_type
+from components.services.fingerprints import network_suffix
+
+NETWORK_TYPE = "docker:index/network:Network"
+_SUFFIX = re.compile(r"-[0-9a-f]{8}$")
+
+
+@dataclass(frozen=True, kw_only=True)
+class SavedNetwork:
+    """A network in the state. ``stack`` is empty if the state knows it only as an external one."""
+
+    name: str
+    docker_id: str
+    urn: str
+    stack: str
+    subnets: tuple[str, ...] = ()
+    created: str = ""
+    is_adopted: bool = False
+
+    @property
+    def resource(self) -> str:
+        return self.urn.split("::", 3)[-1]
+
+
+@dataclass(frozen=True, kw_only=True)
+class NetworkPlan:
+    """``current`` has the resource that stands for each unchanged network, by its name in Docker.
+    The ``removed`` ones have no place in the files."""
+
+    current: Mapping[str, SavedNetwork] = field(default_factory=dict[str, SavedNetwork])
+    removed: Sequence[SavedNetwork] = ()
+
+    def predecessors(self, network: Network) -> list[SavedNetwork]:
+        """Returns the networks that are in the way, as far as the state knows their subnets."""
+        return [old for old in self.removed if old.stack and _conflicts(old, network)]
+
+    def candidates(self, network: Network) -> list[SavedNetwork]:
+        """Returns the networks that may be in the way. Only Swarm knows an automatic subnet."""
+        return [old for old in self.removed if own_subnets(network) or old.name == network.name]
+
+    def in_words(self, network: Network) -> Iterator[str]:
+        pause = "its services pause until they have started again"
+        for old in self.predecessors(network):
+            if old.name == network.name:
+                yield f"the network {old.name} is created again, as Swarm cannot change it; {pause}"
+            else:
+                yield (
+                    f"the network {old.name} is deleted first, and hands its subnet to "
+                    f"{network.name}; {pause}"
+                )
+
+    def resource_name(self, network: Network, stem: str, suffix: str) -> tuple[str, list[str]]:
+        """Returns a name for the network's resource, and its aliases. The usual name is ``stem``
+        and ``suffix``, but a removed network or another current one may still have it."""
+        own = self.current.get(network.name)
+        taken = {old.resource for old in (*self.removed, *self.current.values()) if old != own}
+        names = (f"{stem}-{number}{suffix}" if number else stem + suffix for number in count())
+        name = next(name for name in names if name not in taken)
+        return name, [own.urn] if own and own.resource != name else []
+
+
+def plan(saved: Saved, stacks: Collection[StackSpec]) -> NetworkPlan:
+    """Compares one swarm's ``saved`` resources with the networks of all its stacks."""
+    own = [*saved_networks(saved)]
+    current: dict[str, SavedNetwork] = {}
+    made: set[str] = set()
+    used: set[str] = set()
+    for stack in stacks:
+        for network in stack.networks.values():
+            (used if network.external else made).add(network.name)
+            rivals = [old for old in own if not network.external and _conflicts(old, network)]
+            # At the same time, as in a comparison of two commits, an unchanged one wins.
+            rivals.sort(key=lambda old: (old.created, _is_same(old, stack.name, network)))
+            if rivals and _is_same(rivals[-1], stack.name, network):
+                current[network.name] = rivals[-1]
+    staying = {old.docker_id for old in current.values()}
+    known = {old.docker_id for old in own}
+    removed = [old for old in own if old not in current.values()]
+    removed += [old for old in _external_networks(saved) if old.docker_id not in known | staying]
+    return NetworkPlan(
+        current=current, removed=[old for old in removed if old.name not in used - made]
+    )
+
+
+def users(saved: Saved, network_ids: Collection[str]) -> set[str]:
+    """Returns the services whose last rollout attached them to one of these networks."""
+    return {
+        rollout["inputs"]["service"]
+        for rollout in of_type(saved, "Rollout")
+        if any(docker_id in str(rollout["inputs"].get("spec")) for docker_id in network_ids)
+    }
+
+
+def overlap(subnets: Iterable[str], others: Collection[str]) -> bool:
+    """Returns whether any of the subnets shares an address with any of the others."""
+    return any(
+        ip_network(one, strict=False).overlaps(ip_network(other, strict=False))
+        for one in subnets
+        for other in others
+    )
+
+
+def _conflicts(old: SavedNetwork, network: Network) -> bool:
+    return old.name == network.name or overlap(old.subnets, own_subnets(network))
+
+
+def own_subnets(network: Network) -> tuple[str, ...]:
+    """Returns the subnets that Swarm gives to no second network."""
+    return network.subnets if network.driver == "overlay" else ()
+
+
+def _is_same(old: SavedNetwork, stack: str, network: Network) -> bool:
+    if old.name != network.name:
+        return False
+    if old.is_adopted:
+        # Its own provider compares the settings.
+        return True
+    # A resource's name ends with the hash of its settings, unless they are the defaults. A refresh
+    # keeps that name, but may change the inputs.
+    if suffix := network_suffix(network):
+        return old.stack == stack and old.urn.endswith(suffix)
+    # A key may itself end like a hash.
+    is_key = network.name.endswith(old.urn[-8:])
+    return old.stack == stack and (is_key or not _SUFFIX.search(old.urn))
+
+
+def saved_networks(saved: Saved) -> Iterator[SavedNetwork]:
+    """Yields the networks that stacks have created or adopted."""
+    stacks = docker_stacks(saved)
+    adopted = [old for old in of_type(saved, "TakenOver") if old["inputs"]["kind"] == "networks"]
+    for resource in (*(old for old in saved if old["type"] == NETWORK_TYPE), *adopted):
+        if resource.get("parent") in stacks and _is_cloudlets(resource):
+            yield SavedNetwork(
+                name=str(resource["inputs"].get("name")),
+                docker_id=resource.get("id", ""),
+                urn=resource["urn"],
+                stack=stacks[resource["parent"]],
+                subnets=_subnets(resource["inputs"]),
+                created=resource.get("created", ""),
+                is_adopted=resource["type"] != NETWORK_TYPE,
+            )
+
+
+def _is_cloudlets(resource: SavedResource) -> bool:
+    """Returns false for a network that the user's program has made the child of a ``Stack``."""
+    labels = str(resource["inputs"].get("labels"))
+    return resource["type"] != NETWORK_TYPE or NAMESPACE_LABEL in labels
+
+
+def _external_networks(saved: Saved) -> Iterator[SavedNetwork]:
+    for resource in of_type(saved, "External"):
+        docker_id = resource.get("outputs", {}).get("docker_id")
+        if resource["inputs"]["kind"] == "networks" and isinstance(docker_id, str):
+            name = resource["inputs"]["object"]
+            yield SavedNetwork(name=name, docker_id=docker_id, urn=resource["urn"], stack="")
+
+
+def _subnets(inputs: Mapping[str, Any]) -> tuple[str, ...]:
+    if inputs.get("driver", "overlay") != "overlay":
+        return ()
+    pools = inputs.get("ipamConfigs")
+    pools = cast("list[Mapping[str, Any]]", pools) if isinstance(pools, list) else []
+    subnets = [*inputs.get("subnets", ()), *(pool.get("subnet") for pool in pools)]
+    return tuple(subnet for subnet in subnets if isinstance(subnet, str) and "/" in subnet)

@@ -1,0 +1,134 @@
+"""Stops a service for its successor, and starts it again if that fails."""
+
+from collections.abc import Callable, Collection, Iterator
+from functools import partial
+
+from components.project.hints import hint
+from components.project.retries import attempts
+from components.remote import host_cache
+from components.remote.engine_api import Engine, EngineError
+from components.remote.ssh import PhoneError
+from components.remote.swarm_api import inspect_service, update_spec
+from components.remote.swarm_objects import ServiceSpec
+from components.services import job_runs, jobs, stopping
+from components.services.health_checks import declares_health_check
+from components.services.port_probe import opened_ports
+from components.services.ports import AwaitedPorts, ContainerPort
+from components.services.task_records import is_wanted
+from components.services.volume_data import restore_advice
+from components.services.waiting import ServiceFailedError, Startup, wait_converged
+from components.volumes import unnamed
+
+from . import held_spec
+
+# Swarm frees a port of the routing mesh a moment after its service has dropped it.
+_PORT_PAUSES = (0.2, 0.5, 1, 2, 4, 8)
+
+
+def refuse_data_loss(manager: Engine, services: Collection[str], stacks: Collection[str]) -> None:
+    """Raises PhoneError if a stop would delete data that the services' own rollouts would save.
+    ``stacks`` are those under ``compose:``."""
+    if services and stacks:
+        unnamed.refuse_stop(manager, host_cache.all_hosts(manager), services, stacks)
+
+
+def stop(
+    manager: Engine,
+    service: str,
+    successors: Collection[str],
+    applies: Callable[[ServiceSpec], bool] = lambda _: True,
+    *,
+    has_failed: bool = False,
+) -> held_spec.Record | None:
+    """Stops a service, and waits until its tasks have ended. Returns its record; None if the
+    service does not exist, or if ``applies`` is false for its spec. A service that ``has_failed``
+    gets no task when it is resumed."""
+    was_running = False
+    listened: list[int] = []
+
+    def change(spec: ServiceSpec) -> None:
+        if applies(spec):
+            held_spec.stop(spec, successors, was_running=was_running, listened=listened)
+
+    try:
+        tasks = manager.get("/tasks", filters={"service": [service]})
+        spec = inspect_service(manager, service)["Spec"]
+        is_active = any(map(is_wanted, tasks)) or jobs.schedule_of(spec) is not None
+        was_running = is_active and not has_failed
+        opened = opened_ports(manager, service) or ()
+        listened = [port.number for port in opened if port.protocol == "tcp"]
+        job_runs.stop(manager, service, change)
+        record = held_spec.record_of(inspect_service(manager, service)["Spec"])
+        if record:
+            stopping.await_no_tasks(manager, spec)
+        return record
+    except EngineError as error:
+        if error.status != 404:
+            raise
+        return None
+
+
+def with_free_ports(send: Callable[[], None]) -> None:
+    """Calls ``send``, and repeats that while Swarm still counts a port as in use."""
+    for is_last in attempts(_PORT_PAUSES):
+        try:
+            send()
+            return
+        except EngineError as error:
+            if is_last or "already in use" not in error.reason:
+                raise
+
+
+def stopped(manager: Engine) -> dict[str, held_spec.Record]:
+    """Returns the record of each service that is stopped for a handover."""
+    specs = (service["Spec"] for service in manager.get("/services"))
+    return {spec["Name"]: record for spec in specs if (record := held_spec.record_of(spec))}
+
+
+def resume(manager: Engine, service: str) -> None:
+    """Sends the spec that a service had before its handover. Raises PhoneError."""
+    change = partial(held_spec.resume, find_network=partial(_find_network, manager))
+    with_free_ports(partial(update_spec, manager, f"/services/{service}", change))
+
+
+def report_start(manager: Engine, service: str, record: held_spec.Record) -> Iterator[str]:
+    """Waits for a service that was resumed, and yields what has become of it."""
+    spec = inspect_service(manager, service)["Spec"]
+    if not record["was_running"] or jobs.schedule_of(spec):
+        return
+    ports = AwaitedPorts() if declares_health_check(spec["TaskTemplate"]) else _awaited(record)
+    startup = Startup(ports=ports, rolls_back=True, may_serve=True)
+    warnings: list[str] = []
+    try:
+        wait_converged(
+            manager, service, ignores_earlier_update=True, startup=startup, echo=warnings.append
+        )
+    except ServiceFailedError as error:
+        yield f"the old {service} does not start either: {error}"
+        yield restore_advice(spec)
+        return
+    if warnings:
+        yield from (f"the old {line.removeprefix('warning: ')}" for line in warnings)
+        yield restore_advice(spec)
+    else:
+        yield f"the old {service} runs again; `{hint('up')}` tries the change again"
+
+
+def _awaited(record: held_spec.Record) -> AwaitedPorts:
+    """Returns the published ports on which the old task listened, or else any of its ports."""
+    published = {port["TargetPort"] for port in record.get("ports", ())}
+    used = published.intersection(record["listened"])
+    ports = frozenset(map(ContainerPort, used or record["listened"]))
+    return AwaitedPorts(ports=ports, needs_all=bool(used))
+
+
+def _find_network(manager: Engine, names: list[str]) -> str:
+    ids = {
+        network["Name"]: network["Id"]
+        for network in manager.get("/networks")
+        if network["Scope"] == "swarm"
+    }
+    for name in names:
+        if name in ids:
+            return ids[name]
+    raise PhoneError(f"the network {names[-1]} does not exist yet")

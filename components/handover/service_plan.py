@@ -1,0 +1,185 @@
+"""Finds the services that must stop before others can start. Does no I/O.
+
+A rollout's inputs are saved when it has succeeded, and those of its ``Drain`` before it begins. So
+the state shows what a service holds for certain, what it may hold after a failed or killed `up`,
+and which services that `up` may have stopped for it.
+"""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from itertools import product
+from typing import Any
+
+from components.project.identities import Saved
+from components.project.saved_state import SavedResource, of_type
+
+from . import claims
+from .claims import ANY_PORT, Claims
+
+CLAIMS = "claims"
+# The input of a ``Drain`` with each predecessor's ``attempt`` from before the handover.
+STOPPED = "predecessors"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Handover:
+    """``predecessor`` stops before ``successor`` starts, to give up ``things``. If it ``may_stay``,
+    it stops only if Swarm finds no room for both."""
+
+    predecessor: str
+    successor: str
+    things: tuple[str, ...]
+    may_stay: bool = False
+
+    def in_words(self) -> str:
+        things = " and ".join(self.things)
+        if self.may_stay:
+            return (
+                f"{self.predecessor} stops first if {self.successor} needs {things}; both then "
+                "pause until that service has started"
+            )
+        return (
+            f"{self.predecessor} stops first, and hands {things} to {self.successor}; expect a "
+            "pause until that service has started"
+        )
+
+
+@dataclass(frozen=True, kw_only=True)
+class ServicePlan:
+    """``unfinished`` has the services that an earlier `up` may have left stopped. ``stopped`` has
+    the input :data:`STOPPED` of each successor. ``known`` has all services of the state."""
+
+    handovers: tuple[Handover, ...] = ()
+    unfinished: frozenset[str] = frozenset()
+    stopped: Mapping[str, Mapping[str, str]] = field(default_factory=dict[str, dict[str, str]])
+    known: frozenset[str] = frozenset()
+
+    def stops_first(self, service: str) -> bool:
+        """Returns whether a successor cannot start before the service's old tasks have ended."""
+        return any(step.predecessor == service and not step.may_stay for step in self.handovers)
+
+
+@dataclass(frozen=True, kw_only=True)
+class _Record:
+    """One service in the state. Each of its two resources may be missing."""
+
+    rollout: SavedResource | None = None
+    drain: SavedResource | None = None
+
+    @property
+    def deployed(self) -> Claims:
+        inputs: Mapping[str, Any] = self.rollout["inputs"] if self.rollout else {}
+        return Claims.from_input(inputs[CLAIMS]) if CLAIMS in inputs else Claims.from_spec(inputs)
+
+    @property
+    def attempted(self) -> Claims:
+        return Claims.from_input(self._drain_input(CLAIMS))
+
+    @property
+    def stopped(self) -> Mapping[str, str]:
+        return self._drain_input(STOPPED)
+
+    @property
+    def attempt(self) -> str:
+        """Changes whenever a rollout that had to run has succeeded."""
+        return self.rollout.get("outputs", {}).get("attempt", "") if self.rollout else "none"
+
+    @property
+    def has_claims(self) -> bool:
+        return self.rollout is not None and CLAIMS in self.rollout["inputs"]
+
+    @property
+    def is_unknown(self) -> bool:
+        """Whether an older release has recorded no spec, as after a failed first rollout."""
+        has_spec = self.rollout is not None and "spec" in self.rollout["inputs"]
+        return not has_spec and not (self.drain and CLAIMS in self.drain["inputs"])
+
+    @property
+    def is_kept(self) -> bool:
+        """Whether the user's options keep the service running after it has left the program."""
+        resources = filter(None, (self.rollout, self.drain))
+        return any(saved.get("retainOnDelete") or saved.get("protect") for saved in resources)
+
+    def _drain_input(self, key: str) -> Mapping[str, Any]:
+        return self.drain["inputs"].get(key, {}) if self.drain else {}
+
+
+def plan(saved: Saved, wanted: Mapping[str, Claims]) -> ServicePlan:
+    """Compares one swarm's ``saved`` resources with the claims of all services in the files."""
+    records = _records(saved)
+    stopped = {name: _unfinished(record, records) for name, record in records.items()}
+    unfinished = frozenset(name for names in stopped.values() for name in names)
+    freed = {name: _freed(record, wanted.get(name)) for name, record in records.items()}
+    needed = {
+        name: new if name in unfinished else _needed(records.get(name), new)
+        for name, new in wanted.items()
+    }
+    handovers = tuple(_handovers(_not_empty(freed), _not_empty(needed)))
+    for handover in handovers:
+        # One that stays, and stops only for lack of room, has a change of its own to roll out.
+        if not (handover.may_stay and handover.predecessor in wanted):
+            attempt = records[handover.predecessor].attempt
+            stopped.setdefault(handover.successor, {})[handover.predecessor] = attempt
+    return ServicePlan(
+        handovers=handovers,
+        unfinished=unfinished,
+        stopped={name: names for name, names in stopped.items() if names},
+        known=frozenset(records),
+    )
+
+
+def _records(saved: Saved) -> dict[str, _Record]:
+    rollouts = {rollout["inputs"]["service"]: rollout for rollout in of_type(saved, "Rollout")}
+    drains = {drain["inputs"]["service"]: drain for drain in of_type(saved, "Drain")}
+    return {
+        name: _Record(rollout=rollouts.get(name), drain=drains.get(name))
+        for name in sorted({*rollouts, *drains})
+    }
+
+
+def _unfinished(record: _Record, records: Mapping[str, _Record]) -> dict[str, str]:
+    """Returns the predecessors that were neither deleted nor rolled out since the handover."""
+    return {
+        name: attempt
+        for name, attempt in record.stopped.items()
+        if name in records and records[name].attempt == attempt
+    }
+
+
+def _freed(record: _Record, wanted: Claims | None) -> Claims:
+    held = record.deployed | record.attempted
+    if wanted is not None:
+        # A service that stays is never stopped on suspicion.
+        return held - (wanted | Claims(ports=frozenset({ANY_PORT})))
+    if record.is_kept:
+        return Claims()
+    return replace(held, ports=frozenset({ANY_PORT})) if record.is_unknown else held
+
+
+def _needed(record: _Record | None, wanted: Claims) -> Claims:
+    if record is None or record.rollout is None:
+        return wanted
+    if not record.has_claims and (record.is_unknown or ANY_PORT in record.deployed.ports):
+        # An older release has not recorded the ports, so nothing says that they are new.
+        return replace(wanted - record.deployed, ports=frozenset[str]())
+    return wanted - record.deployed
+
+
+def _not_empty(by_service: Mapping[str, Claims]) -> list[tuple[str, Claims]]:
+    return [(name, own) for name, own in sorted(by_service.items()) if own != Claims()]
+
+
+def _handovers(
+    freed: list[tuple[str, Claims]], needed: list[tuple[str, Claims]]
+) -> Iterator[Handover]:
+    for (predecessor, old), (successor, new) in product(freed, needed):
+        if predecessor == successor:
+            continue
+        things = claims.exclusive(old, new)
+        if words := things or claims.scarce(old, new):
+            yield Handover(
+                predecessor=predecessor,
+                successor=successor,
+                things=tuple(words),
+                may_stay=not things,
+            )

@@ -1,0 +1,179 @@
+"""Runs the handovers of one service's rollout, in the process of Pulumi's dynamic providers."""
+
+from collections import defaultdict
+from collections.abc import Callable, Generator, Iterator, Sequence
+from contextlib import contextmanager
+from copy import deepcopy
+from functools import partial
+from threading import Lock
+from typing import TypedDict
+
+from components.dynamic import show
+from components.project.hints import hint
+from components.remote.engine_api import Engine
+from components.remote.ssh import PhoneError
+from components.remote.swarm_api import inspect_service, update_spec
+from components.remote.swarm_objects import ServiceObject, ServiceSpec
+from components.run import shared
+from components.services import stopping
+from components.services.sending import update_service
+
+from . import held_spec, predecessors
+
+
+class HandoverProps(TypedDict, total=False):
+    """A rollout's part in the handovers of this `up`. Each rollout of such an `up` has them."""
+
+    stops: list[str]  # the predecessors that stop first
+    may_stop: list[str]  # those that stop if Swarm finds no room for this service
+    staying: list[str]  # the predecessors that are still in the files
+    compose_stacks: list[str]
+    stops_first: bool  # whether this service is a predecessor itself
+    pauses: bool  # for the plan: whether it stops first, or its network is deleted
+    is_forced: bool  # whether it must be rolled out, even if it is unchanged
+
+
+class _Run:
+    """A predecessor that stays has a rollout of its own, which runs beside its successor's."""
+
+    def __init__(self) -> None:
+        self._mutex = Lock()
+        self._locks: defaultdict[str, Lock] = defaultdict(Lock)
+        # The services that have their new spec, each with the successors that rely on that.
+        self.sent: dict[str, set[str]] = {}
+
+    def lock(self, service: str) -> Lock:
+        with self._mutex:
+            return self._locks[service]
+
+
+class ServiceHandover:
+    """Stops the predecessors of ``service``, and starts them again if its rollout fails."""
+
+    def __init__(self, manager: Engine, service: str, props: HandoverProps | None) -> None:
+        self._manager, self._service, self._props = manager, service, props or {}
+        self._is_expected = props is not None
+        self._run = shared(_Run)
+        self._stopped: dict[str, held_spec.Record] = {}
+        self._has_made_room = False
+        # The service's spec before its own rollout, if it was stopped for a handover.
+        self._held_spec: ServiceSpec | None = None
+        self.keeps_new_spec = False
+        """Whether the service has its new spec, and Swarm does not roll that back."""
+
+    @property
+    def was_stopped(self) -> bool:
+        """Whether the service itself was stopped for a handover. Swarm's own rollback would return
+        to that stop."""
+        return self._held_spec is not None
+
+    @property
+    def has_old_version(self) -> bool:
+        """Whether a service that ran before is stopped until this rollout ends."""
+        own = held_spec.record_of(self._held_spec) if self._held_spec else None
+        return any(record["was_running"] for record in (own, *self._stopped.values()) if record)
+
+    def stop_predecessors(self) -> None:
+        self._stop(self._props.get("stops", ()))
+
+    def make_room(self) -> None:
+        """Stops the predecessors that have only reservations. Further calls do nothing."""
+        if not self._has_made_room:
+            self._has_made_room = True
+            self._stop(self._props.get("may_stop", ()))
+
+    @contextmanager
+    def own_turn(self) -> Generator[ServiceObject]:
+        """Yields the service, for the caller to send its new spec. If a successor needs what the
+        old tasks have, they have ended by then. Afterwards, no successor stops the service."""
+        manager, service = self._manager, self._service
+        with self._run.lock(service):
+            if self._props.get("stops_first"):
+                predecessors.refuse_data_loss(manager, [service], self._compose_stacks)
+                predecessors.stop(manager, service, ())
+            running = inspect_service(manager, service)
+            if held_spec.record_of(running["Spec"]):
+                self._held_spec = deepcopy(running["Spec"])
+            yield running
+            self._run.sent[service] = set()
+
+    def send(self, send_spec: Callable[[], None]) -> None:
+        """Calls ``send_spec``, and waits for the ports that a predecessor has just given up."""
+        if self._is_expected:
+            predecessors.with_free_ports(send_spec)
+        else:
+            send_spec()
+
+    @contextmanager
+    def undone_on_failure(self, *, is_wanted: bool) -> Generator[None]:
+        """Lets the stopped services run again after a PhoneError, and adds that to its text."""
+        try:
+            yield
+        except PhoneError as error:
+            if not is_wanted or not (self._is_expected or self.was_stopped):
+                raise
+            raise PhoneError("\n".join([str(error), *self._give_back()])) from None
+
+    @property
+    def _compose_stacks(self) -> Sequence[str]:
+        return self._props.get("compose_stacks", ())
+
+    def _give_back(self) -> Iterator[str]:
+        """Undoes the handovers, and yields what runs now. Pulumi starts no rollout after a failure,
+        so this also resumes the services that wait for their own."""
+        resumed: dict[str, held_spec.Record] = {}
+        try:
+            self._withdraw()
+            for name in predecessors.stopped(self._manager):
+                try:
+                    resumed |= self._resume_unless_replaced(name)
+                except PhoneError as error:
+                    yield f"the old {name} stays stopped: {error}; {_next_step()}"
+            for name, record in resumed.items():
+                yield from predecessors.report_start(self._manager, name, record)
+            for name, record in predecessors.stopped(self._manager).items():
+                if record["was_running"] and record["successors"]:
+                    yield (
+                        f"the old {name} stays stopped, because it has handed over to "
+                        f"{' and '.join(record['successors'])}; {_next_step()}"
+                    )
+        except PhoneError as error:
+            yield f"cannot undo the handover: {error}; {_next_step()}"
+
+    def _stop(self, names: Sequence[str]) -> None:
+        staying = [name for name in names if name in self._props.get("staying", ())]
+        predecessors.refuse_data_loss(self._manager, staying, self._compose_stacks)
+        for name in names:
+            with self._run.lock(name):
+                if name in self._run.sent:
+                    self._run.sent[name].add(self._service)
+                    continue
+                show(f"{self._service}: stopping {name}")
+                if record := predecessors.stop(self._manager, name, [self._service]):
+                    self._stopped[name] = record
+
+    def _withdraw(self) -> None:
+        """Makes the failed service give up what it has taken."""
+        manager, service = self._manager, self._service
+        with self._run.lock(service):
+            successors = self._run.sent.pop(service, set[str]())
+            if self._held_spec:
+                held_spec.stop(self._held_spec, successors)
+                update_service(manager, service, self._held_spec, "")
+                stopping.await_no_tasks(manager, self._held_spec)
+            elif self._stopped and self.keeps_new_spec:
+                predecessors.stop(manager, service, self._stopped, has_failed=True)
+
+    def _resume_unless_replaced(self, name: str) -> dict[str, held_spec.Record]:
+        with self._run.lock(name):
+            forget = partial(held_spec.forget_successor, successor=self._service)
+            update_spec(self._manager, f"/services/{name}", forget)
+            record = held_spec.record_of(inspect_service(self._manager, name)["Spec"])
+            if record is None or record["successors"]:
+                return {}
+            predecessors.resume(self._manager, name)
+            return {name: record}
+
+
+def _next_step() -> str:
+    return f"correct the edit or take it back, and run `{hint('up')}`"

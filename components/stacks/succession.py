@@ -1,0 +1,247 @@
+"""Connects a stack's resources with the handovers of this `up`."""
+
+import asyncio
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass, replace
+from typing import Any, TypeVar
+
+import pulumi
+
+from components.compose import Network, StackSpec
+from components.compose.identifiers import NAMESPACE_LABEL
+from components.compose.model import services_by_name
+from components.compose.secret_places import masked
+from components.dynamic import aliases, program_state
+from components.handover import name_plan, network_plan, networks, service_plan
+from components.handover.claims import Claims
+from components.handover.services import HandoverProps
+from components.project import identities
+from components.project.hook_threads import in_thread
+from components.project.identities import Saved
+from components.project.saved_state import of_type
+from components.remote.ssh import Host, PhoneError
+from components.remote.swarm_api import manager_of, update_spec
+from components.run import shared
+from components.swarm import Swarm
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True, kw_only=True)
+class _Plans:
+    """What the stacks of one swarm take over. ``saved`` has their resources in the state."""
+
+    saved: Saved
+    specs: Mapping[str, StackSpec]
+    services: service_plan.ServicePlan
+    networks: network_plan.NetworkPlan
+    holders: Mapping[tuple[str, str], name_plan.Holder]
+    reattached: Collection[str]
+    """The services of a network that is created again under its old name."""
+    detached: Collection[str]
+    """The services of each network that is deleted for a successor."""
+
+    @property
+    def compose_stacks(self) -> list[str]:
+        services = services_by_name(self.specs).values()
+        return sorted({spec.name for spec, service in services if service.as_compose})
+
+
+class _Cache(dict[tuple[Swarm, int], _Plans]):
+    """By the swarm and the number of its stacks, because a program may declare one late."""
+
+
+class Succession:
+    """What one stack takes over. Call the plain methods only when :meth:`before` is known."""
+
+    def __init__(self, swarm: Swarm, spec: StackSpec) -> None:
+        self._swarm, self._spec = swarm, spec
+        self._cleared: set[str] = set()
+        self._future = asyncio.ensure_future(self._plan())
+        self._output = pulumi.Output.from_input(self._announce())
+
+    def before(self, value: pulumi.Output[T]) -> pulumi.Output[T]:
+        """Returns an Output that has ``value`` once the handovers are planned."""
+        return self._output.apply(lambda _: value)
+
+    def handover(self, service: str) -> pulumi.Output[HandoverProps | None]:
+        """Returns the input ``handover`` of a service's rollout."""
+        return self._output.apply(lambda _: _props(self._plans, service))
+
+    def predecessors(self, service: str) -> pulumi.Output[Mapping[str, str] | None]:
+        """Returns what a service's ``Drain`` must record."""
+        return self._output.apply(lambda _: self._plans.services.stopped.get(service))
+
+    def is_successor(self, service: str) -> bool:
+        return any(step.successor == service for step in self._plans.services.handovers)
+
+    def aliases(self, kind: str, docker_name: str, resource: str) -> list[str]:
+        """Returns the aliases of the ``resource`` for a service, secret or config."""
+        holder = self._plans.holders.get((kind, docker_name))
+        return [holder.urn] if holder and not holder.urn.endswith(f"::{resource}") else []
+
+    def moved(
+        self, service: str, parent: pulumi.Resource, noun: str, name: str
+    ) -> pulumi.ResourceOptions | None:
+        """Returns the alias of a service's dynamic resource. The service ``b_c`` of the stack ``a``
+        has the same name in Docker as ``c`` of ``a_b``."""
+        if service.count("_") == 1:
+            return None
+
+        async def find(_state: Saved) -> Saved:
+            saved = (await self._future).saved
+            stacks = identities.docker_stacks(saved)
+            return [
+                old
+                for old in of_type(saved, noun)
+                if old["inputs"]["service"] == service and stacks[old["parent"]] != self._spec.name
+            ]
+
+        return aliases.from_state(noun, name, parent, find)
+
+    async def relabel(self, kind: str, docker_name: str, docker_id: str) -> str:
+        """Gives a secret or config of a different stack this stack's label. Returns its id."""
+        holder = self._plans.holders.get((kind, docker_name))
+        if holder and holder.stack != self._spec.name and not pulumi.runtime.is_dry_run():
+            await in_thread(
+                _set_stack, await self._access(), f"/{kind}/{docker_id}", self._spec.name
+            )
+        return docker_id
+
+    def network_name(self, network: Network, stem: str, suffix: str) -> tuple[str, list[str]]:
+        """Returns the name of a network's resource, and its aliases."""
+        return self._plans.networks.resource_name(network, stem, suffix)
+
+    def has_predecessor(self, network: Network) -> bool:
+        return bool(self._plans.networks.predecessors(network))
+
+    async def clear_for(self, network: Network, own_id: str = "") -> None:
+        """Deletes the networks that have this one's name or subnet. Raises pulumi.RunError."""
+        plans = self._plans
+        self._cleared.add(network.name)
+        old = plans.networks.candidates(network)
+        removed = {candidate.docker_id for candidate in old} - {own_id}
+        if not removed or self._swarm.stacks.may_lack_stacks:
+            return
+        if self.has_predecessor(network):
+            # A blocked stack would not start its services again.
+            names = {network.name, *(candidate.name for candidate in old)}
+            users = [name for name, spec in plans.specs.items() if names & _network_names(spec)]
+            await self._swarm.storage.gates.refuse_if_held(self._spec.name, users)
+        staying = services_by_name(plans.specs).keys()
+        hosts = await pulumi.Output.all(**self._swarm.hosts).future() or {}
+        lab = networks.Lab(
+            access=await self._access(),
+            hosts={name: Host.from_inputs(host) for name, host in hosts.items()},
+            removed=removed,
+            services={*plans.services.known, *staying},
+            staying=staying,
+            compose_stacks=plans.compose_stacks,
+        )
+        try:
+            await in_thread(networks.clear_for, network, lab)
+        except PhoneError as error:
+            raise pulumi.RunError(f"stacks.{self._spec.name}: {error}") from None
+
+    async def when_cleared(self, network: Network, docker_id: str) -> str:
+        """Returns a network's id when its predecessors are gone. No hook runs for an adopted
+        network, or for one that a failed `up` has created; Swarm allocates it afterwards."""
+        is_new = network.name not in self._plans.networks.current
+        is_due = network.name not in self._cleared and (is_new or self.has_predecessor(network))
+        if is_due and not pulumi.runtime.is_dry_run():
+            await self.clear_for(network, docker_id)
+        return docker_id
+
+    @property
+    def _plans(self) -> _Plans:
+        return self._future.result()
+
+    async def _access(self) -> dict[str, Any]:
+        return await pulumi.Output.from_input(self._swarm.access.to_inputs()).future() or {}
+
+    async def _plan(self) -> _Plans:
+        swarm, cache = self._swarm, shared(_Cache)
+        state = await in_thread(program_state.reader())
+        swarm_id = await swarm.init.id.future()
+        await swarm.stacks.complete
+        key = (swarm, len(swarm.stacks.specs))
+        if key not in cache:
+            saved = identities.of_stacks(state, swarm_id)
+            specs, may_lack = dict(swarm.stacks.specs), swarm.stacks.may_lack_stacks
+            cache[key] = _plans_for(saved, specs, may_lack_stacks=may_lack)
+        return cache[key]
+
+    async def _announce(self) -> bool:
+        plans = await self._future
+        # Each stack fails for the mistake of any, so that nothing changes.
+        if lines := [*name_plan.problems(plans.holders, plans.specs.values())]:
+            raise pulumi.RunError("\n".join(masked(lines, plans.specs.values())))
+        for line in masked(_in_words(plans, self._spec), plans.specs.values()):
+            pulumi.info(line)
+        return True
+
+
+def _plans_for(saved: Saved, specs: Mapping[str, StackSpec], *, may_lack_stacks: bool) -> _Plans:
+    wanted = {
+        name: Claims.of_service(service, spec)
+        for name, (spec, service) in services_by_name(specs).items()
+    }
+    services = service_plan.plan(saved, wanted)
+    of_networks = network_plan.plan(saved, specs.values())
+    declared = {name for spec in specs.values() for name in _network_names(spec)}
+    replaced = {old.docker_id for old in of_networks.removed if old.name in declared}
+    every = (network for spec in specs.values() for network in spec.networks.values())
+    deleted = {
+        old.docker_id
+        for network in every
+        if not network.external
+        for old in of_networks.predecessors(network)
+    }
+    return _Plans(
+        detached=network_plan.users(saved, deleted),
+        saved=saved,
+        specs=specs,
+        # After an error in the program, an absent stack is no removed one.
+        services=replace(services, handovers=()) if may_lack_stacks else services,
+        networks=of_networks,
+        holders=name_plan.holders(saved),
+        reattached=network_plan.users(saved, replaced),
+    )
+
+
+def _props(plans: _Plans, service: str) -> HandoverProps | None:
+    plan = plans.services
+    if not (plan.handovers or plan.unfinished or plans.networks.removed):
+        return None
+    own = [step for step in plan.handovers if step.successor == service]
+    stops_first = plan.stops_first(service)
+    declared = services_by_name(plans.specs)
+    return HandoverProps(
+        stops=[step.predecessor for step in own if not step.may_stay],
+        may_stop=[step.predecessor for step in own if step.may_stay],
+        staying=[step.predecessor for step in own if step.predecessor in declared],
+        compose_stacks=plans.compose_stacks,
+        stops_first=stops_first,
+        pauses=stops_first or service in plans.detached,
+        is_forced=stops_first or service in plan.unfinished or service in plans.reattached,
+    )
+
+
+def _in_words(plans: _Plans, spec: StackSpec) -> Iterator[str]:
+    own = services_by_name({spec.name: spec})
+    yield from (step.in_words() for step in plans.services.handovers if step.successor in own)
+    for network in spec.networks.values():
+        if not network.external:
+            yield from plans.networks.in_words(network)
+
+
+def _network_names(spec: StackSpec) -> set[str]:
+    return {network.name for network in spec.networks.values()}
+
+
+def _set_stack(access: Mapping[str, Any], path: str, stack: str) -> None:
+    try:
+        with manager_of(access) as manager:
+            update_spec(manager, path, lambda spec: spec["Labels"].update({NAMESPACE_LABEL: stack}))
+    except PhoneError as error:
+        raise pulumi.RunError(str(error)) from None

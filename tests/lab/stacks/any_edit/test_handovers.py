@@ -1,0 +1,176 @@
+"""Handovers that succeed, fail, or are killed. The tests build on each other."""
+
+import json
+import os
+import signal
+import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
+from threading import Event
+
+import pytest
+
+from tests.lab.support import small_swarm
+from tests.lab.support.harness import LOOPBACK, Lab, python_on, wait_for
+from tests.lab.support.https import make_authority
+from tests.lab.support.shared_lab import change_settings
+
+pytestmark = pytest.mark.slow
+
+SERVE = "echo {text} >/tmp/index.html; {before} httpd -f -p 80 -h /tmp"
+STACK = """
+services:
+  {service}:
+    image: busybox:1
+    command: sh -c '{command}'
+    init: true
+    ports: ["8000:80"]
+    networks: [{network}]
+  helper:
+    image: busybox:1
+    command: sleep 100000
+    stop_grace_period: {grace}
+    networks: [{network}]
+networks:
+  {network}: {{ipam: {{config: [{{subnet: 10.77.1.0/24}}]}}}}
+"""
+CRASH = "echo broken; exit 3;"
+
+
+class Site:
+    def __init__(self, lab):
+        self.lab = lab
+
+    def write(self, service, network, text, before="exec", grace="1s"):
+        file = self.lab.folder / "app.yml"
+        command = SERVE.format(text=text, before=before)
+        file.write_text(
+            STACK.format(service=service, network=network, command=command, grace=grace)
+        )
+        change_settings(
+            self.lab, stacks={"app": {"file": str(file)}}, names={"page": f"app_{service}:80"}
+        )
+
+    def page(self):
+        command = ["curl", "-sf", "--noproxy", "*", "--max-time", "2", f"http://{LOOPBACK}:8000/"]
+        return subprocess.run(command, capture_output=True, text=True, check=False).stdout.strip()
+
+    def named_page(self):
+        host = "page.school.internal"
+        look = python_on("phone-1", "look_at_sites.py", "127.0.0.1", host)
+        answer = subprocess.run(look, capture_output=True, text=True, check=True)
+        return (json.loads(answer.stdout)["pages"][host] or "").strip()
+
+    def objects(self, kind):
+        listed = self.lab.on("phone-1", f"docker {kind} ls --format '{{{{.Name}}}}'")
+        return sorted(name for name in listed.split() if name.startswith("app_"))
+
+    def held(self):
+        label = "--filter label=cloudlet.stopped-for-handover --format '{{.Name}}'"
+        return self.lab.on("phone-1", f"docker service ls {label}").split()
+
+    def up_with_downtime(self):
+        """Prints how long the port did not answer."""
+        done = Event()
+
+        def watch():
+            answered = time.monotonic()
+            longest = 0.0
+            while not done.wait(0.2):
+                if self.page():
+                    longest = max(longest, time.monotonic() - answered)
+                    answered = time.monotonic()
+            return max(longest, time.monotonic() - answered)
+
+        with ThreadPoolExecutor() as threads:
+            downtime = threads.submit(watch)
+            try:
+                run = self.lab.up()
+            finally:
+                done.set()
+        print(f"`up` took {run.seconds:.0f} s, with {downtime.result():.1f} s of downtime")
+        return run
+
+    def kill_up_when_held(self, service):
+        with self.lab.running_up("Updating") as process:
+            assert wait_for(lambda: service in self.held(), self.lab.seconds, pause=0.1)
+            os.killpg(process.pid, signal.SIGKILL)
+
+    def assert_runs(self, service, network, text):
+        assert self.page() == text
+        assert wait_for(lambda: self.named_page() == text, 20), self.named_page()
+        assert self.objects("service") == sorted([f"app_{service}", "app_helper"])
+        assert self.objects("network") == [f"app_{network}"]
+        assert self.held() == []
+        self.lab.pulumi("up", "--yes", "--skip-preview", "--expect-no-changes").ok()
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory, removed_at_the_end):
+    lab = Lab(tmp_path_factory.mktemp("handovers"), 1)
+    lab.kinds = {"phone-1": "sudo,firewall"}
+    small_swarm.configure(lab, {"phone-1": "manager"}, domain="school.internal")
+    made = Site(lab)
+    made.write("old", "back", "first")
+    lab.lab_up("--blank")
+    make_authority(lab)
+    lab.up().ok()
+    return made
+
+
+@pytest.mark.promise("any-edit")
+class TestHandovers:
+    def test_a_renamed_service_gets_its_port_in_one_up(self, site):
+        site.write("web", "back", "second")
+        plan = site.lab.operations("preview").ok().output
+        assert "app_old stops first, and hands port 8000 to app_web" in " ".join(plan.split())
+        site.up_with_downtime().ok()
+        site.assert_runs("web", "back", "second")
+
+    def test_a_renamed_network_gets_its_subnet_in_one_up(self, site):
+        site.write("web", "inner", "second")
+        plan = " ".join(site.lab.operations("preview").ok().output.split())
+        assert "app_back is deleted first, and hands its subnet to app_inner" in plan
+        site.up_with_downtime().ok()
+        site.assert_runs("web", "inner", "second")
+
+    @pytest.mark.parametrize(("service", "network"), [("next", "inner"), ("web", "third")])
+    def test_the_old_service_answers_again_after_its_successor_crashes(
+        self, site, service, network
+    ):
+        site.write(service, network, "never", before=CRASH)
+        failed = site.up_with_downtime()
+        assert failed.status, failed.output
+        assert "broken" in failed.output
+        assert "the old app_web runs again" in failed.output, failed.output
+        assert (site.page(), site.named_page()) == ("second", "second")
+
+        site.write("web", "inner", "second")
+        site.lab.up().ok()
+        site.assert_runs("web", "inner", "second")
+
+
+class TestKilledHandovers:
+    def test_the_next_up_completes_a_services_handover(self, site):
+        site.write("slow", "inner", "third", before="sleep 5; exec", grace="6s")
+        site.kill_up_when_held("app_web")
+        site.lab.up().ok()
+        site.assert_runs("slow", "inner", "third")
+
+    def test_the_next_up_completes_a_networks_handover(self, site):
+        site.write("slow", "last", "third", before="sleep 5; exec", grace="6s")
+        site.kill_up_when_held("app_helper")
+        site.lab.up().ok()
+        site.assert_runs("slow", "last", "third")
+
+    @pytest.mark.parametrize(
+        ("service", "network", "held"),
+        [("other", "last", "app_slow"), ("slow", "new", "app_helper")],
+    )
+    def test_taking_the_edit_back_starts_what_was_stopped(self, site, service, network, held):
+        site.write(service, network, "third", before="sleep 5; exec", grace="6s")
+        site.kill_up_when_held(held)
+        assert "stopped for a handover" in " ".join(site.lab.operations("status").output.split())
+        site.write("slow", "last", "third", before="sleep 5; exec", grace="6s")
+        site.lab.up().ok()
+        site.assert_runs("slow", "last", "third")

@@ -1,0 +1,197 @@
+"""What runs after a handover, on a manager that refuses a taken port as the routing mesh does."""
+
+from contextlib import nullcontext, suppress
+from copy import deepcopy
+
+import pytest
+
+from components.compose import Network
+from components.compose.identifiers import NAMESPACE_LABEL
+from components.handover import networks, predecessors, services
+from components.handover.services import ServiceHandover
+from components.remote.engine_api import EngineError
+from components.remote.ssh import PhoneError
+from components.services.sending import wants_tasks
+
+
+def spec(name, *ports, network="back-id", mode=None):
+    published = [{"Protocol": "tcp", "TargetPort": 80, "PublishedPort": port} for port in ports]
+    return {
+        "Name": name,
+        "Labels": {},
+        "Mode": mode or {"Replicated": {"Replicas": 2}},
+        "TaskTemplate": {
+            "Networks": [{"Target": network, "Aliases": [name]}],
+            "Placement": {"Constraints": []},
+        },
+        "EndpointSpec": {"Ports": published} if published else {},
+    }
+
+
+def ports_of(service_spec):
+    return {port["PublishedPort"] for port in service_spec["EndpointSpec"].get("Ports", ())}
+
+
+class Mesh:
+    def __init__(self):
+        self.specs = {}
+        pools = {"Config": [{"Subnet": "10.77.1.0/24"}]}
+        self.networks = [
+            {"Id": "back-id", "Name": "back", "Scope": "swarm", "IPAM": pools}
+            | {"Labels": {NAMESPACE_LABEL: "s"}}
+        ]
+
+    def add(self, *specs):
+        self.specs |= {added["Name"]: deepcopy(added) for added in specs}
+
+    def running(self):
+        return {name: ports_of(own) for name, own in self.specs.items() if wants_tasks(own)}
+
+    def get(self, path, filters=None):
+        kind, _, name = path[1:].partition("/")
+        if kind == "tasks":
+            is_wanted = filters["service"][0] in self.running()
+            return [{"DesiredState": "running"}] * is_wanted
+        if kind == "networks":
+            return deepcopy(self.networks)
+        if not name:
+            return [self.get(f"/services/{known}") for known in self.specs]
+        if name not in self.specs:
+            raise EngineError("phone-1", 404, "not found")
+        return {"Version": {"Index": 1}, "Spec": deepcopy(self.specs[name])}
+
+    def post(self, _path, body, **_query):
+        others = (ports_of(own) for name, own in self.specs.items() if name != body["Name"])
+        if any(ports_of(body) & taken for taken in others):
+            raise EngineError("phone-1", 400, "port is already in use")
+        self.add(body)
+
+    def delete(self, path):
+        docker_id = path.rpartition("/")[2]
+        if any(docker_id in str(own["TaskTemplate"]) for own in self.specs.values()):
+            raise EngineError("phone-1", 400, "network is in use")
+        self.networks = [network for network in self.networks if network["Id"] != docker_id]
+
+
+@pytest.fixture
+def mesh(monkeypatch, clock):
+    made = Mesh()
+    monkeypatch.setattr(predecessors, "opened_ports", lambda *_: None)
+    monkeypatch.setattr(predecessors, "wait_converged", lambda *_, **__: None)
+    monkeypatch.setattr(predecessors.stopping, "await_no_tasks", lambda *_: None)
+    monkeypatch.setattr(services, "update_service", lambda _, __, new, ___: made.post("", new))
+    monkeypatch.setattr(networks, "manager_of", lambda _: nullcontext(made))
+    return made
+
+
+def roll_out(mesh, new, *, fails=False, lacks_room=False, **props):
+    """Returns the error's text, if any."""
+    name = new["Name"]
+    mesh.specs.setdefault(name, spec(name, mode={"Replicated": {"Replicas": 0}}))
+    handover = ServiceHandover(mesh, name, props)
+    try:
+        with handover.undone_on_failure(is_wanted=True):
+            handover.stop_predecessors()
+            with handover.own_turn():
+                handover.send(lambda: mesh.post("", new))
+            handover.keeps_new_spec = True
+            if lacks_room:
+                handover.make_room()
+            if fails:
+                raise PhoneError("crashed")
+    except PhoneError as error:
+        return str(error)
+    return ""
+
+
+@pytest.mark.parametrize("mode", [None, {"Global": {}}])
+def test_a_failed_successor_gives_everything_back_and_may_try_again(mesh, mode):
+    olds = [spec("one", 1, mode=mode), spec("two", 2)]
+    mesh.add(*olds)
+    for _ in range(2):
+        error = roll_out(mesh, spec("new", 1, 2), stops=["one", "two"], fails=True)
+        assert "the old one runs again" in error
+        assert "the old two runs again" in error
+        assert "stays stopped" not in error
+        assert [mesh.specs["one"], mesh.specs["two"]] == olds
+        assert "new" not in mesh.running()
+    assert roll_out(mesh, spec("new", 1, 2), stops=["one", "two"]) == ""
+    assert mesh.running() == {"new": {1, 2}}
+
+
+def test_a_service_stays_stopped_while_another_successor_has_its_port(mesh):
+    mesh.add(spec("old", 1, 2))
+    roll_out(mesh, spec("good", 1), stops=["old"])
+    error = roll_out(mesh, spec("bad", 2), stops=["old"], fails=True)
+    assert "the old old stays stopped, because it has handed over to good" in error
+    assert mesh.running() == {"good": {1}}
+
+
+def test_two_services_swap_their_ports(mesh):
+    mesh.add(spec("one", 1), spec("two", 2))
+    assert roll_out(mesh, spec("one", 2), stops=["two"], stops_first=True) == ""
+    assert roll_out(mesh, spec("two", 1), stops=["one"], stops_first=True) == ""
+    assert mesh.running() == {"one": {2}, "two": {1}}
+
+
+def test_a_swap_whose_first_half_fails_is_undone(mesh):
+    mesh.add(spec("one", 1), spec("two", 2))
+    roll_out(mesh, spec("one", 2), stops=["two"], stops_first=True, fails=True)
+    assert mesh.specs == {"one": spec("one", 1), "two": spec("two", 2)}
+
+
+@pytest.mark.parametrize("lacks_room", [False, True])
+def test_a_reservation_is_given_up_only_if_swarm_lacks_room(mesh, lacks_room):
+    mesh.add(spec("old"))
+    roll_out(mesh, spec("new"), may_stop=["old"], lacks_room=lacks_room)
+    assert ("old" in mesh.running()) is not lacks_room
+
+
+def test_a_predecessor_that_is_gone_is_no_failure(mesh):
+    assert roll_out(mesh, spec("new", 1), stops=["old"]) == ""
+
+
+def test_a_completed_service_does_not_run_again(mesh):
+    mesh.add(spec("old", 1, mode={"Replicated": {"Replicas": 0}}))
+    assert roll_out(mesh, spec("new", 1), stops=["old"], fails=True) == "crashed"
+    assert "old" not in mesh.running()
+
+
+def clear(mesh, services_of_lab):
+    lab = networks.Lab(
+        access={},
+        hosts={},
+        removed={"back-id"},
+        services=services_of_lab,
+        staying=(),
+        compose_stacks=(),
+    )
+    networks.clear_for(Network(name="inner", subnets=("10.77.0.0/16",)), lab)
+    mesh.networks.append({"Id": "inner-id", "Name": "inner", "Scope": "swarm"})
+
+
+def test_after_a_networks_handover_a_failure_starts_its_services_in_the_new_one(mesh):
+    mesh.add(spec("web", 1), spec("waiting"))
+    clear(mesh, {"web", "waiting"})
+    assert mesh.running() == {}
+    roll_out(mesh, spec("web", 5, network="inner-id"), fails=True)
+    assert mesh.specs == {
+        "web": spec("web", 1, network="inner-id"),
+        "waiting": spec("waiting", network="inner-id"),
+    }
+
+
+def test_a_network_that_a_foreign_service_uses_is_refused_before_any_change(mesh):
+    mesh.add(spec("web", 1), spec("by-hand"))
+    before = deepcopy(mesh.specs)
+    with pytest.raises(PhoneError, match="but by-hand uses it"):
+        clear(mesh, {"web"})
+    assert mesh.specs == before
+
+
+def test_services_run_again_if_their_network_cannot_be_deleted(mesh, monkeypatch):
+    mesh.add(spec("web", 1))
+    monkeypatch.setattr(networks.leftovers, "try_delete", lambda *_: False)
+    with suppress(PhoneError):
+        clear(mesh, {"web"})
+    assert (mesh.specs, len(mesh.networks)) == ({"web": spec("web", 1)}, 1)
