@@ -151,7 +151,7 @@ def make(
         if not successors:
             sites.append(made)
     # So a failed certificate order changes neither the proxy nor the stacks.
-    return dict.fromkeys(stacks, ordered) | {proxy.STACK: sites}
+    return dict.fromkeys(stacks, ordered) | {proxy.STACK: [*ordered, *sites]}
 
 
 def _secrets_in_labels(lab: config.LabConfig, stacks: LabStacks) -> Collection[str]:

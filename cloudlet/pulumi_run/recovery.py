@@ -14,7 +14,6 @@ from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import (
     plain_state_file,
 )
-from components.handover.network_plan import NETWORK_TYPE, saved_networks
 
 from . import checkpoint, exports, locks
 from .events import name_of
@@ -42,8 +41,8 @@ def repair_file(cli: PulumiCli) -> None:
 
 def prepare(cli: PulumiCli) -> list[str]:
     """Removes a killed run's lock and pending operations. Returns the names of the resources that
-    this run was updating or deleting, or for which it may have deleted a network. Pulumi's state
-    still has the old values, so only a refresh finds the difference."""
+    this run was updating or deleting. Pulumi's state still has their old values, so only a refresh
+    finds the difference."""
     if cli.backend.startswith("http"):
         # Pulumi Cloud does not tell whether the run with the pending operations has ended.
         return []
@@ -52,19 +51,7 @@ def prepare(cli: PulumiCli) -> list[str]:
     # `destroy` also retries unfinished updates and deletions.
     done_again = (*_CREATING, *_CHANGING) if cli.about.command == "destroy" else _CREATING
     _clear_pending(cli, cli.stack, _unfinished(deployment, done_again))
-    return [*_unfinished(deployment, _CHANGING), *_unfinished_handovers(deployment)]
-
-
-def _unfinished_handovers(deployment: dict[str, Any]) -> list[str]:
-    saved = [*saved_networks(deployment.get("resources") or ())]
-    names: list[str] = []
-    for operation in deployment.get("pending_operations") or []:
-        resource = operation["resource"]
-        if operation.get("type") in _CREATING and resource["type"] == NETWORK_TYPE:
-            inputs = resource.get("inputs", {})
-            if inputs.get("ipamConfigs") or any(old.name == inputs.get("name") for old in saved):
-                names.append(name_of(resource["urn"]))
-    return names
+    return _unfinished(deployment, _CHANGING)
 
 
 def run_marker(cli: PulumiCli) -> Path:

@@ -3,7 +3,8 @@
 Swarm cannot change a network, and gives a name or a subnet to only one. So a network with a
 predecessor's name or subnet is created after cloudlet has deleted that predecessor. Pulumi learns
 this only when it deletes the old resource, at the end of a successful run. Until then, the state
-has both, and only the newer one exists.
+has both, and only the newer one exists. If the new one was never created, only the record
+:data:`ENDANGERED` shows that the old one may be gone.
 """
 
 import re
@@ -15,11 +16,14 @@ from typing import Any, cast
 
 from components.compose import Network, StackSpec
 from components.compose.identifiers import NAMESPACE_LABEL
+from components.compose.model import services_by_name
 from components.project.identities import Saved, docker_stacks
 from components.project.saved_state import SavedResource, of_type
 from components.services.fingerprints import network_suffix
 
 NETWORK_TYPE = "docker:index/network:Network"
+# The input of a ``Compatibility`` with the ids of the networks that its `up` may delete early.
+ENDANGERED = "endangered_networks"
 _SUFFIX = re.compile(r"-[0-9a-f]{8}$")
 
 
@@ -77,20 +81,31 @@ class NetworkPlan:
         return name, [own.urn] if own and own.resource != name else []
 
 
-def plan(saved: Saved, stacks: Collection[StackSpec]) -> NetworkPlan:
-    """Compares one swarm's ``saved`` resources with the networks of all its stacks."""
+def endangered(saved: Saved) -> set[str]:
+    """Returns the ids of the state's networks that an earlier `up` may have emptied or deleted."""
+    checks = of_type(saved, "Compatibility")
+    recorded = {docker_id for check in checks for docker_id in check["inputs"].get(ENDANGERED, ())}
+    return recorded & {old.docker_id for old in saved_networks(saved)}
+
+
+def plan(saved: Saved, stacks: Collection[StackSpec], gone: Collection[str] = ()) -> NetworkPlan:
+    """Compares one swarm's ``saved`` resources with the networks of all its stacks. ``gone`` has
+    the ids of networks that no longer exist."""
     own = [*saved_networks(saved)]
     current: dict[str, SavedNetwork] = {}
     made: set[str] = set()
     used: set[str] = set()
     for stack in stacks:
-        for network in stack.networks.values():
-            (used if network.external else made).add(network.name)
-            rivals = [old for old in own if not network.external and _conflicts(old, network)]
-            # At the same time, as in a comparison of two commits, an unchanged one wins.
-            rivals.sort(key=lambda old: (old.created, _is_same(old, stack.name, network)))
-            if rivals and _is_same(rivals[-1], stack.name, network):
-                current[network.name] = rivals[-1]
+        for key, network in stack.networks.items():
+            if network.external:
+                used.add(network.name)
+                continue
+            made.add(network.name)
+            rivals = [old for old in own if _conflicts(old, network) and old.docker_id not in gone]
+            newest = max((old.created for old in rivals), default="")
+            for old in rivals:
+                if old.created == newest and _is_same(old, stack.name, key, network):
+                    current[network.name] = old
     staying = {old.docker_id for old in current.values()}
     known = {old.docker_id for old in own}
     removed = [old for old in own if old not in current.values()]
@@ -100,13 +115,37 @@ def plan(saved: Saved, stacks: Collection[StackSpec]) -> NetworkPlan:
     )
 
 
-def users(saved: Saved, network_ids: Collection[str]) -> set[str]:
-    """Returns the services whose last rollout attached them to one of these networks."""
-    return {
-        rollout["inputs"]["service"]
-        for rollout in of_type(saved, "Rollout")
-        if any(docker_id in str(rollout["inputs"].get("spec")) for docker_id in network_ids)
-    }
+def users(saved: Saved, networks: Collection[SavedNetwork]) -> set[str]:
+    """Returns the services whose last rollout attached them to one of these networks. If its spec
+    is missing or encrypted, any service of the network's stack may be one."""
+    stacks = docker_stacks(saved)
+    names: set[str] = set()
+    for rollout in of_type(saved, "Rollout"):
+        spec = rollout["inputs"].get("spec", ())
+        if "Name" in spec:
+            is_user = any(old.docker_id in str(spec) for old in networks)
+        else:
+            is_user = any(old.stack == stacks[rollout["parent"]] for old in networks)
+        if is_user:
+            names.add(rollout["inputs"]["service"])
+    return names
+
+
+def reattached(saved: Saved, stacks: Mapping[str, StackSpec]) -> set[str]:
+    """Returns the services whose networks' keys stand for other networks than before. A service's
+    digest has only those keys."""
+    services = services_by_name(stacks)
+    names: set[str] = set()
+    for inputs in (rollout["inputs"] for rollout in of_type(saved, "Rollout")):
+        before = inputs.get("legend", {}).get("networks")
+        if before is not None and inputs["service"] in services:
+            stack, service = services[inputs["service"]]
+            # A running service gets such defaults only with its next update.
+            if "attachments" in service.as_written:
+                continue
+            if {*before} != {stack.networks[item.network].name for item in service.attachments}:
+                names.add(inputs["service"])
+    return names
 
 
 def overlap(subnets: Iterable[str], others: Collection[str]) -> bool:
@@ -127,7 +166,7 @@ def own_subnets(network: Network) -> tuple[str, ...]:
     return network.subnets if network.driver == "overlay" else ()
 
 
-def _is_same(old: SavedNetwork, stack: str, network: Network) -> bool:
+def _is_same(old: SavedNetwork, stack: str, key: str, network: Network) -> bool:
     if old.name != network.name:
         return False
     if old.is_adopted:
@@ -138,7 +177,7 @@ def _is_same(old: SavedNetwork, stack: str, network: Network) -> bool:
     if suffix := network_suffix(network):
         return old.stack == stack and old.urn.endswith(suffix)
     # A key may itself end like a hash.
-    is_key = network.name.endswith(old.urn[-8:])
+    is_key = old.urn.endswith(f"-{key}")
     return old.stack == stack and (is_key or not _SUFFIX.search(old.urn))
 
 
@@ -161,8 +200,9 @@ def saved_networks(saved: Saved) -> Iterator[SavedNetwork]:
 
 def _is_cloudlets(resource: SavedResource) -> bool:
     """Returns false for a network that the user's program has made the child of a ``Stack``."""
-    labels = str(resource["inputs"].get("labels"))
-    return resource["type"] != NETWORK_TYPE or NAMESPACE_LABEL in labels
+    labels = resource["inputs"].get("labels")
+    is_encrypted = isinstance(labels, Mapping)
+    return resource["type"] != NETWORK_TYPE or is_encrypted or NAMESPACE_LABEL in f"{labels}"
 
 
 def _external_networks(saved: Saved) -> Iterator[SavedNetwork]:

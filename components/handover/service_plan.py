@@ -24,11 +24,12 @@ STOPPED = "predecessors"
 @dataclass(frozen=True, kw_only=True)
 class Handover:
     """``predecessor`` stops before ``successor`` starts, to give up ``things``. If it ``may_stay``,
-    it stops only if Swarm finds no room for both."""
+    it stops only if Swarm finds no room for both. ``volumes`` are among the things."""
 
     predecessor: str
     successor: str
     things: tuple[str, ...]
+    volumes: frozenset[str] = frozenset()
     may_stay: bool = False
 
     def in_words(self) -> str:
@@ -53,6 +54,11 @@ class ServicePlan:
     unfinished: frozenset[str] = frozenset()
     stopped: Mapping[str, Mapping[str, str]] = field(default_factory=dict[str, dict[str, str]])
     known: frozenset[str] = frozenset()
+
+    @property
+    def may_be_stopped(self) -> frozenset[str]:
+        """The services that this `up` or an earlier one may stop. Only a rollout starts them."""
+        return self.unfinished | {step.predecessor for step in self.handovers}
 
     def stops_first(self, service: str) -> bool:
         """Returns whether a successor cannot start before the service's old tasks have ended."""
@@ -90,8 +96,9 @@ class _Record:
 
     @property
     def is_unknown(self) -> bool:
-        """Whether an older release has recorded no spec, as after a failed first rollout."""
-        has_spec = self.rollout is not None and "spec" in self.rollout["inputs"]
+        """Whether an older release has recorded no spec, as after a failed first rollout, or has
+        encrypted all of it."""
+        has_spec = self.rollout is not None and "Name" in self.rollout["inputs"].get("spec", ())
         return not has_spec and not (self.drain and CLAIMS in self.drain["inputs"])
 
     @property
@@ -116,10 +123,8 @@ def plan(saved: Saved, wanted: Mapping[str, Claims]) -> ServicePlan:
     }
     handovers = tuple(_handovers(_not_empty(freed), _not_empty(needed)))
     for handover in handovers:
-        # One that stays, and stops only for lack of room, has a change of its own to roll out.
-        if not (handover.may_stay and handover.predecessor in wanted):
-            attempt = records[handover.predecessor].attempt
-            stopped.setdefault(handover.successor, {})[handover.predecessor] = attempt
+        attempt = records[handover.predecessor].attempt
+        stopped.setdefault(handover.successor, {})[handover.predecessor] = attempt
     return ServicePlan(
         handovers=handovers,
         unfinished=unfinished,
@@ -150,7 +155,8 @@ def _freed(record: _Record, wanted: Claims | None) -> Claims:
     held = record.deployed | record.attempted
     if wanted is not None:
         # A service that stays is never stopped on suspicion.
-        return held - (wanted | Claims(ports=frozenset({ANY_PORT})))
+        unsure = held.ports if ANY_PORT in wanted.ports else frozenset({ANY_PORT})
+        return held - (wanted | Claims(ports=unsure))
     if record.is_kept:
         return Claims()
     return replace(held, ports=frozenset({ANY_PORT})) if record.is_unknown else held
@@ -181,5 +187,6 @@ def _handovers(
                 predecessor=predecessor,
                 successor=successor,
                 things=tuple(words),
+                volumes=old.volumes & new.volumes,
                 may_stay=not things,
             )

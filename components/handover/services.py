@@ -8,6 +8,7 @@ from functools import partial
 from threading import Lock
 from typing import TypedDict
 
+from components.compose.storage import home_constraint
 from components.dynamic import show
 from components.project.hints import hint
 from components.remote.engine_api import Engine
@@ -16,7 +17,8 @@ from components.remote.swarm_api import inspect_service, update_spec
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.run import shared
 from components.services import stopping
-from components.services.sending import update_service
+from components.services.docker_spec import constraints_of
+from components.services.sending import update_service, wants_tasks
 
 from . import held_spec, predecessors
 
@@ -26,6 +28,7 @@ class HandoverProps(TypedDict, total=False):
 
     stops: list[str]  # the predecessors that stop first
     may_stop: list[str]  # those that stop if Swarm finds no room for this service
+    volumes: list[str]  # those that it takes from them
     staying: list[str]  # the predecessors that are still in the files
     compose_stacks: list[str]
     stops_first: bool  # whether this service is a predecessor itself
@@ -58,6 +61,8 @@ class ServiceHandover:
         self._has_made_room = False
         # The service's spec before its own rollout, if it was stopped for a handover.
         self._held_spec: ServiceSpec | None = None
+        self.is_final = False
+        """Whether data has moved or was renewed, so that no old version may run again."""
         self.keeps_new_spec = False
         """Whether the service has its new spec, and Swarm does not roll that back."""
 
@@ -110,7 +115,7 @@ class ServiceHandover:
         try:
             yield
         except PhoneError as error:
-            if not is_wanted or not (self._is_expected or self.was_stopped):
+            if not is_wanted or self.is_final or not (self._is_expected or self.was_stopped):
                 raise
             raise PhoneError("\n".join([str(error), *self._give_back()])) from None
 
@@ -124,6 +129,7 @@ class ServiceHandover:
         resumed: dict[str, held_spec.Record] = {}
         try:
             self._withdraw()
+            self._release_predecessors()
             for name in predecessors.stopped(self._manager):
                 try:
                     resumed |= self._resume_unless_replaced(name)
@@ -164,10 +170,20 @@ class ServiceHandover:
             elif self._stopped and self.keeps_new_spec:
                 predecessors.stop(manager, service, self._stopped, has_failed=True)
 
+    def _release_predecessors(self) -> None:
+        """Takes the service out of its predecessors' records, unless it still has their volume, as
+        after the rollback to a spec that a killed `up` has sent."""
+        spec = inspect_service(self._manager, self._service)["Spec"]
+        taken = {*map(home_constraint, self._props.get("volumes", ()))}
+        if wants_tasks(spec) and taken.intersection(constraints_of(spec)):
+            return
+        forget = partial(held_spec.forget_successor, successor=self._service)
+        for name in self._stopped:
+            with self._run.lock(name):
+                update_spec(self._manager, f"/services/{name}", forget)
+
     def _resume_unless_replaced(self, name: str) -> dict[str, held_spec.Record]:
         with self._run.lock(name):
-            forget = partial(held_spec.forget_successor, successor=self._service)
-            update_spec(self._manager, f"/services/{name}", forget)
             record = held_spec.record_of(inspect_service(self._manager, name)["Spec"])
             if record is None or record["successors"]:
                 return {}

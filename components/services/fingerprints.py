@@ -78,8 +78,8 @@ def fingerprint(content: Content) -> str:
 def network_suffix(network: Network) -> str:
     """Returns the suffix of a network's Pulumi name: a hash of its settings, empty for defaults.
 
-    Swarm cannot change a network, or remove one that is in use. With the suffix, a change fails
-    when the new network is created, before anything is removed.
+    Swarm cannot change a network. With the suffix, new settings make a new resource, to which the
+    old one hands its name and subnet.
     """
     plain = Network(name=network.name, labels={NAMESPACE_LABEL: network.labels[NAMESPACE_LABEL]})
     if network == plain:

@@ -14,6 +14,7 @@ from pulumi.output import Unknown
 from components.compose import Placement, Service, StackSpec
 from components.compose.phones_needed import SAME_WORD_SIZE
 from components.dynamic import Provider, echo_once
+from components.handover.network_plan import ENDANGERED
 from components.images.architecture import compatibility_warning, incompatibility, mixed_word_sizes
 from components.placement.constraints import Node, candidates
 from components.project import identities, repeats
@@ -69,6 +70,7 @@ class Compatibility(Resource, module="cloudlet", name="Compatibility"):
         services: Mapping[str, Mapping[str, pulumi.Input[Any]]],
         nodes: Sequence[Mapping[str, pulumi.Input[Any]]],
         noted: pulumi.Input[str] = "",
+        endangered_networks: pulumi.Input[list[str] | None] = None,
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         inputs = {
@@ -77,6 +79,7 @@ class Compatibility(Resource, module="cloudlet", name="Compatibility"):
             "services": {key: dict(service) for key, service in services.items()},
             "nodes": [dict(node) for node in nodes],
             **({} if noted == "" else {"noted": noted}),
+            ENDANGERED: endangered_networks,
         }
         super().__init__(CompatibilityProvider(), name, inputs, opts)
 

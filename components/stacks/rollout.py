@@ -357,10 +357,10 @@ def _send(
     allocation.await_new_networks(manager, spec, running["Spec"], props.get("subnets", {}))
     rollout_wait.await_job_runs(manager, spec, running)
     has_moved = _move_unnamed_data(manager, props, running)
-    has_renewed = renewal.renew(manager, spec)
+    handover.is_final = bool(renewal.renew(manager, spec)) or has_moved
     spec = keep_equivalent_parts(spec, running["Spec"])
     handover.send(partial(update_service, manager, props["service"], spec, props.get("login", "")))
-    return not has_moved and not has_renewed
+    return not handover.is_final
 
 
 def _is_new_attempt(olds: RolloutOutputs, news: RolloutInputs) -> bool:

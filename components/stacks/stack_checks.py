@@ -53,6 +53,7 @@ def _compatibility(scope: StackScope, images: Images) -> Compatibility:
             for key, service in spec.services.items()
         },
         noted=notes.print_if_new(spec, scope.placeholders),
+        endangered_networks=scope.succession.endangered_networks(),
         nodes=scope.swarm.nodes,
         opts=pulumi.ResourceOptions(parent=scope.parent, depends_on=[scope.swarm]),
     )

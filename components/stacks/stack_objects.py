@@ -84,6 +84,9 @@ class StackObjects:
             # network. The provider would plan to replace it. An edit changes the resource's name.
             ignore_changes=["options", "ipamConfigs", "driver", "ipamDriver"],
         )
+        # Not in the hook, which would keep one of Pulumi's workers from the steps that it awaits.
+        allowed = pulumi.Output.from_input(succession.when_allowed(network, self._checks[-1]))
+        opts.depends_on = [*self._checks[:-1], allowed]
         made, docker_id = self._adopt_or_create(
             lambda: self._new_network(name, network, opts),
             kind="networks",

@@ -1,7 +1,7 @@
 """Connects a stack's resources with the handovers of this `up`."""
 
 import asyncio
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Awaitable, Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, TypeVar
 
@@ -36,8 +36,8 @@ class _Plans:
     services: service_plan.ServicePlan
     networks: network_plan.NetworkPlan
     holders: Mapping[tuple[str, str], name_plan.Holder]
-    reattached: Collection[str]
-    """The services of a network that is created again under its old name."""
+    forced: Collection[str]
+    """The services that need a rollout even if their own definition is unchanged."""
     detached: Collection[str]
     """The services of each network that is deleted for a successor."""
 
@@ -47,7 +47,7 @@ class _Plans:
         return sorted({spec.name for spec, service in services if service.as_compose})
 
 
-class _Cache(dict[tuple[Swarm, int], _Plans]):
+class _Cache(dict[Swarm, dict[int, asyncio.Future[_Plans]]]):
     """By the swarm and the number of its stacks, because a program may declare one late."""
 
 
@@ -59,6 +59,7 @@ class Succession:
         self._cleared: set[str] = set()
         self._future = asyncio.ensure_future(self._plan())
         self._output = pulumi.Output.from_input(self._announce())
+        swarm.storage.gates.handed_over[spec.name] = self._volumes_predecessors
 
     def before(self, value: pulumi.Output[T]) -> pulumi.Output[T]:
         """Returns an Output that has ``value`` once the handovers are planned."""
@@ -115,19 +116,33 @@ class Succession:
     def has_predecessor(self, network: Network) -> bool:
         return bool(self._plans.networks.predecessors(network))
 
+    def endangered_networks(self) -> pulumi.Output[list[str] | None]:
+        """Returns what the stack's ``Compatibility`` must record before a network is deleted."""
+
+        def find(_planned: object) -> list[str] | None:
+            plan, own = self._plans.networks, self._spec.networks.values()
+            new = [made for made in own if not made.external and made.name not in plan.current]
+            return sorted({old.docker_id for made in new for old in plan.candidates(made)}) or None
+
+        return self._output.apply(find)
+
+    async def when_allowed(self, network: Network, check: pulumi.Resource) -> pulumi.Resource:
+        """Returns ``check`` when no stack that uses the network or its predecessors is blocked:
+        such a stack would not start its services again. Raises pulumi.RunError."""
+        plans = await self._future
+        if old := plans.networks.predecessors(network):
+            names = {network.name, *(predecessor.name for predecessor in old)}
+            users = [name for name, spec in plans.specs.items() if names & _network_names(spec)]
+            await self._swarm.storage.gates.refuse_if_held(self._spec.name, users)
+        return check
+
     async def clear_for(self, network: Network, own_id: str = "") -> None:
         """Deletes the networks that have this one's name or subnet. Raises pulumi.RunError."""
         plans = self._plans
         self._cleared.add(network.name)
-        old = plans.networks.candidates(network)
-        removed = {candidate.docker_id for candidate in old} - {own_id}
+        removed = {old.docker_id for old in plans.networks.candidates(network)} - {own_id}
         if not removed or self._swarm.stacks.may_lack_stacks:
             return
-        if self.has_predecessor(network):
-            # A blocked stack would not start its services again.
-            names = {network.name, *(candidate.name for candidate in old)}
-            users = [name for name, spec in plans.specs.items() if names & _network_names(spec)]
-            await self._swarm.storage.gates.refuse_if_held(self._spec.name, users)
         staying = services_by_name(plans.specs).keys()
         hosts = await pulumi.Output.all(**self._swarm.hosts).future() or {}
         lab = networks.Lab(
@@ -159,17 +174,39 @@ class Succession:
     async def _access(self) -> dict[str, Any]:
         return await pulumi.Output.from_input(self._swarm.access.to_inputs()).future() or {}
 
+    async def _volumes_predecessors(self) -> set[str]:
+        own = services_by_name({self._spec.name: self._spec})
+        steps = (await self._future).services.handovers
+        return {step.predecessor for step in steps if step.volumes and step.successor in own}
+
     async def _plan(self) -> _Plans:
-        swarm, cache = self._swarm, shared(_Cache)
+        swarm = self._swarm
         state = await in_thread(program_state.reader())
         swarm_id = await swarm.init.id.future()
         await swarm.stacks.complete
-        key = (swarm, len(swarm.stacks.specs))
-        if key not in cache:
-            saved = identities.of_stacks(state, swarm_id)
-            specs, may_lack = dict(swarm.stacks.specs), swarm.stacks.may_lack_stacks
-            cache[key] = _plans_for(saved, specs, may_lack_stacks=may_lack)
-        return cache[key]
+        planned = shared(_Cache).setdefault(swarm, {})
+        if (count := len(swarm.stacks.specs)) not in planned:
+            saved, specs = identities.of_stacks(state, swarm_id), dict(swarm.stacks.specs)
+            planned[count] = asyncio.ensure_future(self._compare(saved, specs, [*planned.values()]))
+        return await planned[count]
+
+    async def _compare(
+        self, saved: Saved, specs: Mapping[str, StackSpec], earlier: Collection[Awaitable[_Plans]]
+    ) -> _Plans:
+        gone = network_plan.endangered(saved)
+        if gone and not pulumi.runtime.is_dry_run():
+            # The memberships may first have to repair the swarm.
+            await asyncio.gather(*(node.future() for node in self._swarm.node_ids.values()))
+            gone -= await in_thread(_network_ids, await self._access())
+        else:
+            gone.clear()
+        plans = _plans_for(saved, specs, gone)
+        if self._swarm.stacks.may_lack_stacks:
+            # After an error in the program, an absent stack is no removed one.
+            return replace(plans, services=replace(plans.services, handovers=()))
+        # A stack that is declared late has counted as removed until now.
+        stopped = [(await before).services.may_be_stopped for before in earlier]
+        return replace(plans, forced={*plans.forced}.union(*stopped))
 
     async def _announce(self) -> bool:
         plans = await self._future
@@ -181,37 +218,35 @@ class Succession:
         return True
 
 
-def _plans_for(saved: Saved, specs: Mapping[str, StackSpec], *, may_lack_stacks: bool) -> _Plans:
+def _plans_for(saved: Saved, specs: Mapping[str, StackSpec], gone: Collection[str]) -> _Plans:
     wanted = {
         name: Claims.of_service(service, spec)
         for name, (spec, service) in services_by_name(specs).items()
     }
     services = service_plan.plan(saved, wanted)
-    of_networks = network_plan.plan(saved, specs.values())
-    declared = {name for spec in specs.values() for name in _network_names(spec)}
-    replaced = {old.docker_id for old in of_networks.removed if old.name in declared}
+    of_networks = network_plan.plan(saved, specs.values(), gone)
     every = (network for spec in specs.values() for network in spec.networks.values())
-    deleted = {
-        old.docker_id
-        for network in every
-        if not network.external
-        for old in of_networks.predecessors(network)
-    }
+    deleted = [old for new in every if not new.external for old in of_networks.predecessors(new)]
+    endangered = network_plan.endangered(saved)
+    emptied = [old for old in of_networks.current.values() if old.docker_id in endangered]
     return _Plans(
-        detached=network_plan.users(saved, deleted),
         saved=saved,
         specs=specs,
-        # After an error in the program, an absent stack is no removed one.
-        services=replace(services, handovers=()) if may_lack_stacks else services,
+        services=services,
         networks=of_networks,
         holders=name_plan.holders(saved),
-        reattached=network_plan.users(saved, replaced),
+        forced={
+            *services.may_be_stopped,
+            *network_plan.users(saved, [*of_networks.removed, *emptied]),
+            *network_plan.reattached(saved, specs),
+        },
+        detached=network_plan.users(saved, deleted),
     )
 
 
 def _props(plans: _Plans, service: str) -> HandoverProps | None:
     plan = plans.services
-    if not (plan.handovers or plan.unfinished or plans.networks.removed):
+    if not (plan.handovers or plans.forced or plans.networks.removed):
         return None
     own = [step for step in plan.handovers if step.successor == service]
     stops_first = plan.stops_first(service)
@@ -219,11 +254,12 @@ def _props(plans: _Plans, service: str) -> HandoverProps | None:
     return HandoverProps(
         stops=[step.predecessor for step in own if not step.may_stay],
         may_stop=[step.predecessor for step in own if step.may_stay],
+        volumes=sorted({volume for step in own for volume in step.volumes}),
         staying=[step.predecessor for step in own if step.predecessor in declared],
         compose_stacks=plans.compose_stacks,
         stops_first=stops_first,
         pauses=stops_first or service in plans.detached,
-        is_forced=stops_first or service in plan.unfinished or service in plans.reattached,
+        is_forced=service in plans.forced,
     )
 
 
@@ -237,6 +273,14 @@ def _in_words(plans: _Plans, spec: StackSpec) -> Iterator[str]:
 
 def _network_names(spec: StackSpec) -> set[str]:
     return {network.name for network in spec.networks.values()}
+
+
+def _network_ids(access: Mapping[str, Any]) -> set[str]:
+    try:
+        with manager_of(access) as manager:
+            return {network["Id"] for network in manager.get("/networks")}
+    except PhoneError as error:
+        raise pulumi.RunError(str(error)) from None
 
 
 def _set_stack(access: Mapping[str, Any], path: str, stack: str) -> None:

@@ -20,7 +20,6 @@ from components import pulumi_compat
 from components.compose import StackSpec
 from components.compose.data_folders import DataFolder, FolderRole
 from components.compose.secret_places import masked
-from components.dynamic import program_state
 from components.images.image_facts import Registries
 from components.images.lock_file import LockFile
 from components.moving_in import releases
@@ -31,7 +30,6 @@ from components.names import proxy
 from components.project import run_log, run_options
 from components.project.folder import lab_folder
 from components.project.hook_threads import in_thread
-from components.project.saved_state import of_type
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import manager_of
 from components.services.stack_order import StackOrder, in_dependency_order
@@ -94,6 +92,8 @@ class Gates:
         """What this `up` has changed in each mirrored folder's volume."""
         self.backups: Sequence[pulumi.CustomResource] = ()
         """The resources that let the phones read scheduled backups, once ``homes`` is done."""
+        self.handed_over: dict[str, Callable[[], Awaitable[Collection[str]]]] = {}
+        """By stack, the services whose volumes a handover gives to that stack's services."""
         self._specs: dict[str, StackSpec] = {}
         self._swarm, self._plan, self._lock, self._homes = swarm, plan, lock, homes
         self._holds: dict[str, asyncio.Future[_Hold]] = {}
@@ -158,15 +158,14 @@ class Gates:
         return ruling
 
     async def _prepare_start(self, spec: StackSpec, planned: Sequence[PlannedService]) -> None:
-        # A handover stops those of the state, and starts them again after a failure.
-        rollouts = of_type(await in_thread(program_state.reader()), "Rollout")
-        known = [rollout["inputs"]["service"] for rollout in rollouts]
+        handed_over = self.handed_over.get(spec.name)
+        known = await handed_over() if handed_over else ()
         try:
             stopped = await in_thread((await self._admission).prepare_start, spec, planned, known)
         except PhoneError as error:
             raise pulumi.RunError(str(error)) from None
         for name in stopped:
-            pulumi.info(f"{name} is not in the state, and stops, as a new service uses its volume")
+            pulumi.info(f"{name} stops first, because a new service may use its volume")
 
     async def _check_volumes(self, spec: StackSpec) -> _Hold:
         """Blocks a stack's services that mount volumes, and their dependents, if several phones

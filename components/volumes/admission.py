@@ -84,15 +84,16 @@ class DowngradeCheck:
         return ruling
 
     def prepare_start(
-        self, spec: StackSpec, planned: Sequence[PlannedService], known: Collection[str] = ()
+        self, spec: StackSpec, planned: Sequence[PlannedService], handed_over: Collection[str] = ()
     ) -> list[str]:
-        """Stops the services that use the stack's volumes, but are neither in the compose files nor
-        ``known`` to Pulumi's state, and returns their names. Also restarts the services that were
+        """Stops the services that were removed from the compose files but still use the stack's
+        volumes, and returns their names. These are the ones that the state does not show, because
+        a handover stops those that are ``handed_over``. Also restarts the services that were
         stopped to prevent an image downgrade, or by a killed renewal. Call it before the stack's
         rollout, and only if :meth:`admit` accepted the stack. Raises PhoneError."""
         with self._mutex:
             specs = self._read().view.specs
-        removed = writers.predecessors(spec, specs, {*self._declared, *known})
+        removed = writers.predecessors(spec, specs, {*self._declared, *handed_over})
         for service in removed:
             with self._manager() as manager:
                 drain(manager, service)

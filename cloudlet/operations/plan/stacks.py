@@ -104,8 +104,8 @@ def _service(rollout: PreviewStep, item: Item, phones: int) -> Item | None:
     handover = section(rollout.new, "handover")
     if handover.get("pauses"):
         remarks.append("stops for a handover")
-    elif handover.get("is_forced"):
-        remarks.append("starts again, if an earlier handover has left it stopped")
+    elif handover.get("is_forced") and not changes:
+        remarks.append("restarts if a handover has stopped it, or its network is a new one")
     if not changes and not remarks:
         if edited:
             remarks.append(f"cloudlet's own part of {', '.join(sorted(edited))} changes")

@@ -125,8 +125,8 @@ class SwarmService:
     """The ids of its tasks that exited with 0, although it is meant to keep running."""
     is_stopped: bool = False
     """Whether its stack has ``stopped: true``."""
-    is_kept_ended: bool = False
     is_handed_over: bool = False
+    is_kept_ended: bool = False
     """Whether `up` has scaled it to 0 because it has completed."""
     filled_version: str = ""
     """For a release's filler: its version, which other services mount as one of ``subpaths``."""

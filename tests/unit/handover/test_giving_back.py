@@ -7,6 +7,7 @@ import pytest
 
 from components.compose import Network
 from components.compose.identifiers import NAMESPACE_LABEL
+from components.compose.storage import home_constraint
 from components.handover import networks, predecessors, services
 from components.handover.services import ServiceHandover
 from components.remote.engine_api import EngineError
@@ -195,3 +196,20 @@ def test_services_run_again_if_their_network_cannot_be_deleted(mesh, monkeypatch
     with suppress(PhoneError):
         clear(mesh, {"web"})
     assert (mesh.specs, len(mesh.networks)) == ({"web": spec("web", 1)}, 1)
+
+
+def with_volume(service_spec):
+    service_spec["TaskTemplate"]["Placement"]["Constraints"] = [home_constraint("data")]
+    return service_spec
+
+
+@pytest.mark.parametrize("props", [{}, {"stops": ["db"], "volumes": ["data"]}])
+def test_a_successor_that_is_rolled_back_onto_the_volume_keeps_it_alone(mesh, props):
+    mesh.add(with_volume(spec("db")))
+    roll_out(mesh, with_volume(spec("pg")), stops=["db"], volumes=["data"])
+    with suppress(PhoneError):
+        handover = ServiceHandover(mesh, "pg", props)
+        with handover.undone_on_failure(is_wanted=True):
+            handover.stop_predecessors()
+            raise PhoneError("the old version runs again")
+    assert [*mesh.running()] == ["pg"]

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from components.compose import Network, StackSpec
+from components.compose import Attachment, Network, Service, StackSpec
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.handover import network_plan
 from components.services.fingerprints import network_suffix
@@ -100,3 +100,39 @@ def test_a_network_that_is_now_only_external_is_never_deleted_first():
     networks = {"old": Network(name="s_back", external=True), "new": network("n", "10.77.1.0/24")}
     stack = StackSpec(name="s", services={}, networks=networks)
     assert network_plan.plan(saved("back", BACK), [stack]).removed == []
+
+
+def test_a_key_that_ends_like_a_hash_is_no_change():
+    assert decide(saved("net-20240101", PLAIN), "net-20240101", PLAIN) == ("s-net-20240101", 0, [])
+
+
+def test_a_network_that_was_deleted_for_a_failed_successor_is_created_again():
+    check, old = saved("back", BACK)
+    check["inputs"][network_plan.ENDANGERED] = [old["id"], "deleted-long-ago"]
+    gone = network_plan.endangered([check, old])
+    assert gone == {old["id"]}
+    stack = StackSpec(name="s", services={}, networks={"back": BACK})
+    assert network_plan.plan([check, old], [stack], gone).current == {}
+
+
+def rollout(**inputs):
+    return {
+        "type": "dynamic/cloudlet:Rollout",
+        "parent": "s",
+        "inputs": {"service": "s_web"} | inputs,
+    }
+
+
+@pytest.mark.parametrize("spec", [None, {"ciphertext": "x"}, {"Name": "s_web", "Target": "id-s-n"}])
+def test_the_services_of_a_network_are_found_even_without_a_readable_spec(spec):
+    state = [*saved("n", PLAIN), rollout(**({"spec": spec} if spec else {}))]
+    assert network_plan.users(state, [*network_plan.saved_networks(state)]) == {"s_web"}
+    assert network_plan.users(state, []) == set()
+
+
+@pytest.mark.parametrize(("name", "services"), [("shared", set()), ("other", {"s_web"})])
+def test_a_service_follows_its_key_to_a_different_network(name, services):
+    web = Service(name="web", image="web", attachments=(Attachment(network="n"),))
+    stack = StackSpec(name="s", services={"web": web}, networks={"n": network(name)})
+    state = [rollout(legend={"networks": ["shared"]})]
+    assert network_plan.reattached(state, {"s": stack}) == services

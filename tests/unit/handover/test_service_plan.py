@@ -101,6 +101,7 @@ class TestUnfinished:
 
 def old_rollout(service, *, ports=(), networks=()):
     spec = {
+        "Name": service,
         "EndpointSpec": {"Ports": [{"Protocol": "tcp", "PublishedPort": port} for port in ports]},
         "TaskTemplate": {
             "ContainerSpec": {"Mounts": [{"Source": "s_data"}, {"Source": {"ciphertext": "x"}}]},
@@ -122,3 +123,19 @@ def test_an_upgrade_stops_no_service_in_the_phones_own_network():
     saved = old_rollout("one", networks=["host"]) + old_rollout("two", networks=["host"])
     assert steps(saved, one=PORT | VOLUME, two=OTHER_PORT | VOLUME) == []
     assert steps(saved, one=PORT | VOLUME) == []
+
+
+def test_a_port_that_now_counts_as_secret_is_not_given_up():
+    saved = old_rollout("one", ports=[8080.0])
+    assert steps(saved, one=UNKNOWN_PORTS | VOLUME, new=UNKNOWN_PORTS) == []
+
+
+def test_a_service_with_an_encrypted_spec_may_have_any_port():
+    saved = [resource("Rollout", "old", spec={"ciphertext": "x"})]
+    assert steps(saved, new=PORT) == [("old", "new")]
+
+
+def test_a_service_that_may_stop_for_room_is_rolled_out_even_if_it_is_unchanged():
+    saved = [*deployed("old", MEMORY)[1:], *attempted("old", Claims(memory=900))]
+    plan = service_plan.plan(saved, {"old": MEMORY, "new": MEMORY})
+    assert (plan.may_be_stopped, plan.stopped) == ({"old"}, {"new": {"old": ""}})

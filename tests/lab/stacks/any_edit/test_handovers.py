@@ -17,7 +17,8 @@ from tests.lab.support.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 
-SERVE = "echo {text} >/tmp/index.html; {before} httpd -f -p 80 -h /tmp"
+# A hostname replaces the published port to which it leads, so each has its own.
+SERVE = "{before}echo {text} >/tmp/index.html; httpd -p 81 -h /tmp; exec httpd -f -p 80 -h /tmp"
 STACK = """
 services:
   {service}:
@@ -34,21 +35,21 @@ services:
 networks:
   {network}: {{ipam: {{config: [{{subnet: 10.77.1.0/24}}]}}}}
 """
-CRASH = "echo broken; exit 3;"
+CRASH = "echo broken; exit 3; "
 
 
 class Site:
     def __init__(self, lab):
         self.lab = lab
 
-    def write(self, service, network, text, before="exec", grace="1s"):
+    def write(self, service, network, text, before="", grace="1s"):
         file = self.lab.folder / "app.yml"
         command = SERVE.format(text=text, before=before)
         file.write_text(
             STACK.format(service=service, network=network, command=command, grace=grace)
         )
         change_settings(
-            self.lab, stacks={"app": {"file": str(file)}}, names={"page": f"app_{service}:80"}
+            self.lab, stacks={"app": {"file": str(file)}}, names={"page": f"app_{service}:81"}
         )
 
     def page(self):
@@ -149,16 +150,25 @@ class TestHandovers:
         site.lab.up().ok()
         site.assert_runs("web", "inner", "second")
 
+    def test_a_network_that_docker_refuses_is_taken_back(self, site):
+        site.write("web", "wrong", "second")
+        file = site.lab.folder / "app.yml"
+        file.write_text(file.read_text().replace("ipam: {", "ipam: {driver: none-such, "))
+        assert site.lab.up().status
+        site.write("web", "inner", "second")
+        site.lab.up().ok()
+        site.assert_runs("web", "inner", "second")
+
 
 class TestKilledHandovers:
     def test_the_next_up_completes_a_services_handover(self, site):
-        site.write("slow", "inner", "third", before="sleep 5; exec", grace="6s")
+        site.write("slow", "inner", "third", before="sleep 5; ", grace="6s")
         site.kill_up_when_held("app_web")
         site.lab.up().ok()
         site.assert_runs("slow", "inner", "third")
 
     def test_the_next_up_completes_a_networks_handover(self, site):
-        site.write("slow", "last", "third", before="sleep 5; exec", grace="6s")
+        site.write("slow", "last", "third", before="sleep 5; ", grace="6s")
         site.kill_up_when_held("app_helper")
         site.lab.up().ok()
         site.assert_runs("slow", "last", "third")
@@ -168,9 +178,9 @@ class TestKilledHandovers:
         [("other", "last", "app_slow"), ("slow", "new", "app_helper")],
     )
     def test_taking_the_edit_back_starts_what_was_stopped(self, site, service, network, held):
-        site.write(service, network, "third", before="sleep 5; exec", grace="6s")
+        site.write(service, network, "third", before="sleep 5; ", grace="6s")
         site.kill_up_when_held(held)
         assert "stopped for a handover" in " ".join(site.lab.operations("status").output.split())
-        site.write("slow", "last", "third", before="sleep 5; exec", grace="6s")
+        site.write("slow", "last", "third", before="sleep 5; ", grace="6s")
         site.lab.up().ok()
         site.assert_runs("slow", "last", "third")
