@@ -16,10 +16,9 @@ from pathlib import Path
 from typing import Any
 
 from components.names import certificates
-from tests.lab.support import small_swarm
+from tests.lab.support import shared_lab, small_swarm
 from tests.lab.support.harness import PHONES, Lab, Run, python_on
 from tests.lab.support.https import make_authority
-from tests.lab.support.shared_lab import change_settings
 
 from . import comparison, files, remedies
 from .changes import HOSTNAMES
@@ -52,6 +51,8 @@ class EditedLab:
     def start(self, sites: Sequence[Site]) -> None:
         """Deploys the sites on blank phones."""
         with self._timed("fresh deployments"):
+            # A shared lab of this process has the same phones.
+            shared_lab.forget()
             shutil.rmtree(self._folder, ignore_errors=True)
             self._folder.mkdir(parents=True)
             lab = self._lab = Lab(self._folder, self._phones)
@@ -120,7 +121,7 @@ class EditedLab:
         settings["proxyNetwork"] = self._proxy_network
         if not settings["names"]:
             settings |= {"names": None, "proxyNetwork": None}
-        change_settings(self._lab, **settings)
+        shared_lab.change_settings(self._lab, **settings)
         self._settings = {key: value for key, value in settings.items() if value}
 
     def _check(self, sites: Sequence[Site], output: str) -> None:
