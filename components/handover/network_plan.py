@@ -140,9 +140,6 @@ def reattached(saved: Saved, stacks: Mapping[str, StackSpec]) -> set[str]:
         before = inputs.get("legend", {}).get("networks")
         if before is not None and inputs["service"] in services:
             stack, service = services[inputs["service"]]
-            # A running service gets such defaults only with its next update.
-            if "attachments" in service.as_written:
-                continue
             if {*before} != {stack.networks[item.network].name for item in service.attachments}:
                 names.add(inputs["service"])
     return names
