@@ -277,6 +277,11 @@ def _version(props: Mapping[str, Any], network_names: Mapping[str, str]) -> _Ser
         names, secret = known["networks"], secret | recorded
     for network, name in zip(attached, names, strict=True):
         network["Target"] = name
+    for kind in ("Secret", "Config"):
+        for file in value_at(spec, f"{kind.lower()}s") or ():
+            # The name of an external one is the id of a resource that `up` may yet create.
+            if not isinstance(file[f"{kind}Name"], str):
+                file[f"{kind}Name"] = NOT_KNOWN_YET
     needs = known["depends_on"] if known else []
     keys, paths, hidden = (
         frozenset[str](props.get("legend", {}).get(it, ()))

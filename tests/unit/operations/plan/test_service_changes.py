@@ -299,3 +299,13 @@ def test_a_global_service_pauses_if_only_one_phone_may_run_it(role, effect):
     olds, news = (inputs(f"deploy: {{mode: global}}\n    user: {it}") for it in "ab")
     plan = plan_of(olds, news, Membership=nodes, Compatibility=[check])
     assert plan.of_kind(ItemKind.SERVICE)[0].effects == (effect,)
+
+
+@pytest.mark.parametrize("kind", ["Secret", "Config"])
+@pytest.mark.parametrize("had_one", [False, True])
+def test_an_external_file_whose_name_only_up_learns_is_in_the_plan(kind, had_one):
+    line = f"{kind.lower()}s: [one]"
+    news = inputs(line) | {"file_digest": "other"}
+    news["spec"]["TaskTemplate"]["ContainerSpec"][f"{kind}s"][0][f"{kind}Name"] = Unknown()
+    (service,) = plan_of(inputs(line if had_one else ""), news).of_kind(ItemKind.SERVICE)
+    assert [change.new for change in service.changes] == [spec_changes.NOT_KNOWN_YET]
