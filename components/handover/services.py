@@ -19,6 +19,7 @@ from components.run import shared
 from components.services import stopping
 from components.services.docker_spec import constraints_of
 from components.services.sending import update_service, wants_tasks
+from components.services.waiting import progress_of
 
 from . import held_spec, predecessors
 
@@ -96,6 +97,11 @@ class ServiceHandover:
             if self._props.get("stops_first"):
                 predecessors.refuse_data_loss(manager, [service], self._compose_stacks)
                 predecessors.stop(manager, service, ())
+            elif self._is_successor and progress_of(manager, service).waiting:
+                # Swarm gives up a waiting task of an earlier spec, even if that task is up to date:
+                # https://github.com/moby/swarmkit/blob/master/manager/scheduler/scheduler.go
+                # (``noSuitableNode``).
+                predecessors.stop(manager, service, self._stopped, has_failed=True)
             running = inspect_service(manager, service)
             if held_spec.record_of(running["Spec"]):
                 self._held_spec = deepcopy(running["Spec"])
@@ -118,6 +124,10 @@ class ServiceHandover:
             if not is_wanted or self.is_final or not (self._is_expected or self.was_stopped):
                 raise
             raise PhoneError("\n".join([str(error), *self._give_back()])) from None
+
+    @property
+    def _is_successor(self) -> bool:
+        return bool(self._props.get("stops") or self._props.get("may_stop"))
 
     @property
     def _compose_stacks(self) -> Sequence[str]:

@@ -2,6 +2,7 @@
 
 from contextlib import nullcontext, suppress
 from copy import deepcopy
+from types import SimpleNamespace
 
 import pytest
 
@@ -35,7 +36,7 @@ def ports_of(service_spec):
 
 class Mesh:
     def __init__(self):
-        self.specs = {}
+        self.specs, self.waiting = {}, ""
         pools = {"Config": [{"Subnet": "10.77.1.0/24"}]}
         self.networks = [
             {"Id": "back-id", "Name": "back", "Scope": "swarm", "IPAM": pools}
@@ -81,6 +82,7 @@ def mesh(monkeypatch, clock):
     monkeypatch.setattr(predecessors, "wait_converged", lambda *_, **__: None)
     monkeypatch.setattr(predecessors.stopping, "await_no_tasks", lambda *_: None)
     monkeypatch.setattr(services, "update_service", lambda _, __, new, ___: made.post("", new))
+    monkeypatch.setattr(services, "progress_of", lambda *_: SimpleNamespace(waiting=made.waiting))
     monkeypatch.setattr(networks, "manager_of", lambda _: nullcontext(made))
     return made
 
@@ -213,3 +215,10 @@ def test_a_successor_that_is_rolled_back_onto_the_volume_keeps_it_alone(mesh, pr
             handover.stop_predecessors()
             raise PhoneError("the old version runs again")
     assert [*mesh.running()] == ["pg"]
+
+
+def test_a_successor_that_has_waited_since_an_earlier_up_gets_new_tasks(mesh):
+    mesh.add(spec("old"), spec("new"))
+    mesh.waiting = "insufficient resources"
+    with ServiceHandover(mesh, "new", {"may_stop": ["old"]}).own_turn() as running:
+        assert not wants_tasks(running["Spec"])
