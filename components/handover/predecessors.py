@@ -61,6 +61,7 @@ def stop(
         record = held_spec.record_of(inspect_service(manager, service)["Spec"])
         if record:
             stopping.await_no_tasks(manager, spec)
+            stopping.await_no_containers(manager, spec, tasks)
         return record
     except EngineError as error:
         if error.status != 404:

@@ -16,7 +16,6 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service, update_spec
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.run import shared
-from components.services import stopping
 from components.services.docker_spec import constraints_of
 from components.services.sending import update_service, wants_tasks
 from components.services.waiting import progress_of
@@ -174,9 +173,9 @@ class ServiceHandover:
         with self._run.lock(service):
             successors = self._run.sent.pop(service, set[str]())
             if self._held_spec:
+                predecessors.stop(manager, service, successors, has_failed=True)
                 held_spec.stop(self._held_spec, successors)
                 update_service(manager, service, self._held_spec, "")
-                stopping.await_no_tasks(manager, self._held_spec)
             elif self._stopped and self.keeps_new_spec:
                 predecessors.stop(manager, service, self._stopped, has_failed=True)
 

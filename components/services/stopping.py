@@ -14,6 +14,7 @@ from components.remote.engine_api import (
     NoLeaderError,
     engine,
 )
+from components.remote.host_cache import host_of_node
 from components.remote.parallel import map_all
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import down_node_ids, inspect_service, nodes_by_id, update_spec
@@ -156,6 +157,29 @@ def await_no_tasks(manager: Engine, spec: ServiceSpec) -> None:
     missed_stops.repeat(manager, spec["Name"])
     seconds = _grace_seconds(spec["TaskTemplate"]) + 60
     if not wait_until(has_ended, seconds, every=0.5):
+        raise PhoneError(f"{spec['Name']}: a task did not stop within {seconds:.0f} s; try again")
+
+
+def await_no_containers(manager: Engine, spec: ServiceSpec, tasks: Sequence[TaskObject]) -> None:
+    """Waits until the containers of a stopped service's former ``tasks`` have ended, on each phone
+    that answers. Raises PhoneError.
+
+    Any further update of the service, even Swarm's own for a dropped port, deletes the tasks that
+    are still stopping from Swarm's list:
+    https://github.com/moby/swarmkit/blob/master/manager/orchestrator/replicated/services.go
+    (``deadSlots``).
+    """
+    down = down_node_ids(nodes_by_id(manager).values())
+    alive = [task for task in tasks if task["Status"]["State"] in ALIVE]
+    nodes = {task.get("NodeID", "") for task in alive} - down
+    hosts = [host for node in nodes if (host := host_of_node(manager, node))]
+    task_ids = {task["ID"] for task in alive}
+
+    def have_ended() -> bool:
+        return not any(task_ids & running.keys() for running in map_all(_containers, hosts))
+
+    seconds = _grace_seconds(spec["TaskTemplate"]) + 60
+    if not wait_until(have_ended, seconds, every=0.25):
         raise PhoneError(f"{spec['Name']}: a task did not stop within {seconds:.0f} s; try again")
 
 

@@ -80,7 +80,8 @@ def mesh(monkeypatch, clock):
     made = Mesh()
     monkeypatch.setattr(predecessors, "opened_ports", lambda *_: None)
     monkeypatch.setattr(predecessors, "wait_converged", lambda *_, **__: None)
-    monkeypatch.setattr(predecessors.stopping, "await_no_tasks", lambda *_: None)
+    for wait in ("await_no_tasks", "await_no_containers"):
+        monkeypatch.setattr(predecessors.stopping, wait, lambda *_: None)
     monkeypatch.setattr(services, "update_service", lambda _, __, new, ___: made.post("", new))
     monkeypatch.setattr(services, "progress_of", lambda *_: SimpleNamespace(waiting=made.waiting))
     monkeypatch.setattr(networks, "manager_of", lambda _: nullcontext(made))
