@@ -161,6 +161,8 @@ class DataFolder:
     """For another role: no mount demands to write, and the folder seems small enough."""
     outside_git: tuple[str, ...] = ()
     """For a release: the files that git does not track, apart from caches."""
+    git_error: str = ""
+    """For a release: why ``outside_git`` is unknown."""
     mount: WrittenMount = field(default=WrittenMount(), compare=False)
     mark: str = ""
     last_mark: str = ""
@@ -172,6 +174,8 @@ class DataFolder:
     kept: tuple[str, ...] = ()
     """For a release, of the files that only the deployed version has: which the user has deleted,
     and which stay."""
+    archive: bytes = field(default=b"", compare=False, repr=False)
+    """For a release: the tar.gz that the phones get, with the ``kept`` files."""
     list_files: Callable[[], Mapping[str, MirroredFile]] | None = field(
         default=None, compare=False, repr=False
     )

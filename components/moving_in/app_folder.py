@@ -57,10 +57,10 @@ class AppFolder:
         return False
 
     def is_ignored(self, path: str) -> bool:
-        return bool(git_files.is_ignored(self._at(path)))
+        return bool(git_files.is_ignored(self._original(path)))
 
     def committed(self, path: str) -> set[tuple[str, str]]:
-        return git_files.committed(self._at(path))
+        return git_files.committed(self._original(path))
 
     def look(self, path: str) -> DiskEntry | None:
         try:
@@ -80,7 +80,10 @@ class AppFolder:
             files = sorted(listing, key=lambda it: it.name)
         for file in files:
             inner = posixpath.normpath(f"{path}/{file.name}")
-            if not skip(inner) and (entry := self._entry(inner, file.stat(follow_symlinks=False))):
+            if skip(inner):
+                continue
+            follows = file.is_symlink() and self._stands_for_original(inner)
+            if entry := self._entry(inner, file.stat(follow_symlinks=follows)):
                 yield entry
                 if entry.kind == "folder":
                     yield from self._walk(inner, skip, depth + 1)
@@ -93,6 +96,11 @@ class AppFolder:
     def _original(self, path: str) -> Path:
         """Returns the path in the repository, of which a preview may read a copy without git."""
         return Path(self.absolute(path).removeprefix(run_options.current().copy_root))
+
+    def _stands_for_original(self, link: str) -> bool:
+        """Returns whether a preview's copy has this link in place of a folder that git ignores."""
+        original = self._original(link)
+        return self._at(link).readlink() == original and not original.is_symlink()
 
     def _entry(self, path: str, status: os.stat_result) -> DiskEntry | None:
         mode = status.st_mode

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 
 from components.compose.data_folders import KEEP_FILE, ROLE, DataFolder, FolderRole, Versions
 from components.compose.report import one_line
+from components.compose.translation import listing
 from components.project import run_options
 from components.project.hints import hint
 from components.remote.parallel import query_reachable
@@ -92,7 +93,7 @@ def _parse(folder: DataFolder, answers: Mapping[str, str]) -> list[_DeployedFold
             if fact == f"./{KEEP_FILE}":
                 copy.is_restored = True
             elif fact.startswith("./"):
-                copy.files.add(fact.removeprefix("./"))
+                copy.files.update(filter(listing.is_sent, [fact.removeprefix("./")]))
             else:
                 copy.role = FolderRole(fact)
     return [*found.values()]
@@ -158,7 +159,8 @@ def _edited(folder: DataFolder, host: Host) -> list[str]:
     printed = on_phones.run(host, _SCRIPT, "written", folder.plain_volume)
     here = had_here(folder)
     written = parse_list(printed.encode(errors="surrogateescape"))
-    return sorted(name for name, sums in written.items() if sums.isdisjoint(here.get(name, ())))
+    sent = filter(listing.is_sent, written)
+    return sorted(name for name in sent if written[name].isdisjoint(here.get(name, ())))
 
 
 def _fetch_advice(folder: DataFolder, copy: _DeployedFolder, what: str, names: list[str]) -> str:

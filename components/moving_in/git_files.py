@@ -1,10 +1,16 @@
-"""Asks git about a mounted path. Without git or a repository, git knows nothing."""
+"""Asks git about a mounted path. Outside a repository, git has no files. Inside one, each function
+raises GitError if git is missing, fails or takes too long."""
 
 import os
 import subprocess
 from pathlib import Path
 
-_TIMEOUT_SECONDS = 10
+from components.compose.translation.disk import GitError
+
+# git lists each file of an ignored folder, which may have a million.
+_TIMEOUT_SECONDS = 60
+# The exit status with which `check-ignore` and `rev-parse --quiet` answer no.
+_NO = 1
 
 
 def tracked(path: Path) -> frozenset[str]:
@@ -13,39 +19,85 @@ def tracked(path: Path) -> frozenset[str]:
 
 
 def ignored(path: Path) -> frozenset[str]:
-    """Returns the files that git ignores and does not track, in the form of :func:`tracked`."""
+    """Returns the files that git ignores and does not track, in the form of :func:`tracked`.
+    For an ignored folder that is a repository itself, git names only the folder."""
     return _listed(path, "--others", "--ignored", "--exclude-standard")
 
 
 def is_ignored(path: Path) -> bool | None:
-    """Returns whether git ignores the path; ``None`` if git cannot tell."""
-    # A clone lacks a folder that has only ignored files.
-    folder = next((above for above in path.parents if os.path.isdir(above)), path.parent)  # noqa: PTH112  never raises
+    """Returns whether git ignores the path; ``None`` outside a repository."""
+    folder = _existing_parent(path)
+    if not _is_in_repository(folder):
+        return None
     inner = f"./{path.relative_to(folder)}"
-    status, _ = _git(folder, "check-ignore", "--quiet", "--no-index", "--", inner)
-    return {0: True, 1: False}.get(status)
+    return _is_true(folder, "check-ignore", "--quiet", "--no-index", "--", inner)
 
 
 def committed(folder: Path) -> set[tuple[str, str]]:
     """Returns the relative path and the object id of each file in the history of HEAD."""
+    has_commit = ("rev-parse", "--quiet", "--verify", "HEAD")
+    if not (_is_in_repository(folder) and _is_true(folder, *has_commit)):
+        return set()
     form = ("--format=", "--raw", "-z", "--no-abbrev", "--no-renames", "--no-show-signature")
-    _, words = _git(folder, "log", "HEAD", "--relative", *form, "--", ".")
-    return {(path, it.split()[3]) for it, path in zip(words[::2], words[1::2], strict=False)}
+    words = _words(folder, "log", "HEAD", "--relative", *form, "--", ".")
+    return {(path, raw.split()[3]) for raw, path in zip(words[::2], words[1::2], strict=False)}
 
 
 def _listed(path: Path, *options: str) -> frozenset[str]:
-    folder, inner = (path, ".") if path.is_dir() else (path.parent, path.name)
-    _, names = _git(folder, "--literal-pathspecs", "ls-files", "-z", *options, "--", inner)
-    return frozenset(names)
+    folder = path if path.is_dir() else _existing_parent(path)
+    if not _is_in_repository(folder):
+        return frozenset()
+    inner = str(path.relative_to(folder))
+    names = _words(folder, "--literal-pathspecs", "ls-files", "-z", *options, "--", inner)
+    return frozenset(name.removesuffix("/") for name in names)
 
 
-def _git(folder: Path, *words: str) -> tuple[int, list[str]]:
+def _existing_parent(path: Path) -> Path:
+    # A clone lacks a folder that has only ignored files.
+    return next((above for above in path.parents if os.path.isdir(above)), path.parent)  # noqa: PTH112  never raises
+
+
+def _is_in_repository(folder: Path) -> bool:
+    """Searches for ``.git`` as far as git does. git itself has the same words and status for a
+    damaged repository as for none."""
+    if "GIT_DIR" in os.environ:
+        return True
+    ceilings = os.environ.get("GIT_CEILING_DIRECTORIES", "").split(os.pathsep)
+    crosses_mounts = "GIT_DISCOVERY_ACROSS_FILESYSTEM" in os.environ
+    start = Path(os.path.realpath(folder))
+    for above in (start, *start.parents):
+        if above != start and str(above) in ceilings:
+            break
+        # In a submodule or a worktree, it is a file. These functions never raise.
+        if os.path.isfile(above / ".git") or os.path.isdir(above / ".git/objects"):  # noqa: PTH112, PTH113
+            return True
+        if os.path.ismount(above) and not crosses_mounts:
+            break
+    return False
+
+
+def _words(folder: Path, *words: str) -> list[str]:
+    return os.fsdecode(_git(folder, words).stdout).split("\0")[:-1]
+
+
+def _is_true(folder: Path, *words: str) -> bool:
+    return _git(folder, words, may_answer_no=True).returncode == 0
+
+
+def _git(
+    folder: Path, words: tuple[str, ...], *, may_answer_no: bool = False
+) -> subprocess.CompletedProcess[bytes]:
     # A repository's own settings may name a program to run as its monitor.
     command = ["git", "-c", "core.fsmonitor=false", *words]
     try:
         done = subprocess.run(
             command, cwd=folder, capture_output=True, timeout=_TIMEOUT_SECONDS, check=False
         )
-    except (OSError, subprocess.TimeoutExpired):
-        return -1, []
-    return done.returncode, os.fsdecode(done.stdout).split("\0")[:-1]
+    except subprocess.TimeoutExpired:
+        raise GitError(f"git has not answered within {_TIMEOUT_SECONDS} s") from None
+    except OSError as error:
+        raise GitError(f"git cannot be started ({error.strerror})") from None
+    if done.returncode == 0 or (may_answer_no and done.returncode == _NO):
+        return done
+    reason = " ".join(done.stderr.decode(errors="replace").removeprefix("fatal: ").split())
+    raise GitError(f"git says: {reason}" if reason else f"git has failed ({done.returncode})")

@@ -11,11 +11,20 @@ from contextlib import suppress
 from pathlib import Path
 
 from components.compose import DataFolder, StackSpec
+from components.compose.data_folders import FolderRole
 from components.compose.report import one_line
-from components.compose.translation.packing import PackError
+from components.compose.translation.packing import PackError, unpack
 from components.project import user_files
+from components.project.hints import hint
 
 from .source import survey
+
+_REFUSAL = "has the lab's SSH key or passphrase, which must not reach a phone"
+_REPLACE = "replace the lab's key or passphrase"
+_MOVE = (
+    "move that file away, or mount only the service's own files. If the service needs a key, "
+    f"create a separate one. If an earlier `up` has sent the file, also {_REPLACE}"
+)
 
 
 def problems(specs: Mapping[str, StackSpec], key_files: Iterable[Path]) -> Iterator[str]:
@@ -25,18 +34,33 @@ def problems(specs: Mapping[str, StackSpec], key_files: Iterable[Path]) -> Itera
     if not keys:
         return
     for stack, spec in specs.items():
-        places = [
-            f"the config {name}" for name, config in spec.configs.items() if config.data in keys
-        ]
+        for name, config in spec.configs.items():
+            if config.data in keys:
+                yield one_line(f"stacks.{stack}: the config {name} {_REFUSAL}; {_MOVE}")
         for folder in spec.data_folders:
-            names = _imported_keys(folder, keys) if folder.source else _listed_keys(folder, keys)
-            places += [folder.path if folder.is_file else f"{folder.path}/{name}" for name in names]
-        for place in places:
-            yield one_line(
-                f"stacks.{stack}: {place} has the lab's SSH key or passphrase, which must not "
-                "reach a phone; move that file away, or mount only the service's own files. If "
-                "the service needs a key, create a separate one"
-            )
+            for name in _keys_in(folder, keys):
+                place = folder.path if folder.is_file else f"{folder.path}/{name}"
+                yield one_line(f"stacks.{stack}: {place} {_REFUSAL}; {_remedy(folder, name)}")
+
+
+def _remedy(folder: DataFolder, name: str) -> str:
+    if name in folder.kept:
+        where = "" if folder.has_files else " on a computer that has the folder"
+        return (
+            "it is in the deployed version, whose files stay if this computer lacks them. "
+            f"`{hint('up', prune=folder.volume)}`{where} removes all {len(folder.kept)} of those. "
+            f"Since the phones have had the file, also {_REPLACE}"
+        )
+    return _MOVE
+
+
+def _keys_in(folder: DataFolder, keys: Collection[bytes]) -> Iterable[str]:
+    """Searches what the phones would get."""
+    if folder.source:
+        return _imported_keys(folder, keys)
+    if folder.role is FolderRole.RELEASE:
+        return [name for name, file in unpack(folder.archive).items() if file.data in keys]
+    return _listed_keys(folder, keys)
 
 
 def _read(key_files: Iterable[Path]) -> set[bytes]:
@@ -52,7 +76,7 @@ def _read(key_files: Iterable[Path]) -> set[bytes]:
 
 
 def _listed_keys(folder: DataFolder, keys: Collection[bytes]) -> list[str]:
-    """Searches a mirror or a release, whose checksums are known."""
+    """Searches a mirror, whose checksums are known."""
     if folder.list_files is None:
         return []
     try:

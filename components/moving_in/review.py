@@ -10,6 +10,7 @@ from components.compose import DataFolder, StackSpec
 from components.compose.data_folders import RELEASE_SUFFIX, ROLE
 from components.compose.model import services_by_name
 from components.compose.report import one_line
+from components.compose.translation.disk import GitError
 from components.config.paths import portable
 from components.project.sizes import format_size
 
@@ -81,15 +82,21 @@ def _warnings(folder: DataFolder, found: Source, root: Path) -> Iterator[str]:
         )
     if found.special:
         yield f"has sockets, pipes or devices, which are not copied, such as {found.special[0]}"
-    if _would_be_committed(Path(folder.source)):
-        beside = portable(Path(folder.source).with_name(".gitignore"), root)
+    yield from _git_warnings(Path(folder.source), format_size(found.size), root)
+
+
+def _git_warnings(path: Path, size: str, root: Path) -> Iterator[str]:
+    # git does not store a symlink's target.
+    if path.is_symlink():
+        return
+    try:
+        is_ignored = git_files.is_ignored(path)
+    except GitError as error:
+        yield f"has {size} of data that git may not ignore; {error}"
+        return
+    if is_ignored is False:
+        beside = portable(path.with_name(".gitignore"), root)
         yield (
-            f"has {format_size(found.size)} of data that git does not ignore; write "
-            f"/{Path(folder.source).name} into {beside} before you commit"
+            f"has {size} of data that git does not ignore; write /{path.name} into {beside} "
+            "before you commit"
         )
-
-
-def _would_be_committed(path: Path) -> bool:
-    """Returns whether git would track the path's data; false without git or a repository, and for a
-    symlink, whose target git does not store."""
-    return not path.is_symlink() and git_files.is_ignored(path) is False

@@ -7,8 +7,8 @@
 # shellcheck shell=sh
 . include/mirrors.sh
 
-# find_files ACTION...
-find_files() { find . \( -name '.cloudlet-*' -o -name __pycache__ \) -prune -o -type f -size +0 "$@"; }
+# find_files ACTION...: leaves out only cloudlet's own files. listing.py decides which of the others count.
+find_files() { find . -name '.cloudlet-*' -prune -o -type f -size +0 "$@"; }
 
 # print_files NAME SOURCE FOLDER
 print_files() (

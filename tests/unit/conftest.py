@@ -28,6 +28,8 @@ def only_python(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch)
     """The fast tests must pass on a computer that has no other program."""
     if not any(map(request.node.get_closest_marker, ("integration", "slow"))):
         monkeypatch.setenv("PATH", NO_PROGRAMS)
+        # Inside a repository, a mounted folder needs git.
+        monkeypatch.setenv("GIT_CEILING_DIRECTORIES", str(SOURCE.resolve()))
 
 
 @pytest.fixture(autouse=True)

@@ -11,7 +11,7 @@ from components import config
 from components.compose import Build
 from components.compose.data_folders import KEEP_FILE, RELEASE_SUFFIX, FolderRole, key_of
 from components.compose.report import one_line
-from components.compose.translation import bytecode, packing
+from components.compose.translation import listing
 from components.config.fields import from_root
 from components.config.paths import portable
 from components.images import build_context
@@ -209,8 +209,8 @@ def _sent_paths(top: Path, mounted: MountedPath) -> list[Path] | None:
         return [] if top.is_file() else None
     if not top.is_dir() or (top / KEEP_FILE).exists():
         return None
-    entries = dict(packing.content(AppFolder(top, top), ".", mounted.left_out))
-    return [top / name for name in bytecode.without(entries)] or None
+    entries = listing.content(AppFolder(top, top), ".", mounted.left_out)
+    return [top / name for name, _ in entries] or None
 
 
 def _read(path: Path, *, follows_links: bool) -> ProjectFile:

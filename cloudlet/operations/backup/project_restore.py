@@ -11,6 +11,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.plural import count_of
 from cloudlet.operations.prompts import agrees, confirm
 from components.compose.data_folders import KEEP_FILE
+from components.compose.translation.disk import GitError
 from components.moving_in import git_files
 from components.project import atomic_file, ignored_folders
 from components.project.hints import hint
@@ -52,6 +53,10 @@ def restore_files(
         _write_all(root, {f"{spare}/{_below(name)}": it for name, it in different.items()})
     except OSError as error:
         raise OperationError(f"{error.filename} cannot be restored: {error.strerror}") from None
+    except GitError as error:
+        raise OperationError(
+            f"no file is restored, because only git knows which ones you have deleted, and {error}"
+        ) from None
     if count := sum(not stat.S_ISDIR(it.mode) for it in missing.values()):
         echo(f"restored {count_of(count, 'file')} of the lab's folder")
     if different:
@@ -146,7 +151,8 @@ def _destination(
 
 
 def _ever_committed(backup: Backup, root: Path) -> set[str]:
-    """Returns the files in git's history, within the folders that the backup has completely."""
+    """Returns the files in git's history, within the folders that the backup has completely.
+    Raises GitError."""
     names: set[str] = set()
     for folder in backup.project.whole:
         if _is_inside(root, folder) and (root / folder).is_dir():

@@ -9,6 +9,7 @@ from components.compose import StackSpec, secret_places
 from components.compose.data_folders import DataFolder, is_release
 from components.compose.report import one_line
 from components.compose.translation import role_advice
+from components.compose.translation.disk import GitError
 from components.compose.translation.folder_kinds import is_cache
 from components.config import LabConfig
 from components.moving_in import git_files, last_deployment
@@ -54,6 +55,8 @@ def _notes(folder: DataFolder) -> Iterator[str]:
         yield role_advice.made_read_only(folder)
     if folder.outside_git:
         yield role_advice.without_backup(folder)
+    if folder.git_error:
+        yield role_advice.unknown_backup(folder.path, folder.git_error)
 
 
 def _notes_by_receipt(volume: str, receipts: Receipts) -> Iterator[str]:
@@ -63,7 +66,11 @@ def _notes_by_receipt(volume: str, receipts: Receipts) -> Iterator[str]:
     if not receipt.origin:
         return
     folder = Path(receipt.origin.partition(" ")[2])
-    tracked = git_files.tracked(folder)
+    try:
+        tracked = git_files.tracked(folder)
+    except GitError as error:
+        yield role_advice.unknown_backup(volume, str(error))
+        return
     # A receipt also lists deleted files and mount points.
     present = [name for name in sorted(receipt.had) if (folder / name).exists()]
     if outside := [name for name in present if name not in tracked and not is_cache(name)]:

@@ -7,7 +7,7 @@ from components.compose.data_folders import KnownFolder, MirroredFile, Versions,
 from components.project.relative_paths import parents
 
 from . import bytecode
-from .disk import Disk, DiskEntry
+from .disk import Disk, DiskEntry, GitError
 
 MAX_UNASKED_FILES = 10
 MAX_UNASKED_BYTES = 100 * 1024**2
@@ -39,7 +39,11 @@ def of_release(
     A file that git's history has counts as deleted on every computer, unless git ignores it."""
     listed = {name: [_checksum(it)] for name, it in deployed.items() if it.kind != "folder"}
     gone = {name for name in listed if name not in files and not bytecode.is_bytecode(name)}
-    in_git = disk.committed(path) if gone else ()
+    try:
+        removed = _removed_in_git(disk, path, {name: deployed[name] for name in gone})
+    except GitError:
+        # Without git's word, no file counts as deleted by a commit. The release reports the error.
+        removed = set[str]()
 
     def may_stay(name: str) -> bool:
         if known.is_pruned:
@@ -47,16 +51,20 @@ def of_release(
         if any(files[above].kind != "folder" for above in parents(name) if above in files):
             # A file has taken the place of its folder.
             return False
-        if (name, _git_id(deployed[name])) in in_git:
-            # People take a file with a password out of git, and go on using it.
-            return disk.is_ignored(f"{path}/{name}")
-        return True
+        return name not in removed
 
     sizes = {name: deployed[name].size for name in gone if may_stay(name)}
     foreign, many = to_keep(sizes, listed, files, known.had)
     kept = foreign if known.may_remove_many else foreign | many
     names = kept.union(*map(parents, kept)) & deployed.keys()
     return {it: deployed[it] for it in names}, {it: listed[it] for it in gone - foreign}
+
+
+def _removed_in_git(disk: Disk, path: str, gone: Files) -> set[str]:
+    history = disk.committed(path) if gone else ()
+    once = (name for name, entry in gone.items() if (name, _git_id(entry)) in history)
+    # People take a file with a password out of git, and go on using it.
+    return {name for name in once if not disk.is_ignored(f"{path}/{name}")}
 
 
 def _checksum(entry: DiskEntry) -> str:

@@ -14,11 +14,6 @@ def is_bytecode(path: str) -> bool:
     return "__pycache__" in path.split("/")
 
 
-def without(files: Mapping[str, DiskEntry]) -> dict[str, DiskEntry]:
-    """Returns the entries that are no bytecode, and all mount points."""
-    return {name: file for name, file in files.items() if not (file.path and is_bytecode(name))}
-
-
 def among(files: Mapping[str, DiskEntry]) -> dict[str, DiskEntry]:
     """Returns the entries that are bytecode."""
     return {name: file for name, file in files.items() if is_bytecode(name)}

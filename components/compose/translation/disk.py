@@ -6,6 +6,11 @@ from dataclasses import dataclass, field
 from typing import Literal, Protocol
 
 from components.compose.data_folders import FileContent
+from components.project.errors import CloudletError
+
+
+class GitError(CloudletError):
+    """A path is in a repository, but git cannot tell what it has."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -38,7 +43,8 @@ class DiskEntry:
 
 
 class Disk(Protocol):
-    """An application's folder. Paths are relative to the first compose file. May raise OSError."""
+    """An application's folder. Paths are relative to the first compose file. May raise OSError,
+    and the methods that ask git GitError."""
 
     def shown(self, path: str) -> str: ...
 
@@ -69,7 +75,8 @@ class Disk(Protocol):
         ...
 
     def ignored(self, path: str) -> Collection[str]:
-        """Returns the files that git ignores, in the form of :meth:`tracked`."""
+        """Returns the files that git ignores, in the form of :meth:`tracked`. A folder stands for
+        all of its files."""
         ...
 
     def is_template(self, path: str) -> bool:

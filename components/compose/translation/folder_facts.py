@@ -10,12 +10,12 @@ from components.compose.data_folders import ROLE, FolderRole, KnownFolder, Writt
 from components.compose.node import YamlNode
 from components.project.relative_paths import parents
 
-from . import bytecode, folder_kinds
+from . import folder_kinds, listing
 from .disk import Disk, DiskEntry
 from .folder_roles import FolderFacts
 from .imports import shown
 from .nodes import Keys, entries, text
-from .packing import MAX_FILES, SQLITE_HEADER, content, fits, is_of_database
+from .packing import MAX_FILES, SQLITE_HEADER, fits, is_of_database
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -68,14 +68,16 @@ def with_content(
         files, has_database = _first_files(disk, entry.path, hidden)
         is_small = not has_database and fits(disk, files)
         facts = replace(facts, has_files=bool(files), fits=is_small, has_database=has_database)
-        # Running the code must not make its folder look like data.
-        files = bytecode.without(files)
+        if facts.known.is_inferred and is_small:
+            compiled = listing.bytecode_of(disk, entry.path, hidden, files)
+            facts = replace(facts, has_large_bytecode=not fits(disk, files | compiled))
+    names = frozenset(name for name, file in files.items() if file.kind != "folder")
     facts = replace(
         facts,
-        files=frozenset(name for name, file in files.items() if file.kind != "folder"),
+        files=names,
         is_code=facts.is_code or (facts.fits and disk.is_template(entry.path)),
         tracked=cache(lambda: _tracked(disk, entry, hidden)),
-        ignored=cache(lambda: disk.ignored(entry.path)),
+        ignored=cache(lambda: _ignored(disk, entry, names)),
     )
     if not facts.is_new:
         return facts
@@ -93,7 +95,7 @@ def _first_files(
     files: dict[str, DiskEntry] = {}
     has_database = False
     try:
-        for name, entry in islice(content(disk, path, hidden), MAX_FILES + 1):
+        for name, entry in islice(listing.content(disk, path, hidden), MAX_FILES + 1):
             files[name] = entry
             if is_of_database(posixpath.basename(name)):
                 has_database = True
@@ -107,7 +109,19 @@ def _first_files(
 def _tracked(disk: Disk, entry: DiskEntry, hidden: Collection[str]) -> set[str]:
     """Returns the files that git tracks, without those of folders that are mounted separately."""
     inner = {path.removeprefix(f"{entry.path}/") for path in hidden if _is_below(path, entry.path)}
-    return {name for name in disk.tracked(entry.path) if inner.isdisjoint([name, *parents(name)])}
+    names = disk.tracked(entry.path)
+    sent = names if entry.kind == "file" else filter(listing.is_sent, names)
+    return {name for name in sent if not _is_among(name, inner)}
+
+
+def _ignored(disk: Disk, entry: DiskEntry, names: Collection[str]) -> set[str]:
+    """Returns those of the listed ``names`` that git ignores."""
+    ignored = {*disk.ignored(entry.path)}
+    return {name for name in names if _is_among(name, ignored)}
+
+
+def _is_among(name: str, paths: set[str]) -> bool:
+    return not paths.isdisjoint([name, *parents(name)])
 
 
 def _is_below(path: str, folder: str) -> bool:

@@ -23,6 +23,8 @@ class FolderFacts:
     """A mount lacks ``:ro``."""
     fits: bool = True
     """The files fit into a Swarm config, and are not those of a running database."""
+    has_large_bytecode: bool = False
+    """The files fit only without Python's bytecode. Known only if the role is inferred."""
     has_database: bool = False
     """It has a database server's files, or a SQLite journal."""
     has_sqlite: bool = False
@@ -35,7 +37,8 @@ class FolderFacts:
     """Its first files, without folders."""
     tracked: Callable[[], Collection[str]] = frozenset[str]
     ignored: Callable[[], Collection[str]] = frozenset[str]
-    """The files that git tracks and ignores. Asking git takes time, so these are functions."""
+    """The files that git tracks and ignores. Asking git takes time, so these are functions.
+    They raise GitError, and so does each rule that needs them."""
 
     @property
     def is_new(self) -> bool:
@@ -79,7 +82,7 @@ def _deployed_role(folder: FolderFacts) -> FolderRole | None:
     if known.role or not (known.is_inferred and folder.has_files):
         return known.role
     # The versions of cloudlet that recorded no role imported each folder that did not fit.
-    if not folder.fits:
+    if not folder.fits or folder.has_large_bytecode:
         return FolderRole.IMPORT
     return FolderRole.MIRROR if known.mark else None
 

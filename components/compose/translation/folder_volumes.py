@@ -23,9 +23,9 @@ from components.compose.files import LARGEST
 from components.compose.system_paths import looks_like_file
 from components.compose.yaml_text import Value
 
-from . import bytecode, mirrored
 from . import folder_differences as differences
-from .disk import Disk, DiskEntry, is_local, normalize_path
+from . import listing, mirrored, role_advice
+from .disk import Disk, DiskEntry, GitError, is_local, normalize_path
 from .draft import Draft
 from .filler import (
     NUMERIC_USER,
@@ -41,7 +41,7 @@ from .folder_facts import PathUse, mount_for_role, of_mounts, with_content
 from .folder_roles import FolderFacts, choose_role, may_be_data, needs_written_role
 from .imports import COPIED_ONCE, shown, unreadable
 from .nodes import Keys, append, items, mapping, node_like, text
-from .packing import SQLITE_HEADER, PackError, content, is_of_database, pack
+from .packing import SQLITE_HEADER, PackError, fits, is_of_database, pack
 from .releases import Release
 
 VOLUMES = "data folders that become volumes"
@@ -134,12 +134,22 @@ class FolderVolumes:
                 entry = self._look(path)
                 folders |= {path} if entry and entry.kind == "folder" else set[str]()
                 self._facts[path] = self._inspect(path, entry, folders | self._covered(path))
-        self._roles = {path: choose_role(facts) for path, facts in self._facts.items()}
+        self._roles = {path: self._role(path, facts) for path, facts in self._facts.items()}
         self._imported = {path for path, it in self._roles.items() if it is FolderRole.IMPORT}
-        for path, facts in self._facts.items():
-            self._report_doubt(path, facts)
 
-    def _report_doubt(self, path: str, facts: FolderFacts) -> None:
+    def _role(self, path: str, facts: FolderFacts) -> FolderRole | None:
+        try:
+            role = choose_role(facts)
+            self._report_doubt(path, facts, role)
+        except GitError as error:
+            uses = self._uses[path]
+            uses[0].place.problem(
+                role_advice.unknown_role(shown(path), mount_for_role(uses), error)
+            )
+            return FolderRole.MIRROR
+        return role
+
+    def _report_doubt(self, path: str, facts: FolderFacts, role: FolderRole | None) -> None:
         place = self._uses[path][0].place
         if needs_written_role(facts):
             line = mount_for_role(self._uses[path]).with_role(shown(path), FolderRole.MIRROR)
@@ -152,7 +162,7 @@ class FolderVolumes:
                 f"move the database away, or write the folder's role. With {line}, each `up` sends "
                 f"your edits. With {ROLE}: import, the folder is copied only once"
             )
-        elif self._roles[path] is FolderRole.MIRROR and may_be_data(facts):
+        elif role is FolderRole.MIRROR and may_be_data(facts):
             place.warn(
                 f"cloudlet cannot tell whether this path has code or data, and mirrors it; "
                 f"write {ROLE}: mirror at its mount, or {ROLE}: import to copy it only once"
@@ -239,7 +249,7 @@ class FolderVolumes:
 
         def everything() -> dict[str, DiskEntry]:
             # The phones may know a planned import as a mirror, which then needs its files.
-            inside = files if sent_top else points | dict(content(self._disk, path, hidden))
+            inside = files if sent_top else points | dict(listing.content(self._disk, path, hidden))
             return inside | ({".": top} if top else {})
 
         self._volume(path, key_of(path), uses, files, everything, is_owned=is_owned)
@@ -251,7 +261,7 @@ class FolderVolumes:
         # An import's services are the same with and without its folder.
         if top is None or path in self._imported:
             return None, {}
-        files = dict(content(self._disk, path, hidden))
+        files = dict(listing.content(self._disk, path, hidden))
         if not files and any(_is_in(imported, path) for imported in self._imported):
             # A computer without the inner folder lacks this one, too.
             return None, {}
@@ -260,28 +270,43 @@ class FolderVolumes:
     def _as_mirrored(
         self, path: str, top: DiskEntry, entries: dict[str, DiskEntry], uses: list[PathUse]
     ) -> dict[str, DiskEntry]:
-        """Adds the folder itself if its mode is unusual, and drops bytecode unless the mirror is
-        deployed with exactly that bytecode."""
-        files = dict(entries)
+        """Adds the folder itself if its mode is unusual.
+
+        Until its next edit, a mirror stays as an older release of cloudlet has deployed it: with
+        its bytecode, or without a filler because its bytecode did not fit.
+        """
+        files, facts = dict(entries), self._facts[path]
         if files and top.sent_mode != top.usual_mode:
             files["."] = top
-        if bytecode.among(files) and not self._is_deployed(path, top, files, uses):
-            return bytecode.without(files)
+        if not (facts.known.mark and facts.has_files):
+            return files
+        compiled = listing.bytecode_of(self._disk, path, self._done | self._covered(path), files)
+        forms = [(files, True), (files, False)] if facts.fits else []
+        if compiled:
+            forms.append((files | compiled, facts.fits and fits(self._disk, files | compiled)))
+        for deployed, has_filler in forms:
+            if self._is_deployed(path, top, deployed, uses, has_filler=has_filler):
+                self._facts[path] = replace(facts, fits=has_filler)
+                return deployed
         return files
 
     def _is_deployed(
-        self, path: str, top: DiskEntry, files: dict[str, DiskEntry], uses: list[PathUse]
+        self,
+        path: str,
+        top: DiskEntry,
+        files: dict[str, DiskEntry],
+        uses: list[PathUse],
+        *,
+        has_filler: bool,
     ) -> bool:
         """Returns whether the mirror is deployed with exactly these ``files``."""
-        key, facts = key_of(path), self._facts[path]
-        if not facts.known.mark:
-            return False
-        if facts.fits:
-            return facts.known.mark == _mark_of_archive(key, self._pack(files))
+        key, mark = key_of(path), self._facts[path].known.mark
+        if has_filler:
+            return mark == _mark_of_archive(key, self._pack(files))
         folder = self._describe(path, key, uses, is_file=False)
         users = [use.service for use in uses]
         listed = mirrored.describe(self._disk, folder, lambda: {**files, ".": top}, owner(users))
-        return facts.known.mark == _mark_of_listing(key, listed)
+        return mark == _mark_of_listing(key, listed)
 
     def _pack(self, files: dict[str, DiskEntry]) -> bytes:
         entries = tuple(files.items())

@@ -2,10 +2,9 @@
 
 import gzip
 import io
-import posixpath
 import re
 import tarfile
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Mapping
 
 from components.compose.files import LARGEST
 from components.project.errors import CloudletError
@@ -16,17 +15,6 @@ MAX_FILES = 2000
 # Each manager keeps all configs in memory, and Pulumi rewrites them with each step of `up`.
 RELEASE_CONFIGS = 8
 _MAX_BYTES = 20 * 1024**2
-_NEVER_SENT = {
-    ".git",
-    ".gitkeep",
-    ".gitignore",
-    ".keep",
-    ".DS_Store",
-    ".cloudlet",
-    ".cloudlet-files",
-    ".cloudlet-keep",
-    ".cloudlet-set-aside",
-}
 # The names of files that show a database's folder. One such file from a different copy would
 # destroy a running database.
 _OF_DATABASE = re.compile(
@@ -50,14 +38,6 @@ class UnfitError(PackError):
 def is_of_database(name: str) -> bool:
     """Returns whether a file's name shows a database server's folder, or a SQLite journal."""
     return _OF_DATABASE.fullmatch(name) is not None
-
-
-def content(disk: Disk, folder: str, hidden: Collection[str]) -> Iterator[tuple[str, DiskEntry]]:
-    """Yields a folder's entries with their relative paths, without the ``hidden`` paths."""
-    for entry in disk.walk(
-        folder, lambda it: it in hidden or posixpath.basename(it) in _NEVER_SENT
-    ):
-        yield entry.path.removeprefix(f"{folder}/"), entry
 
 
 def fits(disk: Disk, files: Mapping[str, DiskEntry]) -> bool:

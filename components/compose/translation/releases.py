@@ -6,7 +6,7 @@ successful `up`. So a phone that joins after a rollback gets the old version, to
 """
 
 import gzip
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cached_property
@@ -25,9 +25,9 @@ from components.compose.identifiers import LONGEST_UNPINNED_CONTENT
 from components.compose.model import Placement, Service, with_defaults
 from components.compose.yaml_text import Value
 
-from . import absent_files, bytecode, filler, mirrored, role_advice
+from . import absent_files, bytecode, filler, listing, mirrored, role_advice
 from .absent_files import Files
-from .disk import Disk, DiskEntry
+from .disk import Disk, DiskEntry, GitError, normalize_path
 from .draft import Draft
 from .folder_facts import PathUse, mount_for_role
 from .folder_kinds import is_cache
@@ -61,12 +61,7 @@ class Release:
     @cached_property
     def entries(self) -> Files:
         top = self.top if self.facts.has_files else None
-        files = self._sent_files
-        return {**files, ".": top} if top and top.sent_mode != top.usual_mode else files
-
-    @cached_property
-    def _sent_files(self) -> Files:
-        return bytecode.without(self.files)
+        return {**self.files, ".": top} if top and top.sent_mode != top.usual_mode else self.files
 
     def mount(self) -> bool:
         """Mounts a version of the folder. Returns false if the folder must be a mirror instead.
@@ -82,7 +77,7 @@ class Release:
             return False
         # As a mirror, `review.py` refuses it; as a release, every phone would get the whole lab.
         is_large_lab_folder = not facts.fits and "Pulumi.yaml" in self.files
-        if len(self._sent_files) <= MAX_FILES and not is_large_lab_folder:
+        if len(self.files) <= MAX_FILES and not is_large_lab_folder:
             with suppress(UnfitError):
                 self._add()
                 return True
@@ -98,7 +93,7 @@ class Release:
 
     def is_possible(self) -> bool:
         """Returns whether the owner could write the role release for this folder."""
-        if self.is_writable or not self.facts.has_files or len(self._sent_files) > MAX_FILES:
+        if self.is_writable or not self.facts.has_files or len(self.files) > MAX_FILES:
             return False
         # Packing a large mirror at each `up`, only for advice, would take too long.
         size = sum(file.size for file in self.files.values())
@@ -128,7 +123,7 @@ class Release:
         )
 
     def _list_files(self) -> Mapping[str, MirroredFile]:
-        whole = {**self._sent_files, **({".": self.top} if self.top else {})}
+        whole = {**self.files, **({".": self.top} if self.top else {})}
         # The mirror's name finds its cached checksums.
         folder = replace(self._folder, volume=f"{self.draft.stack}_{self.key}")
         return mirrored.describe(self.disk, folder, whole.copy, filler.owner(self._users))
@@ -147,8 +142,12 @@ class Release:
 
     def _deployed_with_bytecode(self, entries: Files) -> bytes:
         """Returns the deployed archive, if it differs from ``entries`` only by bytecode."""
-        for files in (self.files, unpack(self.facts.known.archive())):
-            if compiled := bytecode.among(files):
+        hidden = {normalize_path(self.path, inner) for inner in self.left_out}
+        local: Files = {}
+        if self.facts.has_files:
+            local = listing.bytecode_of(self.disk, self.path, hidden, self.files)
+        for compiled in (local, bytecode.among(unpack(self.facts.known.archive()))):
+            if compiled:
                 with suppress(PackError):
                     archive, mark = self._packed({**compiled, **entries})
                     if mark == self._folder.last_mark:
@@ -163,7 +162,7 @@ class Release:
         kept, deleted = self._absent() if is_edited else _NONE_ABSENT
         if kept:
             archive, mark = self._packed({**kept, **self.entries})
-        elif not folder.has_files:
+        elif not folder.has_files and mark != folder.last_mark:
             # The filler fails on a phone that lacks this version.
             archive, mark = b"", folder.last_mark
         if is_edited and (deployed := self._deployed_with_bytecode({**kept, **self.entries})):
@@ -179,14 +178,25 @@ class Release:
         is_new = not folder.last_mark or (is_edited and not self.facts.known.archive())
         names = tuple(sorted(name for name, it in kept.items() if it.kind != "folder"))
         folder = replace(folder, mark=mark, is_new=is_new, deleted=deleted, kept=names)
-        folder = replace(folder, outside_git=self._outside_git(names))
+        folder = self._compared_with_git(replace(folder, archive=archive))
         draft.data_folders[folder] = place
         self._report_missing_ro(folder)
-        self._report_missing_backup(folder)
 
-    def _outside_git(self, kept: Collection[str]) -> tuple[str, ...]:
-        names = sorted(name for name in (*self.facts.files, *kept) if not is_cache(name))
-        return tuple(name for name in names if name not in self.facts.tracked())
+    def _compared_with_git(self, folder: DataFolder) -> DataFolder:
+        names = sorted(name for name in (*self.facts.files, *folder.kept) if not is_cache(name))
+        try:
+            outside = tuple(name for name in names if name not in self.facts.tracked())
+            has_ignored = any(name in self.facts.ignored() for name in outside)
+        except GitError as error:
+            self.uses[0].place.warn(role_advice.unknown_backup(folder.path, str(error)))
+            return replace(folder, git_error=str(error))
+        folder = replace(folder, outside_git=outside)
+        # The next commit takes the other files, so they are worth only a note.
+        if has_ignored:
+            self.uses[0].place.warn(role_advice.without_backup(folder))
+        elif outside:
+            self.draft.note(_OUTSIDE_GIT, folder.path)
+        return folder
 
     def _report_missing_ro(self, folder: DataFolder) -> None:
         """Reports mounts that are read-only although the compose file does not say so."""
@@ -199,13 +209,6 @@ class Release:
             service = f"{self.draft.stack}_{service_key(use.service_name, self.draft)}"
             if service not in self.facts.known.services:
                 use.place.problem(f"this new mount cannot be writable: {advice}")
-
-    def _report_missing_backup(self, folder: DataFolder) -> None:
-        # The next commit takes the other files, so they are worth only a note.
-        if any(name in self.facts.ignored() for name in folder.outside_git):
-            self.uses[0].place.warn(role_advice.without_backup(folder))
-        elif folder.outside_git:
-            self.draft.note(_OUTSIDE_GIT, folder.path)
 
     def _add_filler(self, archive: bytes, mark: str) -> None:
         draft, key, place, size = self.draft, self.key, self.uses[0].place, LARGEST["config"]

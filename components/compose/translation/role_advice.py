@@ -2,7 +2,9 @@
 
 from collections.abc import Sequence
 
-from components.compose.data_folders import DataFolder, FolderRole
+from components.compose.data_folders import DataFolder, FolderRole, WrittenMount
+
+from .disk import GitError
 
 
 def made_read_only(folder: DataFolder) -> str:
@@ -26,3 +28,16 @@ def outside_git(release: str, files: Sequence[str]) -> str:
 def without_backup(folder: DataFolder) -> str:
     """Returns the advice of :func:`outside_git`, with the mount to write."""
     return f"{outside_git(folder.path, folder.outside_git)}: {folder.mount_line(FolderRole.MIRROR)}"
+
+
+def unknown_role(path: str, mount: WrittenMount, error: GitError) -> str:
+    """Returns the error for a new folder whose role depends on git's answer."""
+    return (
+        f"the role of {path} depends on which of its files are in git, but {error}. Repair that, "
+        f"or write the role, as in {mount.with_role(path, FolderRole.MIRROR)}"
+    )
+
+
+def unknown_backup(release: str, reason: str) -> str:
+    """Returns the advice for a release that cannot be compared with git."""
+    return f"{release} may have files that neither git nor a scheduled backup has; {reason}"

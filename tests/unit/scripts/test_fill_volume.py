@@ -13,7 +13,8 @@ import pytest
 from sqlite_files import count_rows, log_rows, write_database
 
 from components.compose.translation.filler import WRITTEN
-from components.compose.translation.packing import content, pack
+from components.compose.translation.listing import content
+from components.compose.translation.packing import pack
 from components.moving_in.app_folder import AppFolder
 from tests.unit.needed_programs import needed
 

@@ -7,7 +7,8 @@ import pytest
 from file_trees import write
 
 from components.compose.translation.filler import read_script
-from components.compose.translation.packing import content, pack
+from components.compose.translation.listing import content
+from components.compose.translation.packing import pack
 from components.moving_in.app_folder import AppFolder
 from tests.unit.needed_programs import needed
 

@@ -228,3 +228,13 @@ def test_the_files_come_back_once_a_link_is_moved_away(back_up, tmp_path):
     restore(backup, root)
     assert sorted(it.read_bytes() for it in root.rglob("web.conf")) == [b"edited", b"listen"]
     assert (len([*root.glob("app/site/*")]), (root / "Pulumi.own.yaml").exists()) == (3, True)
+
+
+@pytest.mark.integration
+def test_a_git_that_fails_brings_no_deleted_file_back(app, back_up):
+    app.commit()
+    backup = back_up()
+    (app.folder.parent / "Pulumi.own.yaml").touch()
+    app.write({".git/HEAD": b""})
+    with pytest.raises(OperationError, match=r"no file is restored.*git says"):
+        restore(backup, app.folder.parent, yes=True)

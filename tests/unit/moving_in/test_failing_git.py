@@ -1,0 +1,134 @@
+"""In a repository, a git that fails is not taken for one that knows no file."""
+
+import subprocess
+
+import pytest
+from catalogue_samples import FileLab
+from compose_app import ComposeApp
+from generated_folders import git
+
+from cloudlet.operations.labs import configured
+from cloudlet.operations.monitoring import folder_notes
+from cloudlet.operations.recorded import RecordedState
+from components.compose import ComposeError
+from components.compose.translation.disk import GitError
+from components.moving_in import git_files, releases
+from components.moving_in.receipts import Receipts
+from components.moving_in.review import review
+from tests.unit.moving_in.test_releases import ReleasedApp, files
+from tests.unit.moving_in.test_role_rules import fill, printed_mounts, role, state_of
+from tests.unit.needed_programs import NO_PROGRAMS
+
+pytestmark = pytest.mark.integration
+QUESTIONS = [
+    function
+    for name, function in vars(git_files).items()
+    if getattr(function, "__module__", "") == git_files.__name__ and not name.startswith("_")
+]
+
+
+@pytest.fixture
+def app(tmp_path):
+    return ComposeApp(tmp_path / "app")
+
+
+@pytest.fixture(params=["dubious ownership", "not a git repository", "started", "answered"])
+def break_git(request, monkeypatch):
+    """Breaks git for an application. Returns words of the error."""
+
+    def time_out(command, **options):
+        raise subprocess.TimeoutExpired(command, options["timeout"])
+
+    def break_for(app):
+        if request.param == "dubious ownership":
+            monkeypatch.setenv("GIT_TEST_ASSUME_DIFFERENT_OWNER", "1")
+            # CI machines declare each folder safe.
+            monkeypatch.setenv("GIT_CONFIG_NOSYSTEM", "1")
+            monkeypatch.setenv("GIT_CONFIG_GLOBAL", "/dev/null")
+        elif request.param == "not a git repository":
+            app.write({".git/HEAD": b""})
+        elif request.param == "started":
+            monkeypatch.setenv("PATH", NO_PROGRAMS)
+        else:
+            monkeypatch.setattr(subprocess, "run", time_out)
+        return request.param
+
+    return break_for
+
+
+@pytest.mark.parametrize("ask", QUESTIONS)
+def test_each_question_raises_in_a_repository(app, break_git, ask):
+    fill(app, "a.py")
+    app.commit()
+    with pytest.raises(GitError, match=break_git(app)):
+        ask(app.folder / "d")
+
+
+@pytest.mark.parametrize("ask", QUESTIONS)
+@pytest.mark.parametrize("repository", ["none", "none, and no git", "without a commit"])
+def test_no_question_raises_without_a_history(app, monkeypatch, ask, repository):
+    fill(app, "a.py")
+    if repository == "without a commit":
+        git(app.folder, "init")
+    elif repository != "none":
+        monkeypatch.setenv("PATH", NO_PROGRAMS)
+    assert not ask(app.folder / "d")
+
+
+@pytest.mark.parametrize(
+    ("mount", "names"), [("./d:/data", "load.py a.csv b.csv"), ("./d:/conf:ro", "a.conf password")]
+)
+def test_a_new_folder_gets_no_role_until_it_is_written(app, break_git, mount, names):
+    app.describe(mount)
+    fill(app, names)
+    app.write({".gitignore": b"password"})
+    app.commit()
+    assert role(app) == "mirror"
+    with pytest.raises(ComposeError, match=break_git(app)) as raised:
+        app.plan()
+    app.describe(*printed_mounts(str(raised.value)))
+    assert role(app) == "mirror"
+
+
+@pytest.mark.parametrize("mount", ["./d:/d", "./d:/d:ro", "./d:/data"])
+def test_a_deployed_folder_stays_as_it_is(app, break_git, mount):
+    app.describe(mount)
+    fill(app, "a.csv")
+    app.commit()
+    before = app.remember(app.plan())
+    break_git(app)
+    assert app.plan().services == before.services
+
+
+def test_a_release_keeps_its_files_and_says_why(tmp_path, break_git):
+    app = ReleasedApp(tmp_path / "app")
+    app.describe("./src:/src:ro")
+    app.write({"src/main.py": b"1", "src/old.py": b"2"})
+    app.commit()
+    app.up()
+    app.clone_without("src/old.py")
+    reason, spec = break_git(app), app.plan()
+    assert (files(spec).keys(), reason in spec.warnings[0]) == ({"main.py", "old.py"}, True)
+
+
+@pytest.mark.parametrize("mount", ["./d:/d:ro", "./${UNKNOWN:?}:/d:ro"])
+def test_status_does_not_call_a_releases_files_untracked(app, tmp_path, break_git, mount):
+    app.describe("./d:/d:ro")
+    fill(app, "index.html")
+    app.commit()
+    spec = app.plan()
+    lab = configured(FileLab.at(tmp_path, stacks={"app": {"compose": str(app.folder)}}))
+    releases.record(spec.data_folders[0], Receipts(tmp_path, lab.name))
+    app.describe(mount)
+    reason = break_git(app)
+    (line,) = folder_notes.collect(lab, RecordedState(resources=state_of(spec)), tmp_path)
+    assert reason in line
+
+
+def test_an_import_does_not_count_as_ignored(app, break_git):
+    app.describe("./d:/data")
+    fill(app, "a.sqlite")
+    app.commit()
+    spec, reason = app.plan(), break_git(app)
+    (warning,) = review({"app": spec}, app.folder.parent).warnings
+    assert reason in warning
