@@ -24,12 +24,19 @@ _POLL_SECONDS = 1.0
 class Protected:
     """A stack's failover status, with the report of each reachable phone's failover daemon.
     ``without_btrfs`` lists the phones whose kernel cannot mount a btrfs disk image, and
-    ``without_program`` the reachable phones that have no failover settings for the stack."""
+    ``without_program`` the reachable phones that have no failover settings for the stack. The
+    ``silent`` phones have not answered."""
 
     stack: str
     reports: Mapping[str, Mapping[str, str]]
     without_btrfs: Sequence[str] = ()
     without_program: Sequence[str] = ()
+    silent: Sequence[str] = ()
+
+    @property
+    def is_unknown(self) -> bool:
+        """Whether only a silent phone could know the stack. ``record`` is then no evidence."""
+        return bool(self.silent) and not self.reports
 
     @property
     def record(self) -> Record:
@@ -67,9 +74,11 @@ class Protected:
         return is_labelled and self.fact(home, "open") == "yes"
 
 
-def ask(hosts: Mapping[str, Host], stacks: Collection[str] = ()) -> dict[str, Protected]:
-    """Returns the failover status of ``stacks``, and of all other stacks that a phone reports."""
-
+def ask(
+    hosts: Mapping[str, Host], stacks: Collection[str] = (), silent: Collection[str] = ()
+) -> dict[str, Protected]:
+    """Returns the failover status of ``stacks``, and of all other stacks that a phone reports.
+    ``silent`` has further phones, which are known not to answer."""
     printed = query_reachable(lambda host: on_phones.run(host, SETUP, "report"), hosts)
     answers = {phone: text.split("\n\n") for phone, text in printed.items()}
     reports: dict[str, dict[str, dict[str, str]]] = {stack: {} for stack in stacks}
@@ -83,6 +92,7 @@ def ask(hosts: Mapping[str, Host], stacks: Collection[str] = ()) -> dict[str, Pr
             reports=own,
             without_btrfs=lacking,
             without_program=[key for key, it in answers.items() if it[0] and key not in own],
+            silent=sorted({*hosts, *silent} - answers.keys()),
         )
         for stack, own in sorted(reports.items())
     }

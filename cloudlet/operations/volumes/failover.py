@@ -180,6 +180,8 @@ def move_home(lab: DeployedLab, found: homes.Homes, stack: str, target: str, ech
 def hand_over(lab: DeployedLab, protected: Protected, target: str, echo: Print) -> None:
     """Makes the primary stop the stack's services, and send their last writes to ``target``."""
     stack, record = protected.stack, protected.record
+    if not protected.reports:
+        raise OperationError(_why_unprotected(stack, [stack], [stack]))
     if record.home in protected.without_program:
         raise OperationError(
             f"{record.home} lacks the program for failover; `{hint('refresh up')}` installs it"

@@ -46,7 +46,7 @@ def listing(lab: DeployedLab) -> str:
         )
         text += f"\nThe phones make no backups, because {reason}."
     if lab.configured.stores:
-        protected = standby.ask(homes.answering, lab.configured.stores)
+        protected = standby.ask(homes.answering, lab.configured.stores, homes.scan.silent)
         lines = [problem.message for problem in standbys.problems(protected)]
         text += "\n\n" + "\n".join([*standbys.report(protected), *lines])
     return text

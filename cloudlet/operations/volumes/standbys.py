@@ -93,6 +93,11 @@ def _unfit_standby(each: Protected, nodes: Sequence[SwarmNode]) -> str:
 
 def _standby_fault(each: Protected) -> str:
     record = each.record
+    if each.is_unknown:
+        return (
+            f"has an unknown standby, because no phone reports it; switch "
+            f"{', '.join(each.silent)} on"
+        )
     if not record.is_on:
         return f"is not protected yet; run `{hint('up')}`"
     if record.home in each.without_program:

@@ -344,3 +344,26 @@ def test_failover_to_an_old_snapshot_first_names_a_newer_scheduled_backup(monkey
     lab = DeployedLab(stack=Mock(), configured=Mock(), hosts={}, swarm_id="")
     failover.fail_over(lab, "s", print, yes=True)
     assert f"which stays: {failover.advice.describe(newer)}" in failover.confirm.call_args.args[0]
+
+
+@pytest.mark.parametrize(
+    ("answering", "advice"),
+    [
+        ("", "no phone reports it; switch a, b on"),
+        ("a", "switch b on"),
+        ("ab", "not protected yet"),
+    ],
+)
+def test_status_does_not_take_silent_phones_for_an_unprotected_stack(
+    monkeypatch, answering, advice
+):
+    def run(host, *_):
+        if host not in answering:
+            raise PhoneError("does not answer")
+        return "btrfs"
+
+    monkeypatch.setattr(standby.on_phones, "run", run)
+    found = standby.ask({"a": "a", "b": "b"}, ["s"])
+    assert advice in messages(found)["standby-late"]
+    with pytest.raises(OperationError, match="no phone that answers protects s"):
+        failover.hand_over(Mock(), found["s"], "b", print)
