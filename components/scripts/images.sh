@@ -19,7 +19,8 @@ list_images() {
 claim() {
 	local used image name target
 	make_room
-	used=$(docker ps -a --no-trunc -f "label=com.docker.stack.namespace=$1" --format '{{.Image}}' | sed -n 's/.*@//p')
+	used=$(docker ps -a --no-trunc -f "label=com.docker.stack.namespace=$1" --format '{{.Image}}')
+	used=$(echo "$used" | sed -n 's/.*@//p')
 	shift
 	for image in $used "$@"; do
 		name=${image%=*}
@@ -50,13 +51,13 @@ is_unneeded() {
 
 remove() {
 	local needed="$*"
-	local id names link
+	local id names users link
 	echo "$images" | while read -r id names; do
 		# shellcheck disable=SC2086 # a list of names
 		is_unneeded "$id" $names || continue
 		# Swarm keeps the containers of ended tasks. Docker refuses to remove a running one.
 		docker ps -aq -f "ancestor=$id" -f label=com.docker.swarm.task.id | xargs -r docker rm -v || true
-		if [ -z "$(docker ps -aq -f "ancestor=$id")" ]; then
+		if users=$(docker ps -aq -f "ancestor=$id") && [ -z "$users" ]; then
 			docker rmi -f "$id" || true
 		fi
 	done

@@ -35,7 +35,16 @@ print_copy() {
 }
 
 # An interrupted restore leaves a volume without its files. If Docker has started a service with it, it has newer ones.
-awaits_files() { [ -e "$1/$WAITS" ] && [ -z "$(docker ps -aq --filter "volume=${1##*/}" 2>/dev/null)" ]; }
+awaits_files() {
+	local users
+	[ -e "$1/$WAITS" ] || return 1
+	if users=$(docker ps -aq --filter "volume=${1##*/}" 2>/dev/null); then
+		[ -z "$users" ]
+	else
+		# The list must work while Docker is stopped, and must not hide files then.
+		[ -z "$(find "$1/_data/" -mindepth 1 -maxdepth 1 | head -n 1)" ]
+	fi
+}
 
 list_plain() {
 	local own

@@ -28,8 +28,12 @@ remove_registry() {
 }
 
 remove_volumes() {
-	local volume
-	docker volume ls -q --filter label=com.docker.stack.namespace | while read -r volume; do
+	local volumes volume
+	if ! volumes=$(docker volume ls -q --filter label=com.docker.stack.namespace); then
+		echo "the volumes could not be removed, because Docker has not listed them"
+		return 0
+	fi
+	for volume in $volumes; do
 		docker volume rm "$volume" >/dev/null || echo "volume $volume could not be removed"
 	done
 	rm -rf "$(docker_root '')/cloudlet-image-records"

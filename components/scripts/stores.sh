@@ -149,9 +149,11 @@ dissolve() {
 }
 
 delete() {
+	local running
 	locate_store "$1"
 	ensure_mounted
-	[ -z "$(users "$2")" ] || die "a container still uses $2"
+	running=$(users "$2") || die "Docker has not listed its containers"
+	[ -z "$running" ] || die "a container still uses $2"
 	# Nothing else would remove the anonymous volumes of old tasks.
 	docker ps -aq --filter "volume=$2" --filter label=com.docker.swarm.task.id | xargs -r docker rm -v >/dev/null
 	docker ps -aq --filter "volume=$2" | xargs -r docker rm >/dev/null

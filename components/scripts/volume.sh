@@ -44,6 +44,13 @@ identity() { awk '$3 != "Z" { print $1 "." $22 }' "/proc/$1/stat" 2>/dev/null ||
 
 is_paused() { [ "$(docker inspect --format '{{.State.Paused}}' "$1" 2>/dev/null)" = true ]; }
 
+# may_be_paused CONTAINER: true also if Docker cannot tell. Unlike `inspect`, `ps` succeeds for a removed container.
+may_be_paused() {
+	local paused
+	paused=$(docker ps -q --filter "id=$1" --filter status=paused 2>/dev/null) || return 0
+	[ -n "$paused" ]
+}
+
 # end_command MARK: kills the processes with this variable. When `docker exec` dies, its command stays in the
 # container for ever, and PostgreSQL keeps all its logs for a pg_basebackup that hangs.
 end_command() {
@@ -82,7 +89,7 @@ release() {
 			if contains "$needed " " $container "; then
 				continue
 			fi
-			if ! docker unpause "$container" >/dev/null 2>&1 && is_paused "$container"; then
+			if ! docker unpause "$container" >/dev/null 2>&1 && may_be_paused "$container"; then
 				# The record stays, so that the next release tries again.
 				continue 2
 			fi
@@ -187,6 +194,7 @@ take() {
 unpack() {
 	local folder root beside part
 	if ! folder=$(folder_of "$1"); then
+		confirm_missing "$1"
 		# The mark comes first, so that the empty volume never exists without it.
 		root=$(docker info --format '{{.DockerRootDir}}') || die "Docker does not answer"
 		mkdir -p "${root:?}/volumes/$1"
@@ -228,7 +236,10 @@ count() {
 
 clean() {
 	local folder beside
-	folder=$(folder_of "$1") || return 0
+	if ! folder=$(folder_of "$1"); then
+		confirm_missing "$1"
+		return 0
+	fi
 	beside=${folder%/*}
 	finish_swap "$folder"
 	discard "$beside/$PART".* "$beside/$NEW"

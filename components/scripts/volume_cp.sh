@@ -53,10 +53,11 @@ search() {
 list() {
 	local volume="$1"
 	local levels="$2"
-	local folder step
+	local folder options step
 	shift 2
 	folder=$(folder_of "$volume") || die "the volume $volume is not here"
-	case $(docker volume inspect --format '{{.Options}}' "$volume") in
+	options=$(docker volume inspect --format '{{.Options}}' "$volume") || die "Docker has not described the volume $volume"
+	case $options in
 	*device:*) die "$volume has its files on a device or a server; copy them there without cloudlet" ;;
 	esac
 	enter_volume "$folder"

@@ -83,9 +83,12 @@ checksum() {
 # Docker removes no volume of a stopped task. Swarm may remove the same task just now.
 # The task's anonymous volumes go with it, as they do when Swarm removes it.
 remove_tasks() {
-	local container
-	[ -z "$(docker ps -q --filter "volume=$1")" ] || die "a container still uses $1"
-	for container in $(docker ps -aq --filter "volume=$1" --filter label=com.docker.swarm.task.id); do
+	local running stopped container
+	running=$(docker ps -q --filter "volume=$1") || die "Docker has not listed its containers"
+	[ -z "$running" ] || die "a container still uses $1"
+	stopped=$(docker ps -aq --filter "volume=$1" --filter label=com.docker.swarm.task.id) ||
+		die "Docker has not listed its containers"
+	for container in $stopped; do
 		docker rm -v "$container" >/dev/null 2>&1 || true
 	done
 }
@@ -98,7 +101,10 @@ create() {
 
 retire() {
 	local folder name kept
-	folder=$(folder_of "$1") || return 0
+	if ! folder=$(folder_of "$1"); then
+		confirm_missing "$1"
+		return 0
+	fi
 	remove_tasks "$1"
 	trap '' HUP PIPE
 	rm -f "${folder%/*}/$GENERATION"
@@ -151,7 +157,10 @@ seal() {
 }
 
 delete() {
-	folder_of "$1" >/dev/null || return 0
+	if ! folder_of "$1" >/dev/null; then
+		confirm_missing "$1"
+		return 0
+	fi
 	remove_tasks "$1"
 	docker volume rm "$1" >/dev/null
 }

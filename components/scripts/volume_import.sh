@@ -89,7 +89,10 @@ facts() {
 
 find_volume() {
 	local folder
-	folder=$(folder_of "$1") || return
+	if ! folder=$(folder_of "$1"); then
+		confirm_missing "$1"
+		return 1
+	fi
 	own=${folder%/*}
 }
 

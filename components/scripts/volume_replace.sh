@@ -42,6 +42,7 @@ stage() {
 	local source stack
 	source=$(idle_folder "$1")
 	if ! folder_of "$2" >/dev/null; then
+		confirm_missing "$2"
 		stack=$(docker volume inspect --format '{{index .Labels "com.docker.stack.namespace"}}' "$1")
 		create_incomplete "$2" "$stack"
 	fi

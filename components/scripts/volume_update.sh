@@ -48,6 +48,8 @@ marks() {
 drop() {
 	if folder_of "$1" >/dev/null; then
 		docker volume rm "$1" >/dev/null
+	else
+		confirm_missing "$1"
 	fi
 }
 

@@ -7,8 +7,9 @@ FOLDER=$CLOUDLET_DIR/names
 
 # A proxy that does not run reads the files when it starts. One that has just started does not answer yet.
 try_reload() {
-	local container
-	for container in $(docker ps -q --filter "label=com.docker.swarm.service.name=$PROXY_SERVICE"); do
+	local containers container
+	containers=$(docker ps -q --filter "label=com.docker.swarm.service.name=$PROXY_SERVICE") || return
+	for container in $containers; do
 		docker exec "$container" caddy reload --force --config /names/Caddyfile --adapter caddyfile || return
 	done
 }

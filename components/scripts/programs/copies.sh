@@ -203,7 +203,9 @@ save() {
 
 # is_elsewhere VOLUME: whether its files are on a server
 is_elsewhere() {
-	case $(docker volume inspect --format '{{.Driver}} {{index .Options "type"}}' "$1" 2>/dev/null) in
+	local driver
+	driver=$(docker volume inspect --format '{{.Driver}} {{index .Options "type"}}' "$1" 2>/dev/null) || return 1
+	case $driver in
 	'local nfs'* | 'local cifs') ;;
 	'local '*) return 1 ;;
 	esac

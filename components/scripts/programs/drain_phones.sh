@@ -116,13 +116,15 @@ NEEDS_OF_SERVICE='{{if .Spec.Mode.Replicated}}{{$leaves := lower (index .Spec.La
 
 # can_move NODE: whether all services there can go on elsewhere, with their data
 can_move() {
-	local services movable constraint volume
-	services=$(docker node ps --filter desired-state=running --format '{{.Name}}' "$1" | sed 's/\.[^.]*$//' | sort -u)
+	local tasks services movable needs constraint volume
+	tasks=$(docker node ps --filter desired-state=running --format '{{.Name}}' "$1") || return
+	services=$(echo "$tasks" | sed 's/\.[^.]*$//' | sort -u)
 	[ -n "$services" ] || return 0
 	# A drained home hands these volumes over to their standby.
 	movable=$(sh "/var/lib/cloudlet-failover/failover.sh" movable 2>/dev/null | tr '\n' ' ')
 	# shellcheck disable=SC2086 # a list of services
-	docker service inspect --format "$NEEDS_OF_SERVICE" $services | while read -r constraint; do
+	needs=$(docker service inspect --format "$NEEDS_OF_SERVICE" $services) || return
+	printf '%s\n' "$needs" | while read -r constraint; do
 		# A volume has two lines: `volume NAME`, and the constraint `node.labels.cloudlet.volume.NAME == true`.
 		volume=${constraint#*volume[ .]}
 		# Every phone has the versions of a folder.

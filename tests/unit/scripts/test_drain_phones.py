@@ -166,3 +166,11 @@ def test_a_volume_with_a_standby_keeps_no_hot_phone_in_service(phone, movable, e
     (phone.state / "needs").write_text(needs)
     phone.write("var/lib/cloudlet-failover/failover.sh", f"echo {movable}\n")
     assert updates(looks(phone, 50)) == expected
+
+
+@pytest.mark.parametrize("request_words", ["node ps", "service inspect"])
+def test_a_phone_whose_services_are_unknown_is_not_drained(phone, monkeypatch, request_words):
+    failing = f'case $* in "{request_words}"*) exit 1 ;; esac{_DOCKER}'
+    monkeypatch.setitem(globals(), "_DOCKER", failing)
+    (phone.state / "entries").write_text(entry("hot"))
+    assert updates(looks(phone, 50)) == []

@@ -85,3 +85,8 @@ def test_a_new_front_page_closes_no_connection_of_the_proxy(manager: FakePhone) 
     manager.succeeds(SCRIPT, "serve", *PLACE, **FILES | {"PAGE": "new"})
     assert manager.read(f"{FOLDER}/www/index.html") == "new\n"
     assert ["docker", "exec"] not in [call[:2] for call in manager.calls()]
+
+
+def test_a_docker_that_fails_does_not_count_as_a_stopped_proxy(manager: FakePhone) -> None:
+    manager.program("docker", "echo Docker is off >&2; exit 1")
+    assert manager.fails(SCRIPT, "serve", *PLACE, **FILES).endswith("new files: Docker is off")
