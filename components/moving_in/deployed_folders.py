@@ -12,7 +12,7 @@ from components.compose.report import one_line
 from components.compose.translation import listing
 from components.project import run_options
 from components.project.hints import hint
-from components.remote.parallel import query_reachable
+from components.remote.parallel import query_all
 from components.remote.ssh import Host, PhoneError
 from components.volumes import advice, inventory, on_phones
 
@@ -45,15 +45,15 @@ def refusals(
     """Yields an error for each folder that would change its role unasked, or leave files behind.
     Raises PhoneError."""
     folders = [it for it in folders if it.release_volume not in run_options.pruned()]
-    answers = _ask(folders, hosts)
+    answers = _ask(folders, hosts if folders else {})
     for folder in folders:
         is_release = folder.role is FolderRole.RELEASE
         deployed = _parse(folder, answers)
         silent = [phone for phone in homes.get(folder.plain_volume, ()) if phone not in answers]
         if is_release and silent:
             error = (
-                f"{silent[0]} may have more files of {folder.path}, but does not answer; switch it "
-                f"on, or {_prune_advice(folder)}"
+                f"{silent[0]} may have more files of {folder.path}, but has not listed them; "
+                f"switch it on if it does not answer, or {_prune_advice(folder)}"
             )
         elif is_release and has_backups and answers and not deployed:
             error = _only_in_backup(folder, hosts, min(answers))
@@ -72,6 +72,9 @@ def had_here(folder: DataFolder) -> Versions:
 
 
 def _ask(folders: Sequence[DataFolder], hosts: Mapping[str, Host]) -> Mapping[str, str]:
+    """Returns the list of each phone that answers. Raises PhoneError if none does. One is enough
+    for a release, which every phone has; the caller checks for the phone of a mirror."""
+
     def list_on(host: Host) -> str:
         # A mirror may have millions of files, which matter only if a release takes its place.
         replaced = [it.plain_volume for it in folders if it.role is FolderRole.RELEASE]
@@ -79,7 +82,12 @@ def _ask(folders: Sequence[DataFolder], hosts: Mapping[str, Host]) -> Mapping[st
         releases = [it.release_volume for it in folders]
         return on_phones.run(host, _SCRIPT, "list", *replaced, *releases, "--", *staying)
 
-    return query_reachable(list_on, hosts)
+    answers = query_all(list_on, hosts)
+    printed = {phone: text for phone, text in answers.items() if isinstance(text, str)}
+    if answers and not printed:
+        error = answers[min(answers)]
+        raise PhoneError(f"cannot tell which files {folders[0].path} has on the phones: {error}")
+    return printed
 
 
 def _parse(folder: DataFolder, answers: Mapping[str, str]) -> list[_DeployedFolder]:

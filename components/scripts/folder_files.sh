@@ -12,9 +12,13 @@ find_files() { find . -name '.cloudlet-*' -prune -o -type f -size +0 "$@"; }
 
 # print_files NAME SOURCE FOLDER
 print_files() (
-	cd "$3" 2>/dev/null || return 0
+	[ -e "$3" ] || return 0
+	cd "$3" || die "cannot read $1; check the phone's disk"
 	[ ! -e "$KEEP" ] || echo "$1 $2 ./$KEEP"
-	find_files -print0 | tr '\n\000' '?\n' | sed "s|^|$1 $2 |"
+	# The pipe hides a failure of find, so the last line says that the list is complete.
+	names=$({ find_files -print0 && printf 'complete\000'; } | tr '\n\000' '?\n')
+	[ "$(printf '%s\n' "$names" | tail -n 1)" = complete ] || die "cannot read $1; check the phone's disk"
+	printf '%s\n' "$names" | sed "\$d; s|^|$1 $2 |"
 )
 
 # print_role VOLUME

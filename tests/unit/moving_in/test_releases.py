@@ -305,3 +305,16 @@ def test_an_unchanged_empty_folder_asks_no_phone(app):
     app.describe("./none:/none:ro")
     app.remember(app.plan())
     assert not app.plan().data_folders[0].is_new
+
+
+def test_a_lab_in_which_no_phone_lists_its_files_does_not_count_as_new(app, monkeypatch):
+    monkeypatch.setattr(on_phones, "run", Mock(side_effect=PhoneError("a: cannot read")))
+    with pytest.raises(PhoneError, match=r"cannot tell which files \./src has.*cannot read"):
+        [*deployed_folders.refusals(app.plan().data_folders, {"a": Mock()}, app.receipts, {})]
+
+
+@pytest.mark.integration
+def test_a_phone_prints_no_partial_list_of_files(phone):
+    phone.write("var/lib/docker/volumes/app_dir-src/_data/main.py", "1")
+    phone.program("find", "printf './a\\000'; exit 1")
+    assert "cannot read app_dir-src" in phone.fails("folder_files.sh", "list", "app_dir-src")
