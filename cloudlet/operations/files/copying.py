@@ -32,7 +32,7 @@ from components.volumes.replacing import SPARE_MB, STORE_SPARE_MB, VolumeReplace
 
 from . import on_computer, place
 from .arguments import CopyRequest
-from .plan import CopyPlan, compare, owner_for
+from .plan import ROOT_USER, CopyPlan, compare, owner_for
 
 _MB = 1024 * 1024
 # The size of one transfer command. A broken connection loses at most two batches.
@@ -94,14 +94,15 @@ def only_kept(receipts: Receipts, request: CopyRequest, phone: str) -> tuple[Cop
 
 @dataclass(frozen=True, kw_only=True)
 class FileCopy:
-    """One run of `cp`. ``user`` is the ``user:group`` of the volume's services; ``is_interrupted``
-    is set if an earlier command left them stopped. ``replace_volume`` is called with the size of
-    the volume's new contents, and a function that writes them to a staging folder on the phone."""
+    """One run of `cp`. ``user`` is the ``user:group`` of the volume's services, if known.
+    ``is_interrupted`` is set if an earlier command left them stopped. ``replace_volume`` is called
+    with the size of the volume's new contents, and a function that writes them to a staging folder
+    on the phone."""
 
     session: Session
     request: CopyRequest
     copy: Copy
-    user: str
+    user: str | None
     is_interrupted: bool
     replace_volume: Callable[[int, Callable[[], None]], None]
     echo: Callable[[str], None]
@@ -130,7 +131,12 @@ class FileCopy:
         wanted |= {posixpath.join(path, name): entry for name, entry in below.items()}
         wanted |= {path + end: entry for end, entry in journals.items()}
         plan = compare(wanted, found.tree)
-        owner = owner_for(path, found.tree, self.user)
+        owner = owner_for(path, found.tree, self.user or ROOT_USER)
+        if self.user is None and owner == ROOT_USER:
+            self.echo(
+                "warning: no manager answers, so the user of the volume's services is unknown, and "
+                "new files belong to root. A service with a different user cannot change them"
+            )
         # After an interruption, the files may be equal although the services are still stopped.
         sent = wanted if self.is_interrupted else plan.sent
         if database := databases.replaced_paths(wanted, found.tree, sent, on_computer.is_sqlite):
@@ -185,7 +191,7 @@ class FileCopy:
         """Yields tar members for files and their folders, with the owners to set in the volume."""
 
         def describe(path: str) -> tuple[FileEntry, Iterable[bytes]]:
-            entry, owner = wanted[path], owner_for(path, present, self.user)
+            entry, owner = wanted[path], owner_for(path, present, self.user or ROOT_USER)
             content = bar.counted(on_computer.read(entry)) if entry.is_file else ()
             return replace(_keeping_mode(entry, present.get(path)), owner=owner), content
 

@@ -29,11 +29,12 @@ _NUMERIC_USER = re.compile(r"([1-9][0-9]*)(?::([0-9]+))?")
 @dataclass(frozen=True, kw_only=True)
 class CopyTarget:
     """The phone and volume that `cp` accesses. ``user`` is the ``uid:gid`` of the services that
-    mount the volume. ``is_interrupted`` is set if an earlier command has left them stopped."""
+    mount the volume, or ``None`` if no manager answers. ``is_interrupted`` is set if an earlier
+    command has left them stopped."""
 
     host: Host
     copy: Copy
-    user: str
+    user: str | None
     is_interrupted: bool
 
 
@@ -51,8 +52,8 @@ def find(lab: DeployedLab, request: CopyRequest, phone: str) -> CopyTarget:
     return CopyTarget(
         host=found.hosts[copy.phone],
         copy=copy,
-        user=_service_user(specs),
-        is_interrupted=any(Hold.MOVE in spec["Labels"] for spec in specs),
+        user=None if specs is None else _service_user(specs),
+        is_interrupted=any(Hold.MOVE in spec["Labels"] for spec in specs or ()),
     )
 
 
@@ -117,11 +118,13 @@ def _has_trace(volume: str, scan: VolumeScan) -> bool:
     return bool(scan.copies(volume)) or any(volume in names for names in records)
 
 
-def _services(found: homes.Homes, volume: str) -> list[ServiceSpec]:
-    if found.swarm_id:
-        with suppress(NoManagerError), found.manager() as manager:
-            return [*in_swarm.services_of(manager, [volume]).values()]
-    return []
+def _services(found: homes.Homes, volume: str) -> list[ServiceSpec] | None:
+    """Returns the services that mount the volume; ``None`` if no manager answers."""
+    if not found.swarm_id:
+        return []
+    with suppress(NoManagerError), found.manager() as manager:
+        return [*in_swarm.services_of(manager, [volume]).values()]
+    return None
 
 
 def _service_user(specs: Iterable[ServiceSpec]) -> str:

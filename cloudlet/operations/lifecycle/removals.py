@@ -26,9 +26,14 @@ def removed_by_down(lab: str, state: State) -> str:
     )
 
 
-def foreign_stacks(listed: Sequence[str]) -> list[str]:
+def foreign_stacks(listed: Sequence[str] | None) -> list[str]:
     """Returns warning lines that the ``listed`` stacks and services, which cloudlet did not deploy,
-    will be lost when the swarm is removed."""
+    will be lost when the swarm is removed. ``None`` means that they are unknown."""
+    if listed is None:
+        return [
+            "cloudlet cannot ask a manager for the stacks that it did not deploy, such as those "
+            "made in Portainer. They end with the swarm, too."
+        ]
     headline = (
         f"cloudlet did not deploy the following. They end with the swarm, `{hint('up')}` will not "
         "bring them back, and Portainer will no longer list them. Save their compose files first:"

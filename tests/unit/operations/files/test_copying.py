@@ -4,6 +4,7 @@ import math
 import os
 import tracemalloc
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 import ssh_server
@@ -13,10 +14,11 @@ from volume_phone import with_volumes
 from wired_phone import WiredPhone
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.files import copying, unpacking
+from cloudlet.operations.files import copying, place, unpacking
 from cloudlet.operations.files.arguments import parse
 from cloudlet.operations.volumes import homes, listing, set_aside_files
 from components.remote.ssh import PhoneError, connect
+from components.remote.swarm_api import NoManagerError
 from components.transfer import on_phone
 from components.volumes import replacing
 from components.volumes.locating import Copy, VolumeScan
@@ -446,3 +448,12 @@ def test_a_fetched_database_does_not_meet_an_older_log(wire, here):
         wire.cp("music:/", here, yes=True)
     wire.cp("music:/", here / "empty")
     assert (count_rows(here / "notes.db"), count_rows(here / "empty/notes.db")) == (15, 500)
+
+
+def test_without_a_manager_an_upload_says_that_root_gets_the_files(wire, here, monkeypatch):
+    silent = SimpleNamespace(swarm_id="s", manager=Mock(side_effect=NoManagerError("off")))
+    assert place._services(silent, "music") is None
+    # This makes the volume's folder root's, whoever runs the test.
+    monkeypatch.setattr(copying, "ROOT_USER", ME)
+    write(here, {"a": b"1"})
+    assert "new files belong to root" in wire.cp(here, "music:/", user=None)

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
@@ -9,6 +10,7 @@ from cloudlet import lifecycle
 from cloudlet.cli import prepare, questions
 from cloudlet.cli.commands import down
 from cloudlet.operations import recorded
+from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lifecycle import take_over, unfinished_down, unreachable_phones
 from cloudlet.operations.monitoring.service_problems import of_services
 from cloudlet.operations.recorded import RecordedState
@@ -183,3 +185,13 @@ def test_a_filler_of_a_lost_state_is_cloudlets_own_and_may_go_if_unused():
     (note,) = foreign.old_fillers(swarm, state)
     assert "`docker service rm a_dir-src-old`" in note
     assert foreign.services(swarm, state) == []
+
+
+def test_down_says_that_it_cannot_name_those_stacks_without_a_manager(monkeypatch, capsys):
+    lab = SimpleNamespace(recorded=UP, managers=[])
+    monkeypatch.setattr(foreign_lookup, "open_without_secrets", lambda _: lab)
+    monkeypatch.setattr(foreign_lookup.running, "ask_manager", Mock(side_effect=OperationError))
+    monkeypatch.setattr(take_over, "refuse_old", lambda _: None)
+    state = {"deployment": {"resources": [{"type": "cloudlet:index:Phone", "urn": "urn::p1"}]}}
+    questions.before_down(SimpleNamespace(name="school", read_state=lambda: state), yes=True)
+    assert "cannot ask a manager" in capsys.readouterr().out
