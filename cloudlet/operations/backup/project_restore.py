@@ -3,8 +3,9 @@
 import os
 import stat
 import sys
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Mapping
 from enum import Enum, auto
+from functools import cache
 from pathlib import Path, PurePosixPath
 
 from cloudlet.operations.errors import OperationError
@@ -116,12 +117,12 @@ def _compare(
         if not _at(root, folder).exists():
             files[f"{folder}/{KEEP_FILE}"] = _INCOMPLETE
     files.update(backup.project.files)
-    committed = set[str]() if is_new else _ever_committed(backup, root)
+    was_committed = _history(backup, root)
 
     missing: dict[str, ProjectFile] = {}
     different: dict[str, ProjectFile] = {}
     for name, file in files.items():
-        destination = _destination(root, name, file, committed, is_new=is_new)
+        destination = _destination(root, name, file, was_committed, is_new=is_new)
         if destination is _Destination.OWN_PLACE:
             missing[name] = file
         elif destination is _Destination.SPARE_FOLDER and not stat.S_ISDIR(file.mode):
@@ -130,7 +131,7 @@ def _compare(
 
 
 def _destination(
-    root: Path, name: str, file: ProjectFile, committed: Collection[str], *, is_new: bool
+    root: Path, name: str, file: ProjectFile, was_committed: Callable[[str], bool], *, is_new: bool
 ) -> _Destination:
     path = _at(root, name)
     if any(part in NEVER_SAVED for part in name.lower().split("/")):
@@ -145,20 +146,27 @@ def _destination(
         return _Destination.SPARE_FOLDER
     # A page that was deleted after the backup must not go online again. Only git can tell it from
     # an ignored file that a clone never had.
-    if name in committed and not git_files.is_ignored(path):
+    if not is_new and was_committed(name) and not git_files.is_ignored(path):
         return _Destination.SPARE_FOLDER
     return _Destination.OWN_PLACE
 
 
-def _ever_committed(backup: Backup, root: Path) -> set[str]:
-    """Returns the files in git's history, within the folders that the backup has completely.
-    Raises GitError."""
-    names: set[str] = set()
-    for folder in backup.project.whole:
-        if _is_inside(root, folder) and (root / folder).is_dir():
-            for name, _ in git_files.committed(root / folder):
-                names.add(os.path.normpath(f"{folder}/{name}"))
-    return names
+def _history(backup: Backup, root: Path) -> Callable[[str], bool]:
+    """Returns a test of whether git's history has a file of a folder that the backup has
+    completely. The test raises GitError, so it asks git only about that file's folders."""
+
+    @cache
+    def committed_in(folder: str) -> set[str]:
+        if not (_is_inside(root, folder) and (root / folder).is_dir()):
+            return set()
+        history = git_files.committed(root / folder)
+        return {os.path.normpath(f"{folder}/{name}") for name, _ in history}
+
+    def was_committed(name: str) -> bool:
+        above = filter(PurePosixPath(name).is_relative_to, backup.project.whole)
+        return any(name in committed_in(folder) for folder in above)
+
+    return was_committed
 
 
 def _at(root: Path, name: str) -> Path:

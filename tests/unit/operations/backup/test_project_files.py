@@ -19,6 +19,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import configured
 from components.compose import Build
 from components.images import build_context
+from tests.unit.needed_programs import NO_PROGRAMS
 from tests.unit.operations_samples import a_backup
 
 FILES = {
@@ -236,5 +237,18 @@ def test_a_git_that_fails_brings_no_deleted_file_back(app, back_up):
     backup = back_up()
     (app.folder.parent / "Pulumi.own.yaml").touch()
     app.write({".git/HEAD": b""})
+    app.delete("site/old")
     with pytest.raises(OperationError, match=r"no file is restored.*git says"):
         restore(backup, app.folder.parent, yes=True)
+    assert not (app.folder / "site/old").exists()
+
+
+@pytest.mark.integration
+def test_a_restore_needs_no_git_while_the_mounted_folders_are_complete(app, back_up, monkeypatch):
+    app.commit()
+    backup = back_up()
+    (app.folder.parent / "Pulumi.own.yaml").touch()
+    app.delete(".env")
+    monkeypatch.setenv("PATH", NO_PROGRAMS)
+    restore(backup, app.folder.parent, yes=True)
+    assert (app.folder / ".env").read_bytes() == FILES[".env"]
