@@ -2,6 +2,7 @@
 raises GitError if git is missing, fails or takes too long."""
 
 import os
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -96,7 +97,9 @@ def _git(
     except subprocess.TimeoutExpired:
         raise GitError(f"git has not answered within {_TIMEOUT_SECONDS} s") from None
     except OSError as error:
-        raise GitError(f"git cannot be started ({error.strerror})") from None
+        if shutil.which("git") is None:
+            raise GitError("git is not installed") from None
+        raise GitError(f"git cannot be started in {folder} ({error.strerror})") from None
     if done.returncode == 0 or (may_answer_no and done.returncode == _NO):
         return done
     reason = " ".join(done.stderr.decode(errors="replace").removeprefix("fatal: ").split())

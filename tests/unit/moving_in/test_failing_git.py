@@ -32,7 +32,7 @@ def app(tmp_path):
     return ComposeApp(tmp_path / "app")
 
 
-@pytest.fixture(params=["dubious ownership", "not a git repository", "started", "answered"])
+@pytest.fixture(params=["dubious ownership", "not a git repository", "not installed", "answered"])
 def break_git(request, monkeypatch):
     """Breaks git for an application. Returns words of the error."""
 
@@ -47,7 +47,7 @@ def break_git(request, monkeypatch):
             monkeypatch.setenv("GIT_CONFIG_GLOBAL", "/dev/null")
         elif request.param == "not a git repository":
             app.write({".git/HEAD": b""})
-        elif request.param == "started":
+        elif request.param == "not installed":
             monkeypatch.setenv("PATH", NO_PROGRAMS)
         else:
             monkeypatch.setattr(subprocess, "run", time_out)
