@@ -24,8 +24,8 @@ from components.compose.system_paths import looks_like_file
 from components.compose.yaml_text import Value
 
 from . import folder_differences as differences
-from . import listing, mirrored, role_advice
-from .disk import Disk, DiskEntry, GitError, is_local, normalize_path
+from . import listing, mirrored
+from .disk import Disk, DiskEntry, is_local, normalize_path
 from .draft import Draft
 from .filler import (
     NUMERIC_USER,
@@ -38,11 +38,12 @@ from .filler import (
     owner,
 )
 from .folder_facts import PathUse, mount_for_role, of_mounts, with_content
-from .folder_roles import FolderFacts, choose_role, may_be_data, needs_written_role
+from .folder_roles import FolderFacts
 from .imports import COPIED_ONCE, shown, unreadable
 from .nodes import Keys, append, items, mapping, node_like, text
-from .packing import SQLITE_HEADER, PackError, fits, is_of_database, pack
+from .packing import SQLITE_HEADER, PackError, fits, pack
 from .releases import Release
+from .role_choice import role_for
 
 VOLUMES = "data folders that become volumes"
 _CONFIGS = "files that become read-only configs"
@@ -134,39 +135,10 @@ class FolderVolumes:
                 entry = self._look(path)
                 folders |= {path} if entry and entry.kind == "folder" else set[str]()
                 self._facts[path] = self._inspect(path, entry, folders | self._covered(path))
-        self._roles = {path: self._role(path, facts) for path, facts in self._facts.items()}
+        self._roles = {
+            path: role_for(path, facts, self._uses[path]) for path, facts in self._facts.items()
+        }
         self._imported = {path for path, it in self._roles.items() if it is FolderRole.IMPORT}
-
-    def _role(self, path: str, facts: FolderFacts) -> FolderRole | None:
-        try:
-            role = choose_role(facts)
-            self._report_doubt(path, facts, role)
-        except GitError as error:
-            uses = self._uses[path]
-            uses[0].place.problem(
-                role_advice.unknown_role(shown(path), mount_for_role(uses), error)
-            )
-            return FolderRole.MIRROR
-        return role
-
-    def _report_doubt(self, path: str, facts: FolderFacts, role: FolderRole | None) -> None:
-        place = self._uses[path][0].place
-        if needs_written_role(facts):
-            line = mount_for_role(self._uses[path]).with_role(shown(path), FolderRole.MIRROR)
-            database = min(
-                (name for name in facts.files if is_of_database(posixpath.basename(name))),
-                default=shown(path),
-            )
-            place.problem(
-                f"{shown(path)} has both code and the files of a database, such as {database}; "
-                f"move the database away, or write the folder's role. With {line}, each `up` sends "
-                f"your edits. With {ROLE}: import, the folder is copied only once"
-            )
-        elif role is FolderRole.MIRROR and may_be_data(facts):
-            place.warn(
-                f"cloudlet cannot tell whether this path has code or data, and mirrors it; "
-                f"write {ROLE}: mirror at its mount, or {ROLE}: import to copy it only once"
-            )
 
     def _inspect(self, path: str, entry: DiskEntry | None, hidden: set[str]) -> FolderFacts:
         known = self._known(path, "file" if entry and entry.kind == "file" else "")
