@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from components.compose.data_folders import FolderRole, KnownFolder
 
 from . import folder_kinds as kinds
+from .disk import GitError
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -38,7 +39,7 @@ class FolderFacts:
     tracked: Callable[[], Collection[str]] = frozenset[str]
     ignored: Callable[[], Collection[str]] = frozenset[str]
     """The files that git tracks and ignores. Asking git takes time, so these are functions.
-    They raise GitError, and so does each rule that needs them."""
+    They raise GitError, and so does each rule that needs them for a role."""
 
     @property
     def is_new(self) -> bool:
@@ -74,7 +75,13 @@ def may_be_data(folder: FolderFacts) -> bool:
     """Returns whether a new, large mirror shows neither code nor data."""
     if not folder.is_new or folder.fits or not folder.is_written:
         return False
-    return not (_has_data(folder) or _has_code(folder) or kinds.is_mostly_source(folder.files))
+    if kinds.is_mostly_source(folder.files):
+        return False
+    try:
+        return not (_has_data(folder) or _has_code(folder))
+    except GitError:
+        # The role is certain. git could only have removed the doubt.
+        return True
 
 
 def _deployed_role(folder: FolderFacts) -> FolderRole | None:

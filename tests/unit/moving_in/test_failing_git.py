@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 from catalogue_samples import FileLab
-from compose_app import ComposeApp
+from compose_app import LARGE, ComposeApp
 from generated_folders import git
 
 from cloudlet.operations.labs import configured
@@ -132,3 +132,14 @@ def test_an_import_does_not_count_as_ignored(app, break_git):
     spec, reason = app.plan(), break_git(app)
     (warning,) = review({"app": spec}, app.folder.parent).warnings
     assert reason in warning
+
+
+@pytest.mark.parametrize(("name", "is_doubted"), [("app.js", False), ("model.bin", True)])
+def test_a_large_new_mirror_needs_no_git(app, break_git, name, is_doubted):
+    app.describe("./d:/d")
+    app.write({"d/index.html": b"1", f"d/{name}": LARGE, f"d/old/{name}": b"1"})
+    app.commit()
+    break_git(app)
+    spec = app.plan()
+    assert spec.data_folders[0].role == "mirror"
+    assert any("code or data" in warning for warning in spec.warnings) == is_doubted
