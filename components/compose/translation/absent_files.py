@@ -1,7 +1,7 @@
 """Decides which deployed files a mirror or a release keeps, although this computer lacks them."""
 
 import hashlib
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 
 from components.compose.data_folders import KnownFolder, MirroredFile, Versions, link_checksum
 from components.project.relative_paths import parents
@@ -33,16 +33,22 @@ def to_keep(
 
 
 def of_release(
-    disk: Disk, path: str, files: Mapping[str, MirroredFile], deployed: Files, known: KnownFolder
+    disk: Disk,
+    path: str,
+    files: Mapping[str, MirroredFile],
+    deployed: Files,
+    known: KnownFolder,
+    warn: Callable[[GitError], None],
 ) -> tuple[Files, Versions]:
     """Returns the entries that a new version takes over, and the files that the user has deleted.
-    A file that git's history has counts as deleted on every computer, unless git ignores it."""
+    A file that git's history has counts as deleted on every computer, unless git ignores it.
+    If git fails, no file counts as deleted by a commit, and ``warn`` gets the error."""
     listed = {name: [_checksum(it)] for name, it in deployed.items() if it.kind != "folder"}
     gone = {name for name in listed if name not in files and not bytecode.is_bytecode(name)}
     try:
         removed = _removed_in_git(disk, path, {name: deployed[name] for name in gone})
-    except GitError:
-        # Without git's word, no file counts as deleted by a commit. The release reports the error.
+    except GitError as error:
+        warn(error)
         removed = set[str]()
 
     def may_stay(name: str) -> bool:

@@ -132,8 +132,12 @@ class Release:
         deployed = unpack(self.facts.known.archive())
         if not self.facts.has_files:
             return deployed, {}
-        files = self._list_files()
-        return absent_files.of_release(self.disk, self.path, files, deployed, self.facts.known)
+
+        def warn(error: GitError) -> None:
+            self.uses[0].place.warn(role_advice.unknown_deletions(shown(self.path), error))
+
+        files, known = self._list_files(), self.facts.known
+        return absent_files.of_release(self.disk, self.path, files, deployed, known, warn)
 
     def _packed(self, entries: Files) -> tuple[bytes, str]:
         archive = pack(self.disk, entries, RELEASE_CONFIGS)

@@ -41,3 +41,8 @@ def unknown_role(path: str, mount: WrittenMount, error: GitError) -> str:
 def unknown_backup(release: str, reason: str) -> str:
     """Returns the advice for a release that cannot be compared with git."""
     return f"{release} may have files that neither git nor a scheduled backup has; {reason}"
+
+
+def unknown_deletions(release: str, error: GitError) -> str:
+    """Returns the warning for a release whose history cannot be read."""
+    return f"{release} may keep files that a commit has deleted; {error}"

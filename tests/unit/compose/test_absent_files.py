@@ -15,7 +15,7 @@ GIT_ID = "2e65efe2a145dda7ee51d1741299f848e5bf752e"
 
 def kept(deployed, files=None, in_git=(), **known):
     disk = SimpleNamespace(committed=lambda _: in_git, is_ignored=lambda _: False)
-    return of_release(disk, "site", files or {}, deployed, KnownFolder(**known))[0]
+    return of_release(disk, "site", files or {}, deployed, KnownFolder(**known), print)[0]
 
 
 @pytest.mark.parametrize("entry", [FILE, LINK])

@@ -143,3 +143,17 @@ def test_a_large_new_mirror_needs_no_git(app, break_git, name, is_doubted):
     spec = app.plan()
     assert spec.data_folders[0].role == "mirror"
     assert any("code or data" in warning for warning in spec.warnings) == is_doubted
+
+
+def test_a_release_says_why_it_keeps_files_if_only_the_history_is_unreadable(tmp_path):
+    app = ReleasedApp(tmp_path / "app")
+    app.describe("./src:/src:ro")
+    app.write({"src/main.py": b"1", "src/old.py": b"2"})
+    app.commit()
+    app.up()
+    app.clone_without("src/old.py")
+    tree = subprocess.check_output(["git", "rev-parse", "HEAD:src"], cwd=app.folder, text=True)
+    (app.folder / ".git/objects" / tree[:2] / tree[2:].strip()).unlink()
+    spec = app.plan()
+    assert files(spec).keys() == {"main.py", "old.py"}
+    assert any("git says" in warning for warning in spec.warnings)

@@ -45,7 +45,7 @@ IN_PYTHON = {
         importer._swarm reboot.drill volume_homes._removed_members
         builder._has_requested_platforms""",
     "the empty value is the careful one: files stay, or the command refuses": """
-        absent_files.of_release inventory._backup_keepers image._local_platforms
+        inventory._backup_keepers image._local_platforms
         locked_images._has_image one_time.has_ended_well""",
     "the last known value stays": """
         condition._login_drift disks._query_phones carry_over.running_images
