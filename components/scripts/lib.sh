@@ -382,6 +382,15 @@ docker_is_back_in_swarm() {
 	esac
 }
 
+# confirm_missing VOLUME: ends the script unless the phone lacks the volume. `inspect` also fails if Docker does.
+confirm_missing() {
+	local present
+	present=$(docker volume ls -q) || die "Docker has not listed its volumes"
+	if printf '%s\n' "$present" | grep -qxF -e "$1"; then
+		die "Docker has not described the volume $1"
+	fi
+}
+
 # docker_root FOLDER: the nearest existing folder for Docker's data. FOLDER is Docker's DockerRootDir,
 # or empty if Docker does not answer.
 docker_root() {

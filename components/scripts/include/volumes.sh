@@ -93,12 +93,3 @@ last_change() {
 }
 
 folder_of() { docker volume inspect --format '{{.Mountpoint}}' "$1" 2>/dev/null; }
-
-# confirm_missing VOLUME: ends the script unless the phone lacks the volume. folder_of also fails if Docker does.
-confirm_missing() {
-	local present
-	present=$(docker volume ls -q) || die "Docker has not listed its volumes"
-	if printf '%s\n' "$present" | grep -qxF -e "$1"; then
-		die "Docker has not described the volume $1"
-	fi
-}
