@@ -57,3 +57,13 @@ def test_a_command_fails_with_a_message_or_does_its_work(lab, monkeypatch, fault
     assert "Traceback" not in printed
     assert 5 in lab.all_rows()
     assert printed.strip() if statuses[0] else COMMANDS[command](lab, printed)
+
+
+@pytest.mark.usefixtures("clock")
+@pytest.mark.parametrize("command", COMMANDS)
+def test_each_command_does_its_work_without_a_fault(lab, monkeypatch, command):
+    """Otherwise a command that always fails would pass the test above."""
+    monkeypatch.chdir(lab.folder)
+    lab.has_backups = True
+    lab.releases.publish("acme/app")
+    assert COMMANDS[command](lab, lab.type(f"make {command}"))
