@@ -37,6 +37,7 @@ from components.remote.scripts import run_script
 from components.remote.ssh import Host, OtherLabError, PhoneError
 
 from . import access, claiming
+from . import cleanup as cleanup_setting
 from .admission import Admission, AdmissionProps, apply, public_key
 
 FOUND = ("docker_enabled", "docker_running", "in_docker_group")
@@ -117,10 +118,15 @@ class ContactProvider(Provider):
     def delete(self, _id: str, _props: _Outputs) -> None:
         host = Host.from_inputs(_props["phone"]).with_host_key(_props["host_key"])
         found = [_props["found"][key] for key in FOUND]
+        cleanup = cleanup_setting.in_force(_props["cleanup"], ownership.lab_name())
         try:
             with connect(host) as session:
-                arguments = [host.name, host.user, *found, *_props["cleanup"]]
-                printed = run_script(session, "restore.sh", *arguments)
+                printed = run_script(session, "restore.sh", host.name, host.user, *found, *cleanup)
+            if kept := [word for word in _props["cleanup"] if word not in cleanup]:
+                echo_once(
+                    f"The phones keep their {' and '.join(kept)}, because cloudlet:cleanup in "
+                    f"{lab_source()} does not list them"
+                )
             _print_leftovers(host, printed)
         except OtherLabError as error:
             echo(f"{host.name} now belongs to the lab {error.owner}, so it stays as it is")
@@ -141,7 +147,7 @@ class Contact(Resource, module="cloudlet", name="Contact"):
     """A phone's first SSH login. Outputs its ``host_key`` and original settings (``found``).
 
     A destroy restores those settings. It also removes unused images if ``cleanup`` contains
-    ``images``, and the stacks' volumes if it contains ``volumes``.
+    ``images``, and the stacks' volumes if it contains ``volumes`` (:mod:`.cleanup`).
     """
 
     host_key: pulumi.Output[str]

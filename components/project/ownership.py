@@ -59,6 +59,11 @@ def work_for(project: str, lab: str, read_state: Callable[[], Iterable[SavedReso
     name_lab(lab)
 
 
+def lab_name() -> str:
+    """Returns the name of the lab for which this process works."""
+    return shared(_OwnLab).lab
+
+
 def own_lab(lineage: str) -> Owner:
     """Returns this process's lab, and from now on accepts all phones that have its ``lineage``."""
     own = shared(_OwnLab)

@@ -1,9 +1,10 @@
-"""Describes what `down` and `up` will remove, for their confirmation prompt. Does no I/O."""
+"""Describes what `down` and `up` will remove, for their confirmation prompt."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
 
 from cloudlet.operations.plan.model import ItemKind, Plan, PlanAction
+from components.phones import cleanup
 from components.project.hints import hint
 from components.project.identities import phone_name
 
@@ -20,6 +21,7 @@ def removed_by_down(lab: str, state: State) -> str:
         return ""
     return _listed(
         f"This removes the whole lab {lab}:",
+        lab,
         state,
         phones,
         state_edits.component_names(state, "Stack"),
@@ -49,10 +51,12 @@ def removed_by_up(state: State, plan: Plan) -> str:
     )
     if not phones and not stacks:
         return ""
-    return _listed(f"This removes from the lab {plan.lab}:", state, phones, stacks)
+    return _listed(f"This removes from the lab {plan.lab}:", plan.lab, state, phones, stacks)
 
 
-def _listed(headline: str, state: State, phones: Sequence[str], stacks: Sequence[str]) -> str:
+def _listed(
+    headline: str, lab: str, state: State, phones: Sequence[str], stacks: Sequence[str]
+) -> str:
     lines = [headline]
     for stack in stacks:
         services = sorted(
@@ -63,11 +67,11 @@ def _listed(headline: str, state: State, phones: Sequence[str], stacks: Sequence
         lines.append(f"- the stack {stack}" + (f": {', '.join(services)}" if services else ""))
     if phones:
         lines.append(f"- the phone{'s' if len(phones) > 1 else ''} {', '.join(phones)}")
-    # Pulumi deletes with the `cleanup` that the state has, whatever the lab's config file says now.
     cleaned = sorted(
         phone_name(contact)
         for contact in state_edits.resources_of_type(state, "Contact")
-        if phone_name(contact) in phones and "volumes" in contact["outputs"]["cleanup"]
+        if phone_name(contact) in phones
+        and "volumes" in cleanup.in_force(contact["outputs"]["cleanup"], lab)
     )
     if cleaned:
         lines.append(f"- all volumes on {', '.join(cleaned)}, with their data (cloudlet:cleanup)")

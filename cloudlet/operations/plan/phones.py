@@ -25,8 +25,9 @@ _QUIET_PARTS: Final = ("contact", "facts", "condition", "membership", "wifi-join
 _Settings = Mapping[str, str | None]
 
 
-def items(steps: Sequence[PreviewStep]) -> Iterator[Item]:
-    """Yields an entry of the `up` preview for each phone that is added, changed or removed."""
+def items(steps: Sequence[PreviewStep], *, may_delete_volumes: bool) -> Iterator[Item]:
+    """Yields an entry of the `up` preview for each phone that is added, changed or removed.
+    ``may_delete_volumes`` is false if the ``cleanup`` of the last `up` no longer counts."""
     parts: dict[str, dict[str, PreviewStep]] = {it.name: {} for it in steps if it.type == "Phone"}
     for step in steps:
         kind, owner = step.parent
@@ -36,7 +37,10 @@ def items(steps: Sequence[PreviewStep]) -> Iterator[Item]:
             parts[name]["membership"] = step
     swarm = next((it for it in steps if it.type == "SwarmInit"), None)
     for phone in (it for it in steps if it.type == "Phone"):
-        if item := _item(phone, parts[phone.name], swarm):
+        if phone.action is PlanAction.REMOVE:
+            old = _old_settings(phone.name, parts[phone.name], swarm)
+            yield _removed(phone.name, old, may_delete_volumes=may_delete_volumes)
+        elif item := _item(phone, parts[phone.name], swarm):
             yield item
 
 
@@ -47,8 +51,6 @@ def _item(
     new = _new_settings(phone.name, parts, swarm)
     if phone.action is PlanAction.ADD:
         return _added(phone.name, new)
-    if phone.action is PlanAction.REMOVE:
-        return _removed(phone.name, old)
     changes = _changes(old, new, parts)
     remarks = tuple(_remarks(changes, parts))
     if not changes and not remarks:
@@ -73,9 +75,8 @@ def _added(name: str, settings: _Settings) -> Item:
     )
 
 
-def _removed(name: str, settings: _Settings) -> Item:
-    # Pulumi deletes with the `cleanup` that the state has, whatever the lab config says now.
-    deletes_volumes = "volumes" in (settings["cleanup"] or "")
+def _removed(name: str, settings: _Settings, *, may_delete_volumes: bool) -> Item:
+    deletes_volumes = may_delete_volumes and "volumes" in (settings["cleanup"] or "")
     return Item(
         kind=ItemKind.PHONE,
         name=name,

@@ -9,6 +9,7 @@ from cloudlet.pulumi_run import process
 from cloudlet.pulumi_run.events import Event, Props, parse
 from cloudlet.pulumi_run.launch import Launch
 from cloudlet.toolchain.errors import ToolchainError
+from components.phones import cleanup
 from components.project.run_options import RunOptions
 
 from . import events, lab_wide, phones, secret_names, stacks
@@ -70,7 +71,8 @@ def from_events(lab: str, found: Sequence[Event], printed: str = "", *, status: 
         )
         return secret_names.masked(failed, steps)
     count = sum(bool(it.action) and it.is_custom for it in steps)
-    of_phones = [*phones.items(steps)] if count else []
+    may_delete_volumes = bool(cleanup.in_force(["volumes"], lab))
+    of_phones = [*phones.items(steps, may_delete_volumes=may_delete_volumes)] if count else []
     items = (
         *of_phones,
         *stacks.items(steps),

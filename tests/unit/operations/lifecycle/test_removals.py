@@ -64,7 +64,11 @@ def test_down_warns_of_stacks_that_no_up_brings_back() -> None:
     assert not removals.foreign_stacks([])
 
 
-def test_volumes_that_go_with_a_phone_are_named() -> None:
+def test_volumes_that_go_with_a_phone_are_named(tmp_path, monkeypatch) -> None:
+    (tmp_path / "Pulumi.yaml").write_text("name: cloudlet\n")
+    settings = "config:\n  cloudlet:ssh: {}\n  cloudlet:cleanup: [volumes]\n"
+    (tmp_path / "Pulumi.school.yaml").write_text(settings)
+    monkeypatch.chdir(tmp_path)
     phones = {"p1": PlanAction.CHANGE, "p2": PlanAction.REMOVE}
     items = tuple(Item(kind=ItemKind.PHONE, name=name, action=it) for name, it in phones.items())
     plan = Plan(lab="school", items=items)

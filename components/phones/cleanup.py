@@ -1,0 +1,42 @@
+"""Decides what the setting ``cleanup`` removes from a phone that leaves the lab.
+
+Pulumi deletes a resource with the inputs of the last `up`, and a destroy does not run the program.
+So a setting that the user has removed since would still delete data.
+"""
+
+import json
+from collections.abc import Iterable
+from contextlib import suppress
+
+from components.config.namespaces import namespace
+from components.project import stack_settings
+from components.project.folder import PROJECT_FILE, lab_folder
+from components.project.own_program import is_own_program
+
+
+def in_force(recorded: Iterable[str], lab: str) -> list[str]:
+    """Returns the ``recorded`` words of the last `up` that the lab's config file still has. An
+    unreadable file asks for no removal. In an own program the setting is in code, so all count."""
+    words = [*recorded]
+    if not words or is_own_program():
+        return words
+    written = _written(lab)
+    return [word for word in words if word in written]
+
+
+def _written(lab: str) -> list[object]:
+    folder = lab_folder()
+    settings = stack_settings.read(stack_settings.file_of(folder, lab))
+    match stack_settings.yaml_or_none(folder / PROJECT_FILE):
+        case {"name": str(project)}:
+            value = settings.get(f"{namespace(settings, project)}:cleanup")
+        case _:
+            return []
+    # `pulumi config set` without `--path` writes the list as a text.
+    with suppress(TypeError, ValueError):
+        value = json.loads(value or "")
+    match value:
+        case [*words]:
+            return words
+        case _:
+            return []

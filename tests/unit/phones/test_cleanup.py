@@ -1,0 +1,131 @@
+"""A phone loses its volumes only if the last `up` and the user's present files both say so."""
+
+from contextlib import nullcontext
+from types import SimpleNamespace
+
+import pytest
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.lifecycle import outdated_cleanup, removals
+from cloudlet.operations.plan import events, preview
+from cloudlet.operations.plan.events import PreviewStep
+from cloudlet.operations.plan.model import Effect, PlanAction
+from components.phones import contact
+from components.project import ownership
+from components.remote.ssh import Host
+
+HOST = Host(name="p1", host="h", port=22, user="cloudlet", key_file="k")
+LAB = "config:\n  cloudlet:ssh: {privateKeyFile: k}\n  cloudlet:phones: {}\n"
+BOTH = ["images", "volumes"]
+# The lab's file now, and what remains of a recorded [images, volumes].
+FILES = {
+    "unchanged": (f"{LAB}  cloudlet:cleanup: [images, volumes]\n", BOTH),
+    "as a text": (f'{LAB}  cloudlet:cleanup: \'["images", "volumes"]\'\n', BOTH),
+    "older prefix": (LAB.replace("cloudlet:", "home:") + "  home:cleanup: [volumes]\n", BOTH[1:]),
+    "only images": (f"{LAB}  cloudlet:cleanup: [images]\n", BOTH[:1]),
+    "removed": (LAB, []),
+    "a comment": (f"{LAB}  # cloudlet:cleanup: [images, volumes]\n", []),
+    "empty": (f"{LAB}  cloudlet:cleanup:\n", []),
+    "no list": (f"{LAB}  cloudlet:cleanup: no volumes\n", []),
+    "other prefix": (f"{LAB}  other:cleanup: [volumes]\n", []),
+    "invalid": (f"{LAB}  cloudlet:cleanup: [volumes\n", []),
+    "missing": (None, []),
+}
+
+
+@pytest.fixture
+def project(tmp_path, monkeypatch):
+    (tmp_path / "Pulumi.yaml").write_text("name: home\n")
+    monkeypatch.chdir(tmp_path)
+    return tmp_path
+
+
+@pytest.fixture(params=FILES)
+def remaining(request, project):
+    text, words = FILES[request.param]
+    (project / ".cloudlet").mkdir()
+    (project / ".cloudlet/form").write_text("lab-file\n")
+    if text:
+        (project / "Pulumi.school.yaml").write_text(text)
+    return words
+
+
+@pytest.fixture
+def own_program(project):
+    (project / ".cloudlet").mkdir()
+    (project / ".cloudlet/form").write_text("own-program\n")
+
+
+def removed_by_destroy(monkeypatch, recorded):
+    ownership.work_for("home", "school", tuple)
+    calls = []
+    monkeypatch.setattr(contact, "connect", lambda _host: nullcontext())
+    monkeypatch.setattr(contact, "run_script", lambda *words: calls.append(words) or "")
+    found = dict.fromkeys(contact.FOUND, "no")
+    state = {"phone": HOST.to_inputs(), "host_key": "ssh-ed25519 AAAA", "found": found}
+    contact.ContactProvider().delete("p1", {**state, "cleanup": recorded})
+    (words,) = calls
+    return [word for word in words if word in BOTH]
+
+
+def resources(recorded):
+    outputs = {"cleanup": recorded}
+    return [
+        {"type": "cloudlet:index:Phone", "urn": "urn::p1"},
+        {"type": "dynamic/cloudlet:Contact", "urn": "urn::p1-contact", "outputs": outputs},
+    ]
+
+
+def step(kind, name, action, old, new):
+    rest = {"is_custom": True, "outputs": {}, "changed_inputs": frozenset()}
+    parent = ("Phone", "p1") if kind == "Contact" else ("", "")
+    return PreviewStep(type=kind, name=name, parent=parent, action=action, old=old, new=new, **rest)
+
+
+def test_a_destroy_removes_only_what_the_file_still_lists(remaining, monkeypatch, capsys):
+    assert removed_by_destroy(monkeypatch, BOTH) == remaining
+    assert ("The phones keep their" in capsys.readouterr().out) == (remaining != BOTH)
+
+
+def test_a_setting_that_no_up_has_seen_removes_nothing(remaining, monkeypatch):
+    assert removed_by_destroy(monkeypatch, []) == []
+
+
+def test_the_prompt_says_what_happens_to_the_volumes(remaining):
+    question = removals.removed_by_down("school", {"deployment": {"resources": resources(BOTH)}})
+    assert ("all volumes on p1" in question) == ("volumes" in remaining)
+    assert ("Volumes stay" in question) == ("volumes" not in remaining)
+
+
+def test_the_plan_says_what_happens_to_the_volumes(remaining, monkeypatch):
+    steps = [
+        step("Phone", "p1", PlanAction.REMOVE, {}, {}),
+        step("Contact", "p1-contact", PlanAction.REMOVE, {"cleanup": BOTH}, {}),
+    ]
+    monkeypatch.setattr(events, "steps", lambda _: steps)
+    (item,) = preview.from_events("school", []).items
+    assert (Effect.DATA_DELETED if "volumes" in remaining else Effect.DATA_STAYS) in item.effects
+
+
+def test_an_own_program_needs_no_setting_in_a_file(own_program, monkeypatch):
+    assert removed_by_destroy(monkeypatch, BOTH) == BOTH
+
+
+@pytest.mark.parametrize(
+    ("recorded", "in_code", "status", "refusal"),
+    [
+        (BOTH, BOTH, 0, ""),
+        (BOTH, ["images"], 0, "the program no longer has"),
+        (BOTH, BOTH, 1, "the program now fails"),
+        (["images"], [], 1, ""),
+    ],
+)
+def test_down_refuses_if_an_own_program_may_want_its_volumes_again(
+    own_program, monkeypatch, recorded, in_code, status, refusal
+):
+    steps = [step("Contact", "p1-contact", None, {"cleanup": recorded}, {"cleanup": in_code})]
+    monkeypatch.setattr(preview, "events_of", lambda *_: ([], "", status))
+    monkeypatch.setattr(events, "steps", lambda _: steps)
+    stack = SimpleNamespace(name="school", resources=lambda: resources(recorded))
+    with pytest.raises(OperationError, match=refusal) if refusal else nullcontext():
+        outdated_cleanup.refuse_removal(stack)
