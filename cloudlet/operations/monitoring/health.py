@@ -17,6 +17,8 @@ from cloudlet.operations.services.running import SwarmSnapshot
 from cloudlet.operations.updates.problems import unfinished
 from cloudlet.operations.volumes import copies, doubts, standbys
 from components.project.hints import hint
+from components.project.identities import phone_name
+from components.project.saved_state import of_type
 from components.remote.parallel import in_background
 from components.remote.ssh import PhoneError
 from components.volumes.origins import Comparison
@@ -140,7 +142,10 @@ def _answered(reports: Mapping[str, TaskReport | PhoneError]) -> dict[str, TaskR
 
 def _phones(seen: HealthReport) -> Iterable[Problem]:
     configured = seen.lab.configured
-    return phone_problems.problems(configured.phones, seen.cluster, configured.registry_phone)
+    deployed = [*map(phone_name, of_type(seen.recorded.resources, "Contact"))]
+    return phone_problems.problems(
+        configured.phones, seen.cluster, configured.registry_phone, deployed
+    )
 
 
 def _services(seen: HealthReport) -> Iterator[Problem]:

@@ -1,6 +1,6 @@
 """Finds the problems of phones and swarm nodes, for `status`. Does no I/O."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 
 from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.problems import Problem
@@ -22,9 +22,13 @@ EMPTY_PERCENT = 20
 
 
 def problems(
-    phones: Mapping[str, PhoneConfig], cluster: ClusterStatus, registry: str = ""
+    phones: Mapping[str, PhoneConfig],
+    cluster: ClusterStatus,
+    registry: str = "",
+    deployed: Collection[str] = (),
 ) -> Iterator[Problem]:
-    """Yields phone and node problems. ``registry`` names the phone that runs the image registry."""
+    """Yields phone and node problems. ``registry`` names the phone that runs the image registry,
+    and ``deployed`` the phones in Pulumi's state."""
     # A problem on this computer, such as a missing key, is the same for each phone.
     yield from {it.message: it for it in _of_phones(cluster)}.values()
     if registry and isinstance(cluster.phones[registry], PhoneError):
@@ -51,16 +55,15 @@ def problems(
         if node.id in known:
             continue
         name = node.phone or node.hostname
+        remedy = f"run `docker node rm --force {node.id}` on a manager to remove it"
         if node.phone in phones:
             what = f"an old entry of {name} ({node.id}, {node.state})"
         else:
             what = f"{name} ({node.id}, {node.state}), which is not in {lab_source()}"
-        yield Problem(
-            kind="unknown-node",
-            subject=name,
-            message=f"The swarm also lists {what}; run `docker node rm --force {node.id}` on a "
-            "manager to remove it",
-        )
+            if node.phone in deployed:
+                remedy = f"`{hint('up')}` checks that no service needs its volumes, and removes it"
+        text = f"The swarm also lists {what}; {remedy}"
+        yield Problem(kind="unknown-node", subject=name, message=text)
 
 
 def _changed_addresses(configured: Mapping[str, str], cluster: ClusterStatus) -> Iterator[Problem]:

@@ -174,6 +174,13 @@ def test_what_keeps_us_from_all_phones_alike_is_reported_once() -> None:
     assert notes(PHONES, what) == [missing, "none told"]
 
 
+def test_a_deployed_phone_that_the_file_lacks_is_left_to_up_which_checks_its_volumes() -> None:
+    what = sight(manager("phone-1"), node("phone-2"), node("phone-9"))
+    (problem,) = problems(PHONES, what, deployed=["phone-9"])
+    assert "`make up`" in problem.message
+    assert "node rm" not in problem.message
+
+
 def test_a_role_other_than_configured_and_a_stranger_are_reported() -> None:
     what = sight(manager("phone-1"), manager("phone-2"), node("phone-9", state="down"))
     assert notes(PHONES, what) == [
