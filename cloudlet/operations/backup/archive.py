@@ -77,13 +77,15 @@ class ProjectFiles:
     """The files that `up` reads, by their path from the lab's folder. ``whole`` are the mirrored
     folders and build contexts among them. Of a ``partial`` folder, only files with another use are
     saved, such as the compose file. ``left_out`` has lines for the user. ``lists`` names the files
-    of each mirrored folder and build context, whether or not they are saved."""
+    of each mirrored folder and build context, whether or not they are saved. ``of_stacks`` has
+    each stack's folders."""
 
     files: Mapping[str, ProjectFile] = field(default_factory=dict[str, ProjectFile])
     whole: tuple[str, ...] = ()
     partial: tuple[str, ...] = ()
     left_out: tuple[str, ...] = ()
     lists: Mapping[str, list[str]] = field(default_factory=dict[str, list[str]])
+    of_stacks: Mapping[str, list[str]] = field(default_factory=dict[str, list[str]])
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -194,6 +196,7 @@ class BackupWriter:
                 "partial": backup.project.partial,
                 "leftOut": backup.project.left_out,
                 "lists": backup.project.lists,
+                "ofStacks": backup.project.of_stacks,
             },
         }
         for name, file in backup.project.files.items():
@@ -323,6 +326,7 @@ def _project(about: Mapping[str, Any], members: Mapping[str, bytes]) -> ProjectF
         partial=tuple(about["partial"]),
         left_out=tuple(about["leftOut"]),
         lists=about.get("lists", {}),
+        of_stacks=about.get("ofStacks", {}),
     )
 
 

@@ -76,6 +76,7 @@ class _Collection:
         self._files: dict[str, ProjectFile] = {}
         self._whole: list[str] = []
         self._lists: dict[str, list[str]] = {}
+        self._of_stacks: dict[str, list[str]] = {}
         self._skipped: list[str] = []
         self.left_out: list[str] = []
 
@@ -84,6 +85,7 @@ class _Collection:
         return ProjectFiles(
             files=self._files,
             lists=self._lists,
+            of_stacks=self._of_stacks,
             whole=tuple(self._whole),
             partial=tuple(it for it in partial if it not in self._whole),
             left_out=tuple(map(one_line, dict.fromkeys(self.left_out))),
@@ -143,8 +145,10 @@ class _Collection:
                 self.skip(above)
 
     def add_stack(self, stack: config.StackConfig, paths: StackPaths) -> None:
+        folders = self._of_stacks[stack.name] = []
         for mounted in paths.mounted:
             top = Path(os.path.normpath(from_root(self._root, mounted.path)))
+            folders.append(self._name(top))
             try:
                 self._add_mounted(top, mounted)
             except (CloudletError, OSError) as error:
@@ -153,7 +157,7 @@ class _Collection:
         for build in paths.builds:
             service = f"{stack.name}_{build.service}"
             try:
-                self._add_context(service, build, stack.files[0].parent)
+                folders.append(self._add_context(service, build, stack.files[0].parent))
             except (CloudletError, OSError) as error:
                 self.left_out.append(f"the build context of {service}: {error}")
         files = [*stack.files, *(from_root(self._root, path) for path in paths.opened)]
@@ -161,12 +165,14 @@ class _Collection:
         for file in filterfalse(os.path.exists, files):
             self.left_out.append(f"{self._name(file)}, which is missing on this computer")
 
-    def _add_context(self, service: str, paths: BuildPaths, beside: Path) -> None:
+    def _add_context(self, service: str, paths: BuildPaths, beside: Path) -> str:
+        """Adds a build context, and returns its folder's name."""
         build = Build(context=paths.context, dockerfile=paths.dockerfile)
         context = build_context.find(build, beside)
         why = f"`up` needs this build context of {service}"
         if self._add_whole(context.folder, build_context.paths(context), why):
             self.add(filter(None, [context.dockerfile, context.ignore]))
+        return self._name(context.folder)
 
     def _add_mounted(self, top: Path, mounted: MountedPath) -> None:
         if mounted.role is None:

@@ -76,8 +76,11 @@ def restore_files(
         echo(f"{lab_file.name} stays as it is, with your changes since {backup.day}")
 
 
-def report_incomplete(backup: Backup, root: Path, echo: Callable[[str], None]) -> None:
-    """Names each folder that lacks files which it had at the backup."""
+def report_incomplete(
+    backup: Backup, root: Path, echo: Callable[[str], None], wanted: str = ""
+) -> None:
+    """Names each folder that lacks files which it had at the backup. If ``wanted`` names volumes or
+    stacks, it leaves out the folders that only other stacks use."""
     project, lines = backup.project, list[str]()
     # An older backup has no lists.
     files = [name for name, it in project.files.items() if not stat.S_ISDIR(it.mode)]
@@ -85,7 +88,10 @@ def report_incomplete(backup: Backup, root: Path, echo: Callable[[str], None]) -
         top: [it.removeprefix(f"{top}/") for it in files if it.startswith(f"{top}/")]
         for top in project.whole
     }
+    unrelated = _of_other_stacks(backup, wanted.replace(",", " ").split())
     for top, names in {**saved, **project.lists}.items():
+        if top in unrelated:
+            continue
         if lacking := [it for it in names if not os.path.lexists(_at(root, top) / it)]:
             count = f"{len(lacking)} of {count_of(len(names), 'file')}"
             lines.append(f"- {shown(top)} lacks {count}, such as {shown(lacking[0])}")
@@ -95,6 +101,15 @@ def report_incomplete(backup: Backup, root: Path, echo: Callable[[str], None]) -
             f"`{hint('up')}` keeps them there, and names the command that fetches them:"
         )
         echo("\n".join([start, *lines]))
+
+
+def _of_other_stacks(backup: Backup, wanted: list[str]) -> set[str]:
+    if not wanted:
+        return set()
+    stacks = {*wanted, *(volume.stack for volume in backup.volumes if volume.name in wanted)}
+    folders = backup.project.of_stacks
+    own = {folder for stack in stacks for folder in folders.get(stack, ())}
+    return {folder for listed_folders in folders.values() for folder in listed_folders} - own
 
 
 def _wants(

@@ -52,7 +52,7 @@ def restore_folder(
     if not (wanted and stack.file.exists()):
         project_restore.restore_files(backup, ROOT, stack.file, echo, yes=yes)
     else:
-        project_restore.report_incomplete(backup, ROOT, echo)
+        project_restore.report_incomplete(backup, ROOT, echo, wanted)
 
 
 def restore(

@@ -13,7 +13,7 @@ from file_trees import write
 from cloudlet import project
 from cloudlet.operations.backup import age_file, archive, project_files
 from cloudlet.operations.backup.archive import ProjectFile, ProjectFiles
-from cloudlet.operations.backup.project_restore import restore_files
+from cloudlet.operations.backup.project_restore import report_incomplete, restore_files
 from cloudlet.operations.configuration.add import add
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import configured
@@ -181,6 +181,19 @@ def test_a_folder_that_exists_is_compared_with_the_backups_list(app, back_up):
     assert "incomplete" not in restore(backup, root)
     app.delete("site/photo.jpg")
     assert "app/site lacks 1 of 4 files, such as photo.jpg" in restore(backup, root)
+
+
+@pytest.mark.parametrize("wanted", ["app", "app_data", "other", "other_data"])
+def test_a_restore_of_some_volumes_names_only_their_stacks_incomplete_folders(app, back_up, wanted):
+    volumes = [
+        archive.BackupVolume(name=f"{stack}_data", stack=stack, phone="p", owner="0:0", mode="755")
+        for stack in ("app", "other")
+    ]
+    backup, said = replace(back_up(), volumes=tuple(volumes)), []
+    app.delete("site/page")
+    app.delete("image/Dockerfile")
+    report_incomplete(backup, app.folder.parent, said.append, wanted)
+    assert "".join(said).count(" lacks ") == (2 if "app" in wanted else 0)
 
 
 def test_a_folder_without_its_virtual_environment_is_incomplete(app, back_up, tmp_path):
