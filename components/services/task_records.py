@@ -139,6 +139,11 @@ def is_given_up(task: TaskObject) -> bool:
     return has_stopped and _is_not_replaced(task)
 
 
+def may_restart(task: TaskObject) -> bool:
+    """Returns whether the task's restart policy allows any restart."""
+    return _restart_condition(task) != "none"
+
+
 def is_lost(task: TaskObject, down: Container[str]) -> bool:
     """Returns whether a replica's last task is on a node that is ``down`` or removed, and Swarm
     does not replace it. The task may still run or have completed, so repeating it is not safe."""

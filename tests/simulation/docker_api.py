@@ -50,7 +50,8 @@ class Engine:
                 return self._service()
             case ["tasks"]:
                 replicas = swarm.service["Mode"]["Replicated"]["Replicas"]
-                return [{"DesiredState": "running"}] * replicas
+                task = {"ID": "task", "DesiredState": "running", "Status": {"State": "running"}}
+                return [task | {"Spec": {}}] * replicas
         raise NotImplementedError(path)
 
     def _node(self, name):

@@ -104,13 +104,9 @@ class Rules:
     @contextmanager
     def replacing(self):
         """The owner has asked for older contents."""
-        self._is_replacing, was_deleted = True, self._deleted and not self.served
+        self._is_replacing = True
         try:
             yield
-        except BaseException:
-            # A documented limit: until the restore has ended, the state calls the volume deleted.
-            self.has_agreed |= bool(was_deleted and self.served)
-            raise
         finally:
             self._is_replacing = False
 

@@ -17,6 +17,7 @@ from cloudlet.toolchain.layout import Layout
 from cloudlet.toolchain.project import plain_state_file
 from components.compose.identifiers import PHONE_LABEL
 from components.failover.interfaces import FailoverError
+from components.services import holds
 from components.volumes import standby, switching
 from tests.advised import advised, arguments
 from tests.simulation import search
@@ -239,6 +240,17 @@ def switch(owner, *, on=(), off=(), seconds=120):
 def moves_whole(owner, phone):
     assert owner.run(owner.move, phone.name) == ""
     assert (lost_writes(owner), owner.lab.swarm.serving()) == (0, phone)
+
+
+def test_a_move_says_that_an_unfinished_update_keeps_its_service_stopped(owner, capsys):
+    assert owner.run(owner.toggle_failover) == ""
+    holds.begin(owner.lab.swarm.service, holds.Hold.UPDATE)
+    owner.lab.loop.run(60)
+    with patch.object(owner.computer, "echo", print):
+        assert owner.run(owner.move, "c") == ""
+    printed = capsys.readouterr().out
+    assert "app_db stays stopped for an unfinished update; `make update APP=app`" in printed
+    assert "starting" not in printed
 
 
 def interrupt_protection(owner):

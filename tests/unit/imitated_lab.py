@@ -219,7 +219,7 @@ class Machine:
             case ["services", name]:
                 return {"Spec": copy.deepcopy(swarm[name]), "Version": {"Index": 1}}
             case ["tasks"]:
-                task = {"DesiredState": "running", "Status": {"State": "running"}}
+                task = {"ID": "task", "DesiredState": "running", "Status": {"State": "running"}}
                 used = (it for key, (_, it) in self.lab.tasks.items() if key in filters["service"])
                 return [task | {"NodeID": f"id-{self.lab.labels.get(it, ['a'])[0]}"} for it in used]
         raise PhoneError(f"no such object: {path}")

@@ -174,6 +174,20 @@ def begin_move(state: Mapping[str, Any], volumes: Collection[str]) -> dict[str, 
     return changed
 
 
+def without_deletion(
+    state: Mapping[str, Any], homes: Mapping[str, Collection[str]]
+) -> dict[str, Any]:
+    """Returns the Pulumi state in which each deleted volume among ``homes`` is assigned to the
+    phones that are about to get data for it. After an interruption, `up` then waits for those
+    phones, and does not start the volume empty on another."""
+    changed = copy.deepcopy(dict(state))
+    for outputs in (resource["outputs"] for resource in resources_of_type(changed, "Volumes")):
+        for volume, phones in homes.items():
+            if outputs.get("homes", {}).get(volume) == []:
+                outputs["homes"][volume] = [*phones]
+    return changed
+
+
 def without_move(state: Mapping[str, Any], volumes: Collection[str]) -> dict[str, Any]:
     """Returns the Pulumi state without the flag that :func:`begin_move` set on these volumes."""
     changed = copy.deepcopy(dict(state))

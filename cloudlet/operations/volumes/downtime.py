@@ -4,13 +4,17 @@ from collections.abc import Callable, Collection, Mapping
 from functools import partial
 
 from cloudlet.operations.errors import OperationError
+from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.units import SECOND
+from components.project.hints import hint
 from components.project.polling import wait_until
+from components.remote.engine_api import Engine
 from components.remote.ssh import Host
 from components.remote.swarm_api import update_spec
 from components.services import holds, job_runs, jobs, missed_stops, stopping
+from components.services.health_checks import checked_tasks
 from components.services.holds import Hold
-from components.services.task_records import is_wanted
+from components.services.task_records import is_given_up, is_wanted, last_of_replicas, may_restart
 from components.volumes import in_swarm, on_phones, unnamed
 from components.volumes.in_swarm import services_of
 
@@ -48,9 +52,12 @@ def stop(found: Homes, holders: Holders, echo: Callable[[str], None]) -> None:
         with found.manager() as manager:
             for name, spec in services_of(manager, holders).items():
                 grace = max(grace, spec["TaskTemplate"]["ContainerSpec"].get("StopGracePeriod", 0))
-                # Skip a completed service, such as a migration: resuming would run it again.
-                tasks = manager.get("/tasks", filters={"service": [name]})
-                if any(map(is_wanted, tasks)) or jobs.schedule_of(spec):
+                tasks = checked_tasks(manager, name)
+                # New data may be just what a service needs that Swarm no longer restarts.
+                failed = [*filter(is_given_up, last_of_replicas(spec, tasks))]
+                # Skip a one-time service, such as a migration: resuming would run it again.
+                should_run = any(map(is_wanted, tasks)) or any(map(may_restart, failed))
+                if should_run or jobs.schedule_of(spec):
                     echo(f"stopping {name}")
                     change = partial(holds.begin, hold=Hold.MOVE)
                     job_runs.stop(manager, name, change, echo)
@@ -59,6 +66,11 @@ def stop(found: Homes, holders: Holders, echo: Callable[[str], None]) -> None:
                     # The other hold may end before the work on the volume does.
                     change = partial(holds.begin, hold=Hold.MOVE)
                     update_spec(manager, f"/services/{name}", change)
+                elif failed:
+                    echo(
+                        f"{name} has failed, and stays stopped; afterwards, "
+                        f"`{hint('restart', service=name)}` runs it again"
+                    )
                 if jobs.schedule_of(spec):
                     # A run that has just begun has no container yet.
                     stopping.await_no_tasks(manager, spec)
@@ -84,6 +96,18 @@ def resume(found: Homes, volumes: Collection[str]) -> list[str]:
         return []
     with found.manager() as manager:
         return in_swarm.resume(manager, volumes)
+
+
+def describe_held(manager: Engine, volumes: Collection[str]) -> list[str]:
+    """Returns a line for each of the volumes' services that a different command keeps stopped."""
+    lines: list[str] = []
+    for name, spec in sorted(services_of(manager, volumes).items()):
+        if Hold.UPDATE in holds.of(spec):
+            update = hint("update", app=spec.get("Labels", {}).get(NAMESPACE_LABEL, ""))
+            lines.append(f"{name} stays stopped for an unfinished update; `{update}` continues it")
+        elif holds.of(spec):
+            lines.append(f"{name} stays stopped until `{hint('up')}` deploys it")
+    return lines
 
 
 def users(found: Homes, holders: Holders) -> list[str]:

@@ -152,14 +152,15 @@ class _VolumeServices:
 
     def stop(self) -> None:
         stack = self.lab.stack
-        stack.replace_state(state_edits.begin_move(stack.read_state(), self.holders))
+        state = state_edits.without_deletion(stack.read_state(), self._new_homes())
+        stack.replace_state(state_edits.begin_move(state, self.holders))
         self.may_be_stopped = True
         downtime.stop(self.found, self.holders, self.echo)
 
     def start(self) -> None:
         for each, text in self.records.items():
             image_records.write(each.host, {each.volume: text})
-        new_homes = {volume: [*self.holders[volume]] for volume in self.generations}
+        new_homes = self._new_homes()
         if self.found.swarm_id:
             with self.found.manager() as manager:
                 in_swarm.label(manager, new_homes)
@@ -173,6 +174,9 @@ class _VolumeServices:
         for service in started:
             with self.found.manager() as manager:
                 wait_restarted(manager, service, self.found.hosts, ignores_earlier_update=True)
+
+    def _new_homes(self) -> dict[str, list[str]]:
+        return {volume: [*self.holders[volume]] for volume in self.generations}
 
     def next_steps(self) -> str:
         if not self.may_be_stopped:

@@ -106,7 +106,9 @@ class _Handover(Move):
 
     def stop(self) -> None:
         stack = self.lab.stack
-        stack.replace_state(state_edits.begin_move(stack.read_state(), self.group.volumes))
+        homes = dict.fromkeys(self.group.volumes, (self.target,))
+        state = state_edits.without_deletion(stack.read_state(), homes)
+        stack.replace_state(state_edits.begin_move(state, self.group.volumes))
         if not self._is_in_place():
             self._keep_sources()
             downtime.stop(self.found, self._holders(), self.echo)
@@ -128,7 +130,6 @@ class _Handover(Move):
             # The user has picked a copy that was not the current one.
             if copy.name or copy.phone not in verdicts[volume].homes:
                 origins.accept(self.found.hosts[self.target], volume)
-        self.echo(f"starting {self.group.users} on {self.target}")
         started = self._resume()
         self._retire(
             {
@@ -223,6 +224,11 @@ class _Handover(Move):
             in_swarm.label(manager, {volume: [self.target] for volume in self.group.volumes})
             started = in_swarm.resume(manager, self.group.volumes, pins=True)
             awaited = in_swarm.services_to_await(manager, self.group.volumes)
+            held = downtime.describe_held(manager, self.group.volumes)
+        if started:
+            self.echo(f"starting {', '.join(started)} on {self.target}")
+        for line in held:
+            self.echo(line)
         return [service for service in started if service in awaited]
 
     def _retire(self, sources: Mapping[str, str]) -> None:

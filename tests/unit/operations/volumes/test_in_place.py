@@ -19,7 +19,14 @@ from components.placement.constraints import Node
 from components.placement.groups import VolumeGroup
 from components.services import holds
 from components.services.waiting import ServiceFailedError
-from components.volumes import folder_record, image_history, image_records, inventory, on_phones
+from components.volumes import (
+    folder_record,
+    image_history,
+    image_records,
+    inventory,
+    on_phones,
+    replacing,
+)
 from components.volumes.decision import DataState, decide
 from components.volumes.image_history import History, ImageOrigin, ImageRun
 from components.volumes.locating import MOVING, Inventory, VolumeScan
@@ -42,6 +49,11 @@ def service(name, mode):
     return {"Name": name, "Labels": labels, "Mode": mode, "TaskTemplate": task}
 
 
+def task(desired, state, policy=None):
+    spec = {"RestartPolicy": policy or {"Condition": "none"}}
+    return {"ID": "1", "Slot": 1, "DesiredState": desired, "Status": {"State": state}, "Spec": spec}
+
+
 class Lab:
     """Pulumi's state and a manager. ``app_migrate`` has done its work."""
 
@@ -56,7 +68,7 @@ class Lab:
             "app_agent": service("app_agent", {"Global": {}}),
             "app_migrate": service("app_migrate", {"Replicated": {"Replicas": 1}}),
         }
-        self.updated, self.awaited = [], []
+        self.updated, self.awaited, self.failed = [], [], {}
         self.configured = SimpleNamespace(compose_stacks=())
 
     def read_state(self):
@@ -68,8 +80,10 @@ class Lab:
     def get(self, path, filters=None):
         if path == "/tasks":
             (name,) = filters["service"]
+            if name in self.failed and not holds.of(self.services[name]):
+                return [task("shutdown", "failed", self.failed[name])]
             has_ended = name == "app_migrate" or holds.of(self.services[name])
-            return [{"DesiredState": "shutdown" if has_ended else "running"}]
+            return [task("shutdown", "complete") if has_ended else task("running", "running")]
         found = {
             f"/services/{name}": {"Spec": copy.deepcopy(spec), "Version": {"Index": 1}}
             for name, spec in self.services.items()
@@ -153,6 +167,41 @@ def test_a_volume_that_was_deleted_and_restored_serves_when_its_stack_returns(la
     scan = lab.find().scan
     assert decide("data", scan, GROUP).outcome is DataState.SERVES
     assert scan.stored.homes == {"data": [HOST.name]}
+
+
+@pytest.mark.parametrize(
+    ("module", "step"), [(replacing, "_commit"), (in_place.downtime, "resume")], ids=["old", "new"]
+)
+def test_a_deleted_volume_does_not_start_empty_after_an_interrupted_restore(
+    lab, monkeypatch, module, step
+):
+    shutil.rmtree(lab.phone.root / VOLUMES / "data")
+    lab.groups, lab.services = [], {}
+    lab.state = state_edits.without_volume(lab.state, "data", on_phones.next_generation())
+    with monkeypatch.context() as patch:
+        patch.setattr(module, step, partial(fail, KeyboardInterrupt()))
+        with pytest.raises(KeyboardInterrupt):
+            lab.put_back()
+    off = replace(lab.find().scan, inventories={}, silent=[HOST.name])
+    assert decide("data", off, GROUP).outcome is DataState.WAITS
+    lab.put_back()
+    assert decide("data", lab.find().scan, GROUP).outcome is DataState.SERVES
+    assert lab.rows() == "earlier"
+
+
+@pytest.mark.parametrize("name", ["app_web", "app_agent"])
+def test_a_service_that_swarm_has_given_up_starts_on_the_restored_data(lab, name):
+    lab.failed[name] = {"Condition": "on-failure", "MaxAttempts": 2}
+    lab.put_back()
+    assert (name, "earlier") in lab.updated
+    assert name in lab.awaited
+
+
+def test_a_failed_service_that_never_restarts_is_named_and_does_not_run_again(lab, capsys):
+    lab.failed["app_migrate"] = {"Condition": "none"}
+    lab.put_back()
+    assert "app_migrate" not in dict(lab.updated)
+    assert "`make restart SERVICE=app_migrate`" in capsys.readouterr().out
 
 
 def test_a_volume_of_which_each_phone_has_its_own_keeps_its_generation(lab):
