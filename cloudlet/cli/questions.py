@@ -107,32 +107,37 @@ def _volumes_of_folders(stack: PulumiStack) -> list[str]:
     return [*in_file, *deployed.folders]
 
 
-def _stacks_and_services(stack: PulumiStack) -> list[str]:
+def _stacks_and_services(stack: PulumiStack) -> tuple[list[str], list[str]]:
     from cloudlet.operations import labs, recorded
     from cloudlet.operations.configuration import lock
     from components.compose.model import services_by_name
 
     lab = labs.configured(stack)
     specs = lock.stacks_of(lab)
-    names = [*specs, *services_by_name(specs)]
+    services = [*services_by_name(specs)]
     if lab.program_stacks:
         deployed = recorded.read(stack).stacks
-        names += lab.program_stacks
-        names += (service for service, owner in deployed.items() if owner in lab.program_stacks)
-    return names
+        services += (service for service, owner in deployed.items() if owner in lab.program_stacks)
+    return [*specs, *lab.program_stacks], services
 
 
-def renew(stack: PulumiStack, names: str) -> None:
+def renew(stack: PulumiStack, names: str, *, yes: bool = False) -> None:
     """Lets `up` renew the anonymous volumes of the Docker stacks and services in the
-    comma-separated list ``names``. Raises OperationError if one of them is not configured."""
+    comma-separated list ``names``. Asks for confirmation if it names a whole stack. Raises
+    OperationError if a name is not configured, or if the user declines."""
     if not (renewed := names.replace(",", " ").split()):
         return
-    known = _stacks_and_services(stack)
-    if unknown := [name for name in renewed if name not in known]:
+    stacks, services = _stacks_and_services(stack)
+    if unknown := [name for name in renewed if name not in (*stacks, *services)]:
         raise OperationError(
             f"{option_hint('renew', names)}: the lab has no stack or service {unknown[0]!r}; write "
             f"STACK or STACK_SERVICE, as `{hint('ps')}` lists it"
         )
+    whole = [name for name in renewed if name in stacks]
+    if whole and _may_ask(stack, yes=yes):
+        from cloudlet.operations.lifecycle import renewals
+
+        confirm(renewals.describe(whole, stack.decrypted_resources()), yes=False)
     os.environ[run_options.RENEW] = " ".join(renewed)
 
 

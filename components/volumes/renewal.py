@@ -26,7 +26,7 @@ def _stack_of(spec: ServiceSpec) -> str:
     return spec.get("Labels", {}).get(NAMESPACE_LABEL, "")
 
 
-def _anonymous(spec: ServiceSpec) -> dict[str, str]:
+def anonymous_volumes(spec: ServiceSpec) -> dict[str, str]:
     """Returns the path of each volume that cloudlet has named for the service."""
     prefix = f"{_stack_of(spec)}_"
     return {
@@ -40,12 +40,14 @@ def _anonymous(spec: ServiceSpec) -> dict[str, str]:
 def wanted(spec: ServiceSpec) -> list[str]:
     """Returns the service's volumes that this run renews."""
     names = os.environ.get(run_options.RENEW, "").split()
-    return [*_anonymous(spec)] if names and {spec["Name"], _stack_of(spec)} & {*names} else []
+    return (
+        [*anonymous_volumes(spec)] if names and {spec["Name"], _stack_of(spec)} & {*names} else []
+    )
 
 
 def advice(spec: ServiceSpec) -> str:
     """Returns a possible reason why a new build fails; empty without anonymous volumes."""
-    paths = ", ".join(_anonymous(spec).values())
+    paths = ", ".join(anonymous_volumes(spec).values())
     return paths and (
         f"an anonymous volume keeps the files of an earlier image in {paths}; if that hides new "
         f"dependencies, `{hint('up', renew=spec['Name'])}` sets all those files aside, also any "

@@ -49,6 +49,6 @@ def run(
     prepare.authority(prepared)
     questions.force(prepared, force)
     questions.prune(prepared, prune)
-    questions.renew(prepared, renew)
+    questions.renew(prepared, renew, yes=yes)
     questions.before_up(prepared, yes=yes)
     return lifecycle.up(stack, phones_run=early, yes=yes, refresh_first=refresh, verbose=verbose)

@@ -1,7 +1,9 @@
 """Which volumes `up --renew` empties, and what it leaves running."""
 
+import json
 from contextlib import nullcontext
 from copy import deepcopy
+from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
@@ -33,6 +35,29 @@ def lab(tmp_path, monkeypatch):
 def test_only_anonymous_volumes_are_renewed_and_only_on_request(lab, names):
     questions.renew(None, names)
     assert renewal.wanted(spec_of(lab)) == ["app_of-web-modules"] * bool(names)
+
+
+@pytest.mark.parametrize(
+    ("names", "terminal", "yes", "asks"),
+    [
+        ("app", True, False, True),
+        ("app_web", True, False, False),
+        ("app", True, True, False),
+        ("app", False, False, False),
+    ],
+)
+def test_a_person_confirms_each_volume_of_a_whole_stack(
+    lab, monkeypatch, capsys, names, terminal, yes, asks
+):
+    monkeypatch.setattr("sys.stdin.isatty", lambda: terminal)
+    monkeypatch.setattr("builtins.input", lambda _: "no")
+    secret = {"4dabf18193072939515e22adb298388d": "", "plaintext": json.dumps(spec_of(lab))}
+    saved = [{"type": "dynamic/cloudlet:Rollout", "inputs": {"spec": secret}}]
+    stack = SimpleNamespace(name="school", resources=list, decrypted_resources=lambda: saved)
+    with pytest.raises(OperationError, match="nothing was done") if asks else nullcontext():
+        questions.renew(stack, names, yes=yes)
+    assert ("- app_of-web-modules, which is /modules of app_web" in capsys.readouterr().out) == asks
+    assert bool(renewal.wanted(spec_of(lab))) != asks
 
 
 def test_an_unknown_name_is_refused_before_anything_is_renewed(lab):
