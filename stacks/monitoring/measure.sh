@@ -1,5 +1,5 @@
 # Starts node exporter, and measures beside it, once a minute, what node exporter cannot see:
-# the battery, the wifi's signal, the clock, heat, the wear of the flash, copies of volumes, and what this phone reaches.
+# the battery, the wifi's signal, the clock, heat, the wear of the flash, copies of volumes, jobs, and what this phone reaches.
 # Node exporter reads the results from a file in memory.
 # shellcheck shell=sh
 set -u
@@ -96,6 +96,19 @@ standbys() {
 	done
 }
 
+# From what run_jobs.sh reports on each manager, once a minute.
+scheduled_jobs() {
+	[ -e /host/var/lib/cloudlet/run-jobs ] || return 0
+	awk -v now="$(date +%s)" '
+		NR == 1 { is_recent = now - $1 < 180 && $1 - now < 180 }
+		NR > 1 && is_recent {
+			print "cloudlet_job_failed{service=\"" $1 "\"}", $2 == "yes"
+			print "cloudlet_job_late{service=\"" $1 "\"}", $3 == "yes"
+		}
+		END { print "cloudlet_scheduler_reports", is_recent + 0 }' /host/run/cloudlet-jobs ||
+		echo "cloudlet_scheduler_reports 0"
+}
+
 # Only managers of a lab with names have one of these files. With cloudlet:acme, a certificate may last only days.
 certificate_days() {
 	read -r expires life </host/var/lib/cloudlet/acme/validity &&
@@ -144,6 +157,7 @@ measure() {
 	phones_found
 	copy_ages
 	standbys
+	scheduled_jobs
 	certificate_days
 	pages_answer
 }

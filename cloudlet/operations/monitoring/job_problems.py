@@ -10,6 +10,7 @@ from components.project.spans import format_duration
 from components.services.jobs import JobState, obstacle
 
 # Enough for a reboot or an election, after which the leader makes up for the run.
+# run_jobs.sh has the same number.
 LATE_SECONDS = 180
 
 

@@ -21,6 +21,10 @@ RETRY_SECONDS=10
 UPDATE_SECONDS=1800
 # A clock that goes back further was wrong before, so jobs follow the new time at once.
 CORRECTION_SECONDS=10800
+# job_problems.py has the same number.
+LATE_SECONDS=180
+# stacks/monitoring/measure.sh reads this file.
+REPORT=/run/cloudlet-jobs
 # The due jobs whose dependencies have been ready in this round.
 ready=''
 
@@ -84,6 +88,15 @@ list_jobs() {
 	# shellcheck disable=SC2086 # a list of services
 	swarm service inspect --format "{{.ID}} $hold {{index .Spec.TaskTemplate.ContainerSpec.Labels \"$RUN_LABEL\"}} \
 {{index .Spec.Labels \"$ZONE_LABEL\"}} {{index .Spec.Labels \"$TIMETABLE_LABEL\"}}" $services
+}
+
+list_nodes() { swarm node ls --format 'node={{.ID}} {{.Status}}'; }
+
+# is_time TEXT: the shell would evaluate any other text as arithmetic
+is_time() {
+	case $1 in
+	'' | 0* | *[!0-9]*) return 1 ;;
+	esac
 }
 
 # tasks_of SERVICE: prints id, status of the phone, desired state, state, age and error; the newest of a replica first.
@@ -234,12 +247,9 @@ start_due_jobs() {
 	leads=$(leadership) || return
 	[ "$leads" = true ] || return 0
 	listed=$(list_jobs) || return
-	nodes=$(swarm node ls --format 'node={{.ID}} {{.Status}}') || return
+	nodes=$(list_nodes) || return
 	while read -r service hold last zone timetable; do
-		# The shell would evaluate any other text as arithmetic.
-		case $last in
-		'' | 0* | *[!0-9]*) continue ;;
-		esac
+		is_time "$last" || continue
 		if [ "$hold" != held ]; then
 			check_job "$1" "$service" "$hold" "$last" "$zone" "$timetable" || status=1
 		fi
@@ -249,8 +259,59 @@ start_due_jobs() {
 	return "$status"
 }
 
+# last_outcome SERVICE HOLD TASKS: prints the outcome of the newest run that has ended, if any
+last_outcome() {
+	local outcome=''
+	local results
+	if [ -z "$(unfinished "$3" "$2")" ]; then
+		outcome=$(outcome_of "$3")
+	fi
+	if [ -z "$outcome" ]; then
+		results=$(labels_of "$1" "$RESULTS_LABEL") || return
+		results=${results%% *}
+		outcome=${results#*:}
+	fi
+	echo "$outcome"
+}
+
+# is_late MINUTE TASKS LAST ZONE TIMETABLE: whether a run has not begun in time, or has found no phone
+is_late() {
+	local limit=$(($1 - LATE_SECONDS))
+	if [ "$3" -le "$limit" ] && printf '%s\n' "$2" | grep -q '^[^ ]* None Running Pending '; then
+		return 0
+	fi
+	is_due "$3" "$limit" "$4" "$5"
+}
+
+# describe_jobs MINUTE: prints the minute, and then a line `NAME HAS_FAILED IS_LATE` for each job
+describe_jobs() {
+	local listed nodes service hold last zone timetable name tasks outcome
+	listed=$(list_jobs) || return
+	nodes=$(list_nodes) || return
+	echo "$1"
+	while read -r service hold last zone timetable; do
+		is_time "$last" || continue
+		name=$(swarm service inspect --format '{{.Spec.Name}}' "$service") || return
+		tasks=$(tasks_of "$service") || return
+		outcome=$(last_outcome "$service" "$hold" "$tasks") || return
+		echo "$name $(yes_or_no test "${outcome:-succeeded}" != succeeded)" \
+			"$(yes_or_no is_late "$1" "$tasks" "$last" "$zone" "$timetable")"
+	done <<-END
+		$listed
+	END
+}
+
+# report_jobs MINUTE: every manager reports, so that the alerts also work if the leader starts no job.
+report_jobs() {
+	# Without the monitoring stack, nobody reads the report.
+	if pidof node_exporter >/dev/null && pidof dockerd >/dev/null && describe_jobs "$1" >"$REPORT.new"; then
+		mv "$REPORT.new" "$REPORT"
+	fi
+}
+
 main() {
 	local checked=''
+	local reported=''
 	local now minute
 	trap 'exit 0' TERM INT
 	while :; do
@@ -262,6 +323,10 @@ main() {
 			checked=$minute
 		else
 			sleep "$RETRY_SECONDS" &
+		fi
+		if [ "$minute" != "$reported" ]; then
+			report_jobs "$minute"
+			reported=$minute
 		fi
 		wait
 	done

@@ -78,6 +78,23 @@ groups:
         annotations:
           summary: "{{ $labels.service }} has no running task. `docker service ps {{ $labels.service }}` on a manager shows the reason."
 
+      - alert: JobFailed
+        expr: max by (service) (cloudlet_job_failed) == 1
+        annotations:
+          summary: "The last run of the job {{ $labels.service }} has failed. `make status` has the reason."
+
+      - alert: JobLate
+        expr: max by (service) (cloudlet_job_late) == 1
+        for: 2m
+        annotations:
+          summary: "A run of the job {{ $labels.service }} is late. `make status` has the reason."
+
+      - alert: SchedulerSilent
+        expr: max(cloudlet_scheduler_reports) == 0
+        for: 5m
+        annotations:
+          summary: "No manager checks the scheduled jobs, so they may not run. `make refresh up` repairs the scheduler."
+
       - alert: NamesMissing
         # The mean, because a phone with a bad link is found again and again for a moment.
         expr: floor(avg_over_time(cloudlet_phones_found[5m]) + 0.5) < scalar(count(up{job="tasks", service=~".*_node-exporter", state="running"}))

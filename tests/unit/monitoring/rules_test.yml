@@ -251,3 +251,38 @@ tests:
           - exp_labels: {phone: phone-2, stack: wiki}
             exp_annotations:
               summary: "phone-2: the store of wiki is 90 % full. Raise the stack's failoverSize, and run `make up`."
+
+  - name: a job that has failed and one that is late, as two managers see them
+    interval: 30s
+    input_series:
+      - {series: 'cloudlet_job_failed{phone="phone-1", service="notes_dump"}', values: 1x20}
+      - {series: 'cloudlet_job_failed{phone="phone-2", service="notes_dump"}', values: 1x20}
+      - {series: 'cloudlet_job_failed{phone="phone-1", service="notes_tidy"}', values: 0x20}
+      - {series: 'cloudlet_job_late{phone="phone-1", service="notes_dump"}', values: 0x4 1 0x14}
+      - {series: 'cloudlet_job_late{phone="phone-1", service="notes_tidy"}', values: 1x20}
+    alert_rule_test:
+      - alertname: JobFailed
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {service: notes_dump}
+            exp_annotations:
+              summary: The last run of the job notes_dump has failed. `make status` has the reason.
+      - alertname: JobLate
+        eval_time: 2m30s
+        exp_alerts:
+          - exp_labels: {service: notes_tidy}
+            exp_annotations:
+              summary: A run of the job notes_tidy is late. `make status` has the reason.
+
+  - name: one manager's scheduler stops, and then the other's
+    interval: 30s
+    input_series:
+      - {series: 'cloudlet_scheduler_reports{phone="phone-1"}', values: 0x30}
+      - {series: 'cloudlet_scheduler_reports{phone="phone-2"}', values: 1x14 0x15}
+    alert_rule_test:
+      - {alertname: SchedulerSilent, eval_time: 7m}
+      - alertname: SchedulerSilent
+        eval_time: 14m
+        exp_alerts:
+          - exp_annotations:
+              summary: No manager checks the scheduled jobs, so they may not run. `make refresh up` repairs the scheduler.

@@ -107,6 +107,23 @@ def test_a_manager_with_acme_measures_how_much_life_its_certificate_has_left(
     assert "cloudlet_certificate_percent_left 16" in measured(container)
 
 
+@pytest.mark.parametrize("age", [0, 600, -600, None])
+def test_only_a_recent_report_of_the_scheduler_counts(container: Container, age) -> None:
+    for program in ("wget", "nslookup", "nmcli"):
+        container.program(program, "exit 1")
+    assert not any("cloudlet_scheduler" in line for line in measured(container))
+    container.write("var/lib/cloudlet/run-jobs", "")
+    if age is not None:
+        container.write("run/cloudlet-jobs", f"{time.time() - age:.0f}\nnotes_dump yes no\n")
+    recent = [
+        'cloudlet_job_failed{service="notes_dump"} 1',
+        'cloudlet_job_late{service="notes_dump"} 0',
+        "cloudlet_scheduler_reports 1",
+    ]
+    lines = [line for line in measured(container) if re.match("cloudlet_(job|scheduler)", line)]
+    assert lines == (recent if age == 0 else ["cloudlet_scheduler_reports 0"])
+
+
 def test_a_battery_value_that_cannot_be_read_hides_no_other(container: Container) -> None:
     for program in ("wget", "nslookup", "nmcli"):
         container.program(program, "exit 1")

@@ -19,6 +19,7 @@ case "$1 $2" in
 'service inspect')
     case $4 in
     *.ID*) cat "$STATE/jobs" ;;
+    *.Spec.Name*) echo notes_dump ;;
     *.Replicas*) cat "$STATE/replicas" ;;
     *.UpdateStatus*) echo "$(cat "$STATE/rollout") $(cat "$STATE/since")" ;;
     *) for label in needs results timeout ended; do
@@ -43,6 +44,7 @@ def starts(manager, *, hold="free", last=NOW - 60, task="", when="* * * * *", **
     """``more`` has labels, the task of the service ``db``, the tasks' ``age``, and ``rounds``."""
     since = datetime.now(UTC) - timedelta(seconds=more.pop("age", 0))
     rounds = f"start_due_jobs {NOW} || " * more.pop("rounds", 2)
+    rounds = more.pop("first", "") + rounds
     files = dict.fromkeys(["updates", "needs", "results", "timeout", "ended", "db"], "") | {
         "leads": "true",
         "rollout": "",
@@ -190,3 +192,42 @@ def test_an_earlier_run_that_outlives_the_last_one_is_neither_repeated_nor_recor
     assert not starts(manager, **earlier, when="@yearly")
     (update,) = starts(manager, **earlier)
     assert update.endswith(".results=5:timeout job")
+
+
+def report(manager, **case):
+    """Returns the report of a manager that does not lead; ``None`` if it writes none."""
+    (manager.root / "run").mkdir(exist_ok=True)
+    starts(manager, leads="false", first=f"report_jobs {NOW}; ", **case)
+    file = manager.root / "run/cloudlet-jobs"
+    return file.read_text() if file.exists() else None
+
+
+@pytest.mark.parametrize(
+    ("case", "has_failed", "is_late"),
+    [
+        ({}, "no", "no"),
+        ({"task": "node=up Shutdown Complete now", "results": "5:exit-1"}, "no", "no"),
+        ({"task": 'node=up Shutdown Failed now "task: non-zero exit (3)"'}, "yes", "no"),
+        ({"task": 'node=up Shutdown Rejected now "No such image"'}, "yes", "no"),
+        ({"results": "5:timeout 4:succeeded", "replicas": "0"}, "yes", "no"),
+        ({"task": RUNS, "results": "5:exit-1 4:succeeded"}, "yes", "no"),
+        ({"task": RUNS, "results": "5:succeeded 4:exit-1"}, "no", "no"),
+        ({"last": NOW - 180}, "no", "no"),
+        ({"last": NOW - 240}, "no", "yes"),
+        ({"last": NOW - 240, "hold": "held"}, "no", "yes"),
+        ({"last": NOW - 240, "task": RUNS}, "no", "yes"),
+        ({"last": NOW - 240, "task": RUNS, "when": "@yearly"}, "no", "no"),
+        ({"last": NOW - 240, "task": "node= Running Pending now", "when": "@yearly"}, "no", "yes"),
+        ({"task": "node= Running Pending now", "when": "@yearly"}, "no", "no"),
+    ],
+    ids=str,
+)
+def test_each_manager_reports_failed_and_late_jobs(manager, case, has_failed, is_late):
+    manager.program("pidof", "echo 1")
+    assert report(manager, **case) == f"{NOW}\nnotes_dump {has_failed} {is_late}\n"
+
+
+def test_a_manager_whose_docker_fails_reports_nothing(manager):
+    manager.program("pidof", "echo 1")
+    manager.program("docker", f'[ "$2" != ps ] || exit 1\n{DOCKER}')
+    assert report(manager) is None
