@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Any
 
 from components.compose.identifiers import OWNER_STOPPED_LABEL
@@ -42,6 +43,7 @@ from components.services.waiting import (
 )
 from components.volumes import renewal, writers
 
+from . import remount
 from .rollout_props import RolloutInputs, RolloutOutputs
 
 
@@ -85,7 +87,8 @@ def wait_or_roll_back(
     startup = _startup(props, ports.new, rolls_back=has_old_version, was_running=was_running)
     try:
         until_done = props.get("until_done", False)
-        wait_converged(
+        wait = partial(
+            wait_converged,
             manager,
             name,
             max(props["start_seconds"], JOB_TIMEOUT_SECONDS if stage == TRYING else 0),
@@ -94,6 +97,7 @@ def wait_or_roll_back(
             echo=echo_once,
             show=show,
         )
+        remount.wait_with_retry(manager, props, wait, rolls_back=rolls_back)
     except ServiceFailedError as error:
         lines = [str(error), pull_errors.explain(str(error), manager, name, props.get("login", ""))]
         lines.append(filled_folders.read_only_advice(props.get("storage", {}), str(error)))
