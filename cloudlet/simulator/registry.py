@@ -115,8 +115,17 @@ def put(docker: DockerCli, lab: SimulatedLab, images: Mapping[str, str], log: Lo
 def _push(docker: DockerCli, image: str, name: str) -> None:
     docker.run("tag", image, name)
     try:
-        if docker.try_run("push", "--quiet", name).ok:
+        pushed = docker.try_run("push", "--quiet", name)
+        if pushed.ok:
             return
+        # Docker 29.10 trusts loopback addresses only if its configuration lacks that key:
+        # https://github.com/moby/moby/issues/53868
+        if "server gave HTTP response to HTTPS client" in pushed.error:
+            raise LabError(
+                f'Docker does not push {name} over HTTP; add "127.0.0.0/8" to the list '
+                "insecure-registries in this computer's /etc/docker/daemon.json, and run "
+                "`sudo systemctl reload docker`"
+            )
         # With the containerd image store, Docker before 27.2 pushes all platforms of an image, but
         # has pulled only one: https://github.com/docker/cli/issues/4959. A commit has one platform.
         created = docker.try_run("create", image)

@@ -121,6 +121,12 @@ def test_a_failed_push_stops_the_lab_only_if_the_phones_cannot_pull_the_image(en
     assert f"each phone pulls {POSTGRES.reference} itself" in printed[-1]
 
 
+def test_a_docker_that_distrusts_loopback_gets_advice(engine):
+    engine.push_error = "http: server gave HTTP response to HTTPS client"
+    with pytest.raises(LabError, match=r'add "127\.0\.0\.0/8" to the list insecure-registries'):
+        registry.fill(engine.docker, LAB, print, [POSTGRES])
+
+
 def test_a_caller_who_needs_the_stand_in_never_gets_the_original(engine):
     (stand_in,) = engine.images
     engine.images.add(pulled_tag(POSTGRES.reference))
