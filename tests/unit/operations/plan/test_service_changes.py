@@ -175,6 +175,15 @@ def test_the_keys_reach_every_field_of_a_service():
     }
 
 
+def test_pulumis_display_does_not_print_the_script_that_fills_a_folder():
+    olds, news = (inputs(f"command: [sh, -c, {script}]") for script in ("old-text", "new-text"))
+    assert "new-text" in in_words(olds, news)
+    mount = {"Type": "volume", "Source": "shop_web", "Target": "/volume"}
+    for props in (olds, news):
+        props["spec"]["TaskTemplate"]["ContainerSpec"]["Mounts"] = [mount]
+    assert "-text" not in in_words(olds, news)
+
+
 def test_the_plan_names_a_new_schedule_and_a_stop():
     daily, hourly = (f"x-cloudlet-schedule: '@{it}'" for it in ("daily", "hourly"))
     changes = service_of(daily, hourly).changes
