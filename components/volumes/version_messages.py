@@ -58,10 +58,13 @@ def refusal(stack: str, findings: Sequence[Finding]) -> str:
 def keep_volume(*candidates: Abandoned) -> str:
     """Returns advice on keeping the data of a renamed volume or folder."""
     names = " or ".join(f"`name: {it.old}`" for it in candidates)
-    return (
+    advice = (
         f"To keep the data, take the edit back, or mount a volume with {names} at "
         f"{candidates[0].target}"
     )
+    if folder := candidates[0].folder:
+        advice += f". That volume does not get your edits of {folder}"
+    return advice
 
 
 def describe_held_service(finding: Downgrade) -> str:

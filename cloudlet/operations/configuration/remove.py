@@ -6,6 +6,7 @@ from pathlib import Path
 from cloudlet.operations import last_deployed
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.program import stack_files
+from components.compose.image_volumes import volume_for
 from components.names.hostnames import owner
 from components.project.errors import CloudletError
 from components.project.hints import hint
@@ -52,7 +53,11 @@ def _volumes(edit: LabEdit, name: str) -> str:
             f"`{hint('delete-volume', volume='<volume>')}` deletes one."
         )
     mounts = [mount for service in spec.services.values() for mount in service.mounts]
-    names = sorted({each.source for each in mounts if each.type == "volume" and each.source})
+    sources = {mount.source for mount in mounts if mount.type == "volume" and mount.source}
+    for key, service in spec.services.items():
+        if deployed := last.services.get(f"{name}_{key}"):
+            sources.update(volume_for(name, service, path) for path in deployed.paths)
+    names = sorted(sources)
     if not names:
         return "It has no volumes."
     return (

@@ -263,6 +263,12 @@ def test_leaving_a_filled_volume_for_an_empty_one_is_reported(service, target, d
     assert verdict.findings[0].blocks is False
 
 
+def test_the_advice_for_a_renamed_folder_says_that_its_edits_would_end():
+    left = Abandoned(service="y_web", volume="new", target="/html", old="data")
+    assert "edits" not in version_messages.keep_volume(left)
+    assert "your edits of ./html" in version_messages.keep_volume(replace(left, folder="./html"))
+
+
 @pytest.mark.parametrize(
     ("mounts", "deployed", "volumes"),
     [

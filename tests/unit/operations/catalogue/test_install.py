@@ -16,6 +16,8 @@ from cloudlet.operations.configuration.remove import remove
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lifecycle.summary import summary
 from cloudlet.program import applications
+from components.compose.model import ImageVolumes
+from components.moving_in.last_deployment import LastDeployment
 
 COMPOSE = """
 services:
@@ -127,6 +129,15 @@ def test_a_second_application_has_other_passwords(lab):
     lab.add("notes")
     lab.add("notes", "diary")
     assert lab.environment("notes", "db") != lab.environment("diary", "db")
+
+
+def test_a_removal_names_the_volume_of_an_images_folder(lab, monkeypatch):
+    lab.add("notes")
+    last = LastDeployment(services={"notes_db": ImageVolumes(paths=("/store",))})
+    monkeypatch.setattr("cloudlet.operations.last_deployed.of_stack", lambda *_: last)
+    lines = []
+    remove(lab, "notes", lab.root, lines.append)
+    assert "stay on the phones: notes_data, notes_of-db-store." in "\n".join(lines)
 
 
 def test_passwords_and_edits_survive_a_second_add_and_a_removal(lab):
