@@ -24,7 +24,7 @@ behave() {
 }
 
 # switch_charger stop|resume. UNTRIED on a phone: the values come from the drivers' source.
-# has_untried_switch in lib.sh names the same files.
+# has_untried_switch in lib_battery.sh names the same files.
 switch_charger() {
 	local switch stop resume
 	[ "$untried" = untried ] || return 0
