@@ -1,7 +1,8 @@
-"""An SSH client for one phone, with a timeout for every step.
+"""An SSH client for one phone, with a timeout for every step. This module connects and logs in.
 
 It replaces pulumi-command's client, which waits forever if a phone accepts a connection and then
 stops responding. All errors are a :class:`PhoneError`, whose message names the phone.
+Callers import the names of ``errors``, ``host`` and ``session`` from here.
 """
 
 from __future__ import annotations
@@ -9,28 +10,64 @@ from __future__ import annotations
 import errno
 import logging
 import platform
-import shlex
 import socket
-from collections.abc import Callable, Generator, Mapping
+from collections.abc import Callable, Generator
 from contextlib import closing, contextmanager
-from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any
 
 import paramiko
 
 from components.project import ownership, run_log
-from components.project.errors import CloudletError
 from components.project.hints import hint, set_secret
 from components.project.polling import Deadline, clock
 from components.project.program_terms import by_form, setting_name
 from components.run import shared
 
 from . import agent, pace, shell
-from .channels import open_session
+from .errors import (
+    AuthenticationError,
+    HostKeyError,
+    OtherLabError,
+    PhoneError,
+    PortClosedError,
+    PrivateKeyError,
+    UnreachableError,
+)
+from .host import Host
 from .only_keys import only_keys, takes_only_keys
 from .reasons import reason
+from .session import (
+    COMMAND_TIMEOUT_SECONDS,
+    ENDS_LAST,
+    LOST,
+    CommandResult,
+    Session,
+    connection_error,
+    describe_disconnect,
+    relay_command,
+)
 from .sockets import dial
+
+__all__ = [
+    "COMMAND_TIMEOUT_SECONDS",
+    "ENDS_LAST",
+    "LOST",
+    "AuthenticationError",
+    "CommandResult",
+    "Host",
+    "HostKeyError",
+    "OtherLabError",
+    "PhoneError",
+    "PortClosedError",
+    "PrivateKeyError",
+    "Session",
+    "UnreachableError",
+    "connect",
+    "connection_error",
+    "load_key",
+    "read_host_key",
+    "relay_command",
+]
 
 # Without a handler, Python prints the library's tracebacks beside cloudlet's message.
 logging.getLogger("paramiko").addHandler(logging.NullHandler())
@@ -39,97 +76,11 @@ CONNECT_TIMEOUT_SECONDS = 5.0
 BANNER_TIMEOUT_SECONDS = 10.0
 # A busy phone has to start a session, and its PAM modules.
 LOGIN_TIMEOUT_SECONDS = 40.0
-COMMAND_TIMEOUT_SECONDS = 120.0
-# A phone that loses power does not close the connection, so long commands send keepalives.
-KEEPALIVE_SECONDS = 90.0
 HOST_KEY_TYPE = "ssh-ed25519"
-# The exit status of a command whose connection closed before it ended.
-LOST = 255
-# Appended to a command, this keeps its channel open until the client closes it. See `open_port`.
-ENDS_LAST = "; exec >/dev/null 2>&1; exec cat"
 # For about 15 s after several failed logins, sshd sends this instead of its banner. A login with an
 # unknown key counts as failed, too.
 _REFUSAL = b"Not allowed at this time"
 _MAY_BE_SLOW = " It accepts connections, so it may only be slow."
-
-
-class PhoneError(CloudletError):
-    """A problem with a phone that the user can fix. The message is shown without a traceback."""
-
-
-class UnreachableError(PhoneError):
-    """The phone does not respond to SSH: it is off, on another network, or runs no sshd."""
-
-
-class PortClosedError(UnreachableError):
-    """The phone is on, but refuses the connection."""
-
-
-class AuthenticationError(PhoneError):
-    """The phone refused the SSH key, and also the password if one was given."""
-
-
-class PrivateKeyError(PhoneError):
-    """This computer cannot use its SSH key, so no phone was contacted."""
-
-
-class HostKeyError(PhoneError):
-    """The phone's host key differs from ``Host.host_key``. ``shown`` is the new key."""
-
-    def __init__(self, message: str, shown: str) -> None:
-        super().__init__(message)
-        self.shown = shown
-
-
-class OtherLabError(PhoneError):
-    """The phone belongs to a different lab, whose name is ``owner``."""
-
-    def __init__(self, message: str, owner: str) -> None:
-        super().__init__(message)
-        self.owner = owner
-
-
-@dataclass(frozen=True, kw_only=True)
-class Host:
-    """A phone's SSH settings. ``host_key`` is ``ssh-ed25519 AAAA…``; empty before first contact.
-
-    ``key_file`` is the path of the private key, so that the key itself is not in Pulumi's state.
-    """
-
-    name: str
-    host: str
-    port: int
-    user: str
-    key_file: str
-    host_key: str = ""
-
-    def to_inputs(self) -> dict[str, Any]:
-        # `asdict` would copy the values, and a program may pass an Output as the host.
-        return dict(vars(self))
-
-    @classmethod
-    def from_inputs(cls, value: Mapping[str, Any]) -> Host:
-        """Creates a host from a dynamic resource's properties, in which numbers are floats."""
-        return cls(
-            name=value["name"],
-            host=value["host"],
-            port=int(value["port"]),
-            user=value["user"],
-            key_file=value["key_file"],
-            host_key=value["host_key"],
-        )
-
-    def with_host_key(self, host_key: str) -> Host:
-        return replace(self, host_key=host_key)
-
-
-@dataclass(frozen=True, kw_only=True)
-class CommandResult:
-    """The result of a remote command. ``status`` is :data:`LOST` if the connection broke."""
-
-    status: int
-    stdout: str
-    stderr: str
 
 
 def read_host_key(host: Host) -> str:
@@ -137,121 +88,6 @@ def read_host_key(host: Host) -> str:
     transport, session = _handshake(host)
     transport.close()
     return session.host_key
-
-
-def relay_command(address: str, port: int) -> str:
-    """Returns a remote command that relays its stdin and stdout to a TCP address."""
-    script = shell.text("include/relay.sh") + 'relay busybox nc "$@"'
-    return shlex.join(["sh", "-c", script, "relay", address, str(port)]) + ENDS_LAST
-
-
-class Session:
-    """An open, authenticated SSH connection to one phone.
-
-    ``host_key`` is ``type base64``. ``made`` is the monotonic time of the TCP connect.
-    """
-
-    def __init__(
-        self, host: Host, transport: paramiko.Transport, *, host_key: str, made: float
-    ) -> None:
-        self.host = host
-        self.host_key = host_key
-        self.made = made
-        self._transport = transport
-
-    def answers(self, seconds: float) -> bool:
-        try:
-            self._transport.open_session(timeout=seconds).close()
-        except (paramiko.SSHException, OSError, EOFError):
-            return False
-        return True
-
-    def run(
-        self, command: str, stdin: str = "", seconds: float = COMMAND_TIMEOUT_SECONDS
-    ) -> CommandResult:
-        """Runs one command line on the phone, with ``stdin`` as its complete input. Raises
-        PhoneError after a timeout or if the connection breaks."""
-        with run_log.span(self.host.name, shell.describe(command, stdin)) as span:
-            result = self._run(command, stdin, seconds)
-            span.result = f"exit {result.status}"
-        return result
-
-    def _run(self, command: str, stdin: str, seconds: float) -> CommandResult:
-        channel = self.open_channel(command)
-        deadline, keepalive = Deadline(seconds), Deadline(KEEPALIVE_SECONDS)
-        try:
-            channel.settimeout(seconds)
-            if stdin:
-                try:
-                    channel.sendall(stdin.encode())
-                except OSError:
-                    # If the command exited before it read all input, its own error is reported.
-                    if not channel.closed:
-                        raise
-            channel.shutdown_write()
-            output, errors = bytearray(), bytearray()
-            while not (channel.exit_status_ready() and channel.eof_received):
-                has_read = _drain(channel, output, errors)
-                if deadline.expired:
-                    raise PhoneError(
-                        f"{self.host.name}: a command did not end within {seconds:.0f} s; look at "
-                        "the phone, then try again"
-                    )
-                if channel.closed:
-                    break
-                if keepalive.expired and deadline.remaining > KEEPALIVE_SECONDS:
-                    if not self.answers(KEEPALIVE_SECONDS):
-                        break
-                    keepalive.restart()
-                if not has_read:
-                    channel.status_event.wait(0.01)
-            while _drain(channel, output, errors):
-                pass
-            return CommandResult(
-                status=LOST if channel.exit_status < 0 else channel.exit_status,
-                stdout=output.decode("utf-8", "replace"),
-                stderr=errors.decode("utf-8", "replace"),
-            )
-        except (OSError, EOFError) as error:
-            raise connection_error(self.host, error) from None
-        finally:
-            channel.close()
-
-    def open_channel(self, command: str, *, terminal: bool = False) -> paramiko.Channel:
-        name, began = self.host.name, clock.now()
-        try:
-            channel = open_session(self._transport, BANNER_TIMEOUT_SECONDS + pace.for_answer(name))
-            if terminal:
-                channel.get_pty(term="dumb")
-            channel.exec_command(command)
-        except (paramiko.SSHException, OSError, EOFError) as error:
-            raise connection_error(self.host, error) from None
-        pace.record(name, clock.now() - began)
-        return channel
-
-    def open_port(self, port: int) -> paramiko.Channel:
-        """Returns a socket-like channel to a loopback port on the phone; it closes if nothing
-        listens.
-
-        Alpine's sshd disables port forwarding, so a relay command runs instead. It exits only after
-        the caller has closed the channel. If both ends closed together, sshd could get a message
-        for a closed channel, and would drop the whole connection.
-        """
-        return self.open_channel(relay_command("127.0.0.1", port))
-
-    def close(self) -> None:
-        self._transport.close()
-
-
-def _drain(channel: paramiko.Channel, output: bytearray, errors: bytearray) -> bool:
-    has_read = False
-    while channel.recv_ready():
-        output += channel.recv(65536)
-        has_read = True
-    while channel.recv_stderr_ready():
-        errors += channel.recv_stderr(65536)
-        has_read = True
-    return has_read
 
 
 @contextmanager
@@ -389,7 +225,7 @@ def _handshake(host: Host) -> tuple[paramiko.Transport, Session]:
             ) from None
         advice = _MAY_BE_SLOW if isinstance(error, TimeoutError) else ""
         raise _unreachable(
-            host, f"SSH to it failed ({_describe_disconnect(error)})", advice
+            host, f"SSH to it failed ({describe_disconnect(error)})", advice
         ) from None
     shown = f"{key.get_name()} {key.get_base64()}"
     if host.host_key and shown != host.host_key:
@@ -462,15 +298,6 @@ def _mac_advice(error: OSError | UnicodeError) -> str:
     if not is_no_route or platform.system() != "Darwin":
         return ""
     return " Also allow your terminal in System Settings > Privacy & Security > Local Network."
-
-
-def connection_error(host: Host, error: Exception) -> PhoneError:
-    """Returns the error for a connection that broke during a command."""
-    return PhoneError(f"{host.name}: the connection broke: {_describe_disconnect(error)}")
-
-
-def _describe_disconnect(error: Exception) -> str:
-    return "it was closed" if isinstance(error, EOFError) else reason(error)
 
 
 def _describe_connect_error(error: OSError | UnicodeError, seconds: float) -> str:

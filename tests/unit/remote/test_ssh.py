@@ -112,7 +112,7 @@ def test_a_command_that_does_not_end_is_given_up(host: Host, server_key: paramik
 def test_a_long_command_ends_early_only_if_its_phone_falls_silent(
     host, server_key, monkeypatch, silent, status
 ):
-    monkeypatch.setattr(ssh, "KEEPALIVE_SECONDS", 0.4)
+    monkeypatch.setattr("components.remote.session.KEEPALIVE_SECONDS", 0.4)
     ended = threading.Event()
 
     def answer(_command):
