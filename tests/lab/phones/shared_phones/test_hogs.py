@@ -51,8 +51,10 @@ def write(stack, services, volumes=()):
 
 
 def reserve(lab, phone):
-    """How many of the reserve's files take space."""
-    return int(lab.on(phone, f"stat -c %b {RESERVE}/[0-9]* | grep -cvx 0 || true"))
+    """How many of the reserve's files take their whole size on the disk."""
+    listed = lab.on(phone, f"stat -c '%b %s' {RESERVE}/[0-9]* 2>/dev/null || true")
+    files = (map(int, line.split()) for line in listed.splitlines())
+    return sum(512 * blocks >= size > 0 for blocks, size in files)
 
 
 def is_full(lab, phone):
