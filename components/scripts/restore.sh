@@ -2,6 +2,7 @@
 # three are yes or no, as contact.sh found them. Undoes what cloudlet and the swarm changed on the phone.
 # Removes images and volumes only if the owner asked for it.
 # shellcheck shell=sh
+. include/engine_files.sh
 . include/graphical_interface.sh
 . include/services.sh
 . include/nft.sh
@@ -66,8 +67,7 @@ remove_settings() {
 			rm "$DOCKER_SETTINGS"
 		fi
 	fi
-	for file in "$DOCKER_UNIT" "$DOCKER_SOCKET_UNIT" "$CONTAINERD_UNIT" "$OOMD_SLICE" "$OOMD_ROOT" \
-		"$AWAKE_SYSTEMD" "$AWAKE_ELOGIND"; do
+	for file in $(engine_drop_ins); do
 		if [ -e "$file" ]; then
 			rm -f "$file"
 			rmdir "${file%/*}" 2>/dev/null || true

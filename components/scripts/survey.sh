@@ -2,6 +2,7 @@
 # nothing and never fails: it leaves out what it cannot read. Only root can read the firewall.
 # SECONDS_FOR_ONE, in a line before this text, limits how long Docker and NetworkManager may take.
 # shellcheck shell=sh
+. include/engine_files.sh
 
 SECONDS_FOR_ONE=${SECONDS_FOR_ONE:-8}
 # A manager that was removed while it ran asks the others for 20 s before it answers.
@@ -109,24 +110,6 @@ engine() {
 		echo docker=silent
 	else
 		echo docker=stopped
-	fi
-}
-
-# The files that engine.sh writes on this phone.
-engine_files() {
-	if [ -e /proc/net/ip_vs ]; then
-		echo "$MODULES_FILE"
-	fi
-	if booted_with_systemd; then
-		printf '%s\n' "$DOCKER_UNIT" "$DOCKER_SOCKET_UNIT" "$AWAKE_SYSTEMD"
-		if systemctl cat systemd-oomd.service >/dev/null 2>&1; then
-			printf '%s\n' "$OOMD_SLICE" "$OOMD_ROOT"
-		fi
-	else
-		printf '%s\n' "$WIFI_ONLINE" "$DOCKER_SETTINGS"
-		if [ -d /etc/elogind ]; then
-			echo "$AWAKE_ELOGIND"
-		fi
 	fi
 }
 
