@@ -18,9 +18,8 @@ FACTS_FORMAT='{{$id := printf "%.10s" .ID}}{{if .Containers}}{{$id}} network {{.
 {{range $service.Tasks}}{{$id}} announced {{.EndpointID}}
 {{end}}{{end}}{{end}}{{end}}'
 
-# The caller sets these three: what `describe` and `tasks_that_are healthy` printed, and the phone's address in the swarm.
+# The caller sets these two: what `describe` printed, and the phone's address in the swarm.
 facts=''
-healthy_tasks=''
 own_address=''
 # On a slow phone, the caller gives each answer so many seconds more.
 extra_seconds=0
@@ -38,11 +37,6 @@ overlays() {
 describe() {
 	timeout "$INSPECT_SECONDS" docker network inspect -f "$FACTS_FORMAT" "$@" 2>/dev/null |
 		grep -v -e '^$' -e '^[^ ]* peer [^0-9]'
-}
-
-# tasks_that_are HEALTH: prints the names of this phone's tasks whose health check has this state
-tasks_that_are() {
-	timeout "$INSPECT_SECONDS" docker ps --format '{{.Names}}' -f "health=$1" -f label=com.docker.swarm.task.id 2>/dev/null
 }
 
 # fact NETWORK KIND: prints these values of $facts
@@ -116,18 +110,6 @@ overlay_state() {
 # task_addresses FULL_ID: prints the addresses of all tasks in this network, as Docker's gossip has them
 task_addresses() {
 	ask "gettable?nid=$1&tname=overlay_peer_table&unsafe" | tr -c '0-9./' '\n' | sed -n 's|^\([0-9]*\.[0-9.]*\)/.*|\1|p'
-}
-
-# unannounced_tasks NETWORK: prints this phone's healthy tasks that Docker has not added to their service's name. It never
-# does so if the managers elect a leader while it waits for the health check: https://github.com/moby/moby/issues/35508
-unannounced_tasks() {
-	local announced endpoint task
-	announced=$(fact "$1" announced)
-	fact "$1" endpoint | while read -r endpoint task; do
-		if echo "$healthy_tasks" | grep -qxF "$task" && ! echo "$announced" | grep -qxF "$endpoint"; then
-			echo "$task"
-		fi
-	done
 }
 
 # overlay_misses NETWORK NAMESPACE: the full probe, for which Docker logs several lines. It prints

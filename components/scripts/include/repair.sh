@@ -5,6 +5,7 @@
 # reach the target. Each check in a row that finds a miss adds to the target's score. The highest score decides what happens.
 # shellcheck shell=sh
 . include/overlays.sh
+. include/unannounced.sh
 
 # Two targets that are in no network.
 HUNG='its Docker'
@@ -40,9 +41,6 @@ FULL_PROBE_SECONDS=900
 QUIET_PEERS=4
 # In a larger lab, the probes wait until two checks in a row find the same phones, but at most this long.
 MEMBERSHIP_SECONDS=90
-# The phone looks for new unannounced tasks only for so long after an election, and after the starts that it has
-# interrupted. At other times, such a task is one that Swarm has begun to stop before it was healthy.
-AFTER_ELECTION_SECONDS=600
 
 # After each restart, the pause before the next one doubles and grows by one step, until it has passed the limit.
 # Each check without a miss halves it.
@@ -75,11 +73,8 @@ scores=''
 restart_score=$RESTART_SCORE
 # The phones that the last check found.
 known_peers=''
-# The tasks that were starting at the last check. It is empty unless some have been since the last election.
-starting_tasks=''
 # In seconds since boot. The first one is empty unless the probes wait for a stable membership.
 waiting_since=''
-unannounced_count_until=0
 last_restart=0
 restart_pause=0
 
@@ -197,17 +192,12 @@ find_misses() {
 	local earlier="$misses"
 	local others=''
 	local mark=''
-	local addresses networks listed
+	local addresses networks
 	addresses=$(about_docker '{{println .Swarm.NodeAddr}}{{range .Swarm.RemoteManagers}}{{println .Addr}}{{end}}')
 	own_address=$(echo "$addresses" | head -n 1 | grep .) || return
 	open_port || return
 	networks=$(printf '%s\n' "$1" "$network_misses" | cut -d ' ' -f 1 | sort -u)
-	# After that time, the last list stays, because a task's repair may have to wait. The other tasks on it are safe:
-	# Docker lists a task as announced until its container has ended, even during a slow stop.
-	if [ "$(seconds_up)" -lt "$unannounced_count_until" ]; then
-		listed=$(tasks_that_are healthy) || return
-		healthy_tasks=$listed
-	fi
+	list_healthy_tasks "$(seconds_up)" || return
 	# shellcheck disable=SC2086 # a list of networks
 	facts=$(describe --verbose $networks)
 	network_misses=$(
@@ -257,18 +247,6 @@ awaits_membership() {
 	fi
 	waiting_since=''
 	return 1
-}
-
-# follow_starting_tasks NOW: asks for a full probe when a task that was starting during an election has become healthy.
-# The cheap probe cannot see that.
-follow_starting_tasks() {
-	local earlier="$starting_tasks"
-	[ -n "$earlier" ] || return 0
-	unannounced_count_until=$(($1 + AFTER_ELECTION_SECONDS))
-	starting_tasks=$(tasks_that_are starting) || starting_tasks=unknown
-	if [ "$starting_tasks" != "$earlier" ]; then
-		known_state=''
-	fi
 }
 
 # check_networks NOW: runs the cheap probe, and the full one where something has changed or was missed
@@ -328,9 +306,12 @@ check() {
 	elif rm "$MARKS.leaderless" 2>/dev/null; then
 		# Without a leader, nobody would start the tasks again after a restart.
 		forget_checks
-		starting_tasks=unknown
+		note_election
 	else
-		follow_starting_tasks "$1"
+		# The cheap probe cannot see that a task has become healthy.
+		if starting_tasks_changed "$1"; then
+			known_state=''
+		fi
 		check_networks "$1"
 	fi
 }
