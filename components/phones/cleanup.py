@@ -1,7 +1,7 @@
 """Decides what the setting ``cleanup`` removes from a phone that leaves the lab.
 
 Pulumi deletes a resource with the inputs of the last `up`, and a destroy does not run the program.
-So a setting that the user has removed since would still delete data.
+Even a provider's configuration is that of the last `up`, so only the file shows a removed setting.
 """
 
 import json
@@ -22,6 +22,15 @@ def in_force(recorded: Iterable[str], lab: str) -> list[str]:
         return words
     written = _written(lab)
     return [word for word in words if word in written]
+
+
+def describe_kept(words: Iterable[str], lab: str) -> str:
+    """Returns why a removal leaves something that the last `up` had under ``cleanup``."""
+    file = stack_settings.file_of(lab_folder(), lab)
+    return (
+        f"The phones keep their {' and '.join(words)}, because {file.name} does not list them "
+        "under cloudlet:cleanup"
+    )
 
 
 def _written(lab: str) -> list[object]:

@@ -123,10 +123,7 @@ class ContactProvider(Provider):
             with connect(host) as session:
                 printed = run_script(session, "restore.sh", host.name, host.user, *found, *cleanup)
             if kept := [word for word in _props["cleanup"] if word not in cleanup]:
-                echo_once(
-                    f"The phones keep their {' and '.join(kept)}, because cloudlet:cleanup in "
-                    f"{lab_source()} does not list them"
-                )
+                echo_once(cleanup_setting.describe_kept(kept, ownership.lab_name()))
             _print_leftovers(host, printed)
         except OtherLabError as error:
             echo(f"{host.name} now belongs to the lab {error.owner}, so it stays as it is")
