@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import partial
+from functools import cached_property, partial
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab, RecordedLab
@@ -69,9 +69,19 @@ class HealthReport:
     unknown_copies: Sequence[str] = ()
     folder_notes: Sequence[str] = ()
 
-    @property
+    @cached_property
     def answered(self) -> dict[str, TaskReport]:
         return _answered(self.reports)
+
+    @cached_property
+    def service_faults(self) -> list[Problem]:
+        """The services' problems, which the checks of names and pages need, too."""
+        return [*_services(self)]
+
+    @cached_property
+    def name_faults(self) -> list[Problem]:
+        """The problems of service names that do not resolve."""
+        return [*_dns(self)]
 
     @property
     def repairs(self) -> list[tuple[int, str, str]]:
@@ -174,7 +184,9 @@ def _dns(seen: HealthReport) -> Iterable[Problem]:
     would not help them."""
     found = seen.running or running.NOTHING
     unreachable = seen.cluster.phones.keys() - seen.cluster.surveys.keys()
-    restarting = {it.subject for it in _services(seen) if it.kind == "service-restarts"}
+    restarting = {
+        fault.subject for fault in seen.service_faults if fault.kind == "service-restarts"
+    }
     for problem in task_reports.unresolved_services(found, seen.answered):
         reachable = {*map(found.phone_of, found.of(problem.subject))} - unreachable
         if reachable and problem.subject not in restarting:
@@ -186,7 +198,8 @@ def _pages(seen: HealthReport) -> Iterable[Problem]:
         return ()
     found, off = seen.running or running.NOTHING, seen.cluster.out_of_service
     stacks = {**seen.recorded.stacks, **{it.name: it.stack for it in found.services}}
-    broken = sorted({it.subject for it in (*_services(seen), *_dns(seen)) if it.kind in _OUTAGES})
+    faults = (*seen.service_faults, *seen.name_faults)
+    broken = sorted({fault.subject for fault in faults if fault.kind in _OUTAGES})
     causes = {
         title: [it for it in broken if stacks.get(it) == stack]
         for title, service in page_problems.services_by_page(seen.lab, found).items()
@@ -230,9 +243,9 @@ CHECKS: Sequence[Callable[[HealthReport], Iterable[Problem]]] = (
     _phones,
     lambda seen: seen.in_doubt,
     lambda seen: unfinished(seen.lab.configured),
-    _services,
+    lambda seen: seen.service_faults,
     lambda seen: job_problems.of_jobs(seen.running or running.NOTHING, time.time()),
-    _dns,
+    lambda seen: seen.name_faults,
     _pages,
     _copies,
     lambda seen: standbys.problems(seen.protected, seen.cluster.nodes or ()),
