@@ -116,14 +116,18 @@ def test_an_own_program_needs_no_setting_in_a_file(own_program, monkeypatch):
     [
         (BOTH, BOTH, 0, ""),
         (BOTH, ["images"], 0, "the program no longer has"),
-        (BOTH, BOTH, 1, "the program now fails"),
-        (["images"], [], 1, ""),
+        (BOTH, ["images"], 1, "the program no longer has"),
+        (BOTH, BOTH, 1, ""),
+        (BOTH, None, 1, "the program now fails"),
+        (["images"], None, 1, ""),
     ],
 )
 def test_down_refuses_if_an_own_program_may_want_its_volumes_again(
     own_program, monkeypatch, recorded, in_code, status, refusal
 ):
-    steps = [step("Contact", "p1-contact", None, {"cleanup": recorded}, {"cleanup": in_code})]
+    """``in_code`` is None if the program fails before it declares the phone."""
+    declared = step("Contact", "p1-contact", None, {"cleanup": recorded}, {"cleanup": in_code})
+    steps = [] if in_code is None else [declared]
     monkeypatch.setattr(preview, "events_of", lambda *_: ([], "", status))
     monkeypatch.setattr(events, "steps", lambda _: steps)
     stack = SimpleNamespace(name="school", resources=lambda: resources(recorded))

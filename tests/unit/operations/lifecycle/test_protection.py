@@ -1,4 +1,4 @@
-"""`down` touches nothing in a lab with a protected resource."""
+"""`down` touches nothing in a lab with a protected resource or an outdated cleanup."""
 
 from unittest.mock import Mock
 
@@ -6,7 +6,8 @@ import pytest
 
 from cloudlet import cli, lifecycle
 from cloudlet.cli import prepare, questions
-from cloudlet.operations.lifecycle import unfinished_down, unreachable_phones
+from cloudlet.operations.lifecycle import outdated_cleanup, unfinished_down, unreachable_phones
+from cloudlet.operations.plan import preview
 from cloudlet.operations.pulumi_cli import PulumiStack
 
 SWARM = {"urn": "urn::main", "type": "cloudlet:index:Swarm", "protect": True}
@@ -38,6 +39,17 @@ def test_a_protected_resource_stops_the_removal_at_its_start(steps, monkeypatch,
     assert 'Swarm("main")' in error
     assert "main-init" not in error
     assert "kitchen" not in error
+
+
+def test_a_cleanup_that_the_program_does_not_confirm_stops_down_at_its_start(
+    steps, monkeypatch, capsys
+):
+    contact = {"type": "dynamic/cloudlet:Contact", "outputs": {"cleanup": ["volumes"]}}
+    monkeypatch.setattr(PulumiStack, "resources", lambda _: [PHONE, contact])
+    monkeypatch.setattr(outdated_cleanup, "is_own_program", lambda: True)
+    monkeypatch.setattr(preview, "events_of", lambda *_: ([], "", 1))
+    assert (cli.main(["down", "--yes"]), steps.mock_calls) == (1, [])
+    assert "nothing was removed" in capsys.readouterr().err
 
 
 def test_a_lab_without_protection_is_removed(steps, monkeypatch):
