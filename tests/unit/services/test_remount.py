@@ -73,10 +73,11 @@ def test_one_failed_mount_does_not_fail_up(is_new):
 
 @pytest.mark.parametrize("second", [REMOUNT, CRASH])
 def test_after_a_second_failure_the_old_version_runs(second):
-    swarm = Swarm([REMOUNT, second], is_new=False)
+    swarm = Swarm([REMOUNT, second, "a third attempt"], is_new=False)
     with pytest.raises(PhoneError, match="the old version runs again") as raised:
         roll_out(swarm, is_new=False)
     assert second in str(raised.value)
+    assert swarm.errors == ["a third attempt"]
     assert swarm.image == "web:1"
 
 
