@@ -9,6 +9,7 @@ from pathlib import Path
 
 from cloudlet.display.running import PulumiRun
 from cloudlet.operations import new_passphrase, recorded
+from cloudlet.operations.configuration import backup_passwords
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lifecycle import old_definitions
 from cloudlet.operations.prompts import confirm
@@ -50,7 +51,10 @@ def up(
         from cloudlet.operations.lifecycle import unfinished_down  # noqa: PLC0415  loads slowly
 
         unfinished_down.check(lab)
+    backup_passwords.before_up(lab)
     status = _deploy(PulumiRun(stack=stack, verbose=verbose, up_follows=refresh_first), yes=yes)
+    if status is None or status < SIGNALLED:
+        backup_passwords.after_up(lab)
     if status is None:
         return 1
     if status:

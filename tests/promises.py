@@ -79,6 +79,7 @@ PROMISES = {
     "lost-laptop": "A backup file and its passphrases replace a lost computer and a lost phone",
     "copies": "Scheduled copies on other phones replace the data of a dead phone",
     "off-site": "Scheduled copies on a NAS or in a bucket can be restored",
+    "changed-password": "A changed backupPassword never locks the owner out of the backups",
     "failover": "A standby takes over from a dead phone by itself",
     "after-failover": "Restore, update, move, `down` and `up` keep the data after a failover",
     # Names

@@ -238,6 +238,7 @@ def backup_args(lab: config.LabConfig, specs: Mapping[str, StackSpec]) -> dict[s
             targets=len(backup.phones) + len(backup.addresses),
             commands=commands,
             password=backup.password.get_secret_value(),
+            previous_passwords=[old.get_secret_value() for old in backup.previous_passwords],
             environment=environment,
         )
         for name in lab.phones

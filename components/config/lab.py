@@ -123,6 +123,7 @@ class BackupConfig:
     phones: tuple[str, ...]
     addresses: tuple[str, ...]
     password: SecretStr
+    previous_passwords: tuple[SecretStr, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -178,6 +178,11 @@ def _backup(written: Configuration) -> BackupConfig | None:
         phones=tuple(place for place in places if ":" not in place),
         addresses=tuple(place for place in places if ":" in place),
         password=written.backup_password,
+        previous_passwords=tuple(
+            value
+            for key, value in sorted(written.previous_secrets.items())
+            if key.rpartition(".")[0] == "backupPassword"
+        ),
     )
 
 

@@ -1,10 +1,11 @@
 # copies_setup.sh install|state|remove, as root. Sets up programs/copies.sh, which copies volumes on schedule,
 # and lets the lab's other phones leave their copies here.
-# These variables come before this text: SETTINGS, PLACES, DECLARED, COMMANDS, ENVIRONMENT, PASSWORD, KEY, PUBLIC_KEYS,
-# KNOWN_HOSTS, COPIES_SCRIPT, VOLUME_SCRIPT. COMMANDS has lines with volume, service and command, between tabs.
+# These variables come before this text: SETTINGS, PLACES, DECLARED, COMMANDS, ENVIRONMENT, PASSWORD, OLD_PASSWORDS, KEY,
+# PUBLIC_KEYS, KNOWN_HOSTS, COPIES_SCRIPT, VOLUME_SCRIPT. COMMANDS has lines with volume, service and command, between tabs.
 # shellcheck shell=sh
 . include/services.sh
 . include/faults.sh
+. include/old_passwords.sh
 
 PLACE=$CLOUDLET_DIR/copies
 # Outside of $CLOUDLET_DIR, so that the copies stay when the phone leaves the lab.
@@ -96,8 +97,9 @@ install() {
 	let_copies_in
 	umask 077
 	mkdir -p "$PLACE/status"
+	keep_passwords "$OLD_PASSWORDS"
 	if [ -s "$PLACE/password" ] && [ -n "$(file_fault "$PLACE/password" "$PASSWORD")" ]; then
-		mv "$PLACE/password" "$PLACE/password.old"
+		keep_password "$(cat "$PLACE/password")"
 	fi
 	# This forgets the keys that ssh has learnt from servers outside of the lab.
 	if [ -n "$(file_fault "$PLACE/places" "$PLACES")$(known_hosts_fault)" ]; then

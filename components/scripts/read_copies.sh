@@ -134,7 +134,7 @@ dump() {
 	# tar accepts an archive that ends between two files, so restic must have succeeded, too. A pipe hides the status
 	# of its first command, so the word `complete` goes around the pipe, on descriptor 3.
 	end=$({
-		{ ask "$repository" dump --no-lock "$snapshot" /files.tar 3>&- && echo complete >&3; } | "$@" >/dev/null
+		{ ask_with_any_password "$repository" dump --no-lock "$snapshot" /files.tar 3>&- && echo complete >&3; } | "$@" >/dev/null
 	} 3>&1) || return
 	[ "$end" = complete ] || return "$CUT_OFF"
 }

@@ -21,6 +21,7 @@ from components.project.identities import Saved
 from components.pulumi_compat import without_source_positions
 from components.services.stack_order import StackOrder
 from components.volumes.copies import Copies, CopiesArgs
+from components.volumes.copy_passwords import BackupPasswords
 from components.volumes.volume_homes import Volumes
 from components.volumes.volume_labels import VolumeLabels
 
@@ -80,9 +81,10 @@ class Storage:
             left_volumes.warn(name, self._parent, swarm_id, self._swarm.stacks.specs.values())
         with without_source_positions():
             self.gates.backups = copies = self._copies()
+            passwords = self._passwords(copies)
             if not (groups := volume_groups(self._specs.values(), protected=self._args.stores)):
                 return None
-            volumes = self._volumes(groups, copies)
+            volumes = self._volumes(groups, [*copies, *passwords])
             return Homes(volumes, self._labels(groups, volumes))
 
     def _after(self, *resources: pulumi.Resource) -> pulumi.ResourceOptions:
@@ -97,7 +99,7 @@ class Storage:
 
         return aliases.from_state(noun, name, self._parent, find)
 
-    def _volumes(self, groups: Sequence[VolumeGroup], copies: Sequence[Copies]) -> Volumes:
+    def _volumes(self, groups: Sequence[VolumeGroup], copies: Sequence[pulumi.Resource]) -> Volumes:
         phones, backup = self._swarm.phones, self._args.backup
         return Volumes(
             own := f"{self._prefix}volumes",
@@ -135,6 +137,20 @@ class Storage:
                 self._following_swarm("VolumeLabels", own)
             ),
         )
+
+    def _passwords(self, copies: Sequence[Copies]) -> list[BackupPasswords]:
+        if not (backup := [*self._args.backup.values()]):
+            return []
+        return [
+            BackupPasswords(
+                f"{self._prefix}backup-passwords",
+                phones={name: phone.host for name, phone in self._swarm.phones.items()},
+                places={place for args in backup for place in args.places},
+                password=backup[0].password,
+                previous_passwords=backup[0].previous_passwords,
+                opts=self._after(*copies),
+            )
+        ]
 
     def _copies(self) -> list[Copies]:
         phones, args = self._swarm.phones, self._args

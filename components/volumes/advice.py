@@ -8,6 +8,7 @@ from components.project.hints import hint
 from components.project.program_terms import lab_source, setting_name
 from components.project.spans import format_duration
 
+from . import old_passwords
 from .decision import DataState, VolumeVerdict
 from .locating import Copy, Kind, VolumeScan
 
@@ -128,6 +129,8 @@ def _step_to_read_backups(volume: str, scan: VolumeScan) -> str:
             f"write {setting_name('cloudlet:backup')} and its backupPassword into {lab_source()} "
             f"again; `{hint('up')}` then reads the backups"
         )
+    if old_passwords.WRONG_PASSWORD in scan.unreadable[volume]:
+        return f"to open the backups, {old_passwords.step_to_add()}"
     return (
         "repair the backup destination: an SFTP server must accept the keys that "
         f"`{hint('backup', keys=True)}` prints"

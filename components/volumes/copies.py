@@ -20,6 +20,7 @@ from components.phones.copy_places import are_external, machine
 from components.remote import shell
 from components.remote.ssh import COMMAND_TIMEOUT_SECONDS, Host
 
+from . import old_passwords
 from .on_phones import FILES
 
 SETUP = "copies_setup.sh"
@@ -41,6 +42,7 @@ class _Props(installed.InstalledProps):
     scripts: str
     targets: NotRequired[float]
     declared: NotRequired[list[str]]
+    previous_passwords: NotRequired[list[str]]
 
 
 class CopiesProvider(installed.Installer):
@@ -76,7 +78,10 @@ class CopiesProvider(installed.Installer):
 
     def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
         _show_new_keys(_olds, _news)
-        return super().update(_id, _olds, _news)
+        # The phone may be a new one, and no other resource has the password of an older release.
+        passwords = [*old_passwords.of(_olds), *old_passwords.of(_news)]
+        previous = old_passwords.earlier(_news["password"], passwords)
+        return super().update(_id, _olds, {**_news, "previous_passwords": previous})
 
     def call(self, action: str, props: _Props, seconds: float = COMMAND_TIMEOUT_SECONDS) -> str:
         if action == "serve":
@@ -98,6 +103,7 @@ class CopiesArgs:
     lines with a volume, a service and a dump command, and may contain secrets. ``password`` and
     ``environment`` (variables for restic) are secret. If ``targets`` is set, only so many of the
     first places get backups. The ``declared`` volumes are backed up even while nothing runs.
+    Repositories may still have one of the ``previous_passwords``, which are secret.
     """
 
     phones: Sequence[str]
@@ -112,6 +118,7 @@ class CopiesArgs:
     known_hosts: pulumi.Input[Sequence[str]] = ()
     targets: int = 0
     declared: Sequence[str] = ()
+    previous_passwords: Sequence[str] = ()
     has_jobs: bool = False  # has no effect; released programs may pass it
 
 
@@ -125,10 +132,12 @@ class Copies(Resource, module="cloudlet", name="Copies"):
             **vars(args),
             "commands": pulumi.Output.secret(list(args.commands)),
             "password": pulumi.Output.secret(args.password),
+            "previous_passwords": pulumi.Output.secret(list(args.previous_passwords)),
             "environment": pulumi.Output.secret(dict(args.environment)),
             "scripts": _digest(),
         }
-        super().__init__(CopiesProvider(), name, inputs, opts)
+        secrets = pulumi.ResourceOptions(additional_secret_outputs=["previous_passwords"])
+        super().__init__(CopiesProvider(), name, inputs, secrets.merge(opts))
 
 
 @functools.cache
@@ -212,6 +221,9 @@ def _variables(props: _Props) -> dict[str, str]:
         "COMMANDS": "\n".join(props["commands"]),
         "ENVIRONMENT": "".join(f"export {line}\n" for line in environment.splitlines()),
         "PASSWORD": password,
+        "OLD_PASSWORDS": old_passwords.encode(
+            old_passwords.earlier(password, old_passwords.of(props))
+        ),
         "KEY": private_key(password, phone),
         "PUBLIC_KEYS": public_keys(password, props["phones"]),
         "KNOWN_HOSTS": "\n".join(props["known_hosts"]),
@@ -232,8 +244,11 @@ def _install(props: _Props, seconds: float) -> None:
 
 def _show_new_keys(olds: Mapping[str, Any], news: _Props) -> None:
     is_new = any(olds.get(key) != news[key] for key in ("phones", "places", "password"))
+    has_new_password = olds.get("password", news["password"]) != news["password"]
     if is_new and _is_by_ssh_away(news["places"]):
+        # Whoever has the old password can derive the old keys of all phones.
+        instead = ", instead of the phones' old ones" if has_new_password else ""
         echo_once(
-            "The server that keeps the backups needs these lines in ~/.ssh/authorized_keys:\n"
-            + public_keys(news["password"], news["phones"])
+            "The server that keeps the backups needs these lines in ~/.ssh/authorized_keys"
+            f"{instead}:\n" + public_keys(news["password"], news["phones"])
         )

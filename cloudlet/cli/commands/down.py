@@ -17,11 +17,13 @@ def run(yes: bool, verbose: bool, stack: str) -> int:
     prepared = prepare.stack(stack, install=has_state, secrets=has_state)
     warnings: list[str] = []
     if has_state:
+        from cloudlet.operations.configuration import backup_passwords
         from cloudlet.operations.lifecycle import outdated_cleanup, protection, unfinished_down
 
         protection.refuse_removal(prepared)
         outdated_cleanup.refuse_removal(prepared)
         questions.before_down(prepared, yes=yes)
+        backup_passwords.keep_deployed(prepared)
         unfinished_down.begin(prepared)
     # The phones of the dev lab are deleted anyway.
     if has_state and not real_phones.is_disposable(prepared):

@@ -50,6 +50,10 @@ class LabEdit:
             return {}
         return cast("dict[str, Any]", found) if isinstance(found, dict) else {}
 
+    def text(self, key: str) -> str:
+        """Returns a top-level setting that is text; empty if absent. A secret is decrypted."""
+        return self._values.get(key, "")
+
     def require_stack(self, name: str) -> None:
         """Raises OperationError, with the likely name, if the file has no such stack."""
         if name not in (stacks := self.get("stacks")):

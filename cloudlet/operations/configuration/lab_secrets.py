@@ -14,6 +14,8 @@ from components.compose.spelling import misspelt, nearest
 from components.project.hints import SECRET_SETTINGS as SETTINGS
 from components.project.hints import hint
 
+from . import backup_passwords
+
 _VARIABLE = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _OF_STACK = re.compile(
     rf"(?:stackSecrets\.)?([A-Za-z0-9][A-Za-z0-9_-]{{0,60}})\.({_VARIABLE.pattern})"
@@ -22,6 +24,7 @@ _OF_PHONE = re.compile(r"phonePasswords\.([a-z0-9-]+)")
 _OF_NAME = re.compile(r"namePasswords\.([a-z0-9](?:[a-z0-9-]{0,28}[a-z0-9])?)")
 _LOGIN = re.compile(r"logins\.([\w.:-]+)\.password")
 _PREVIOUS = re.compile(r"previousSecrets\.([\w.-]+\.[0-9]+)", re.ASCII)
+_OLD_BACKUP_PASSWORD = f"previousSecrets.{backup_passwords.SETTING}"
 
 
 def path_of(name: str) -> str:
@@ -94,6 +97,8 @@ def get(stack: PulumiStack, name: str) -> str:
 def store(stack: PulumiStack, name: str) -> str:
     """Encrypts a value from a prompt or a pipe into the lab's configuration file, as the secret
     ``name``. Returns a message for the user."""
+    if name == _OLD_BACKUP_PASSWORD:
+        return _add_old_backup_password(stack)
     path = path_of(name)
     if _PREVIOUS.fullmatch(name):
         raise OperationError(f"{name} can only be read; to remove it, edit {stack.file.name}")
@@ -119,11 +124,28 @@ def store(stack: PulumiStack, name: str) -> str:
         previous = ""
         if variable and may_exist:
             previous = keep_previous(stack, owner, variable, value)
+        if name == backup_passwords.SETTING and may_exist:
+            remark = _keep_backup_password(stack, value)
         if owner:
             remark = set_own(stack, owner, variable, value)
         else:
             stack.set_secret(path, value)
     return _stored_message(stack, name, known, previous) + remark
+
+
+def _keep_backup_password(stack: PulumiStack, value: str) -> str:
+    """Keeps the password that ``value`` replaces. Returns a remark, which may be empty."""
+    keys = backup_passwords.keep(stack, (), present=value)
+    return "".join(f" (previousSecrets.{key} keeps the old one for restores)" for key in keys)
+
+
+def _add_old_backup_password(stack: PulumiStack) -> str:
+    value = _read_value("the earlier backupPassword")
+    with stack.changing():
+        keys = backup_passwords.keep(stack, [value])
+    if not keys:
+        return f"{stack.file.name} already has this password"
+    return f"added previousSecrets.{keys[0]} to {stack.file.name}"
 
 
 def _refuse_misspelt_setting(name: str, known: Collection[str]) -> None:

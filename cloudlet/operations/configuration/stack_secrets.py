@@ -48,11 +48,17 @@ def keep_previous(stack: PulumiStack, owner: str, variable: str, value: str) -> 
     old = (edit.get("stackSecrets", owner) if owner else edit.get("secrets")).get(variable)
     if not isinstance(old, str) or old in ("", value.removesuffix("\n")):
         return ""
-    start = f"{owner}.{variable}." if owner else f"{variable}."
+    key = add_previous(edit, f"{owner}.{variable}" if owner else variable, old)
+    edit.save()
+    return key
+
+
+def add_previous(edit: LabEdit, name: str, value: str) -> str:
+    """Adds a replaced value of the secret ``name`` to ``previousSecrets``, and returns its key."""
+    start = f"{name}."
     ends = [key.removeprefix(start) for key in edit.get("previousSecrets") if key.startswith(start)]
     key = f"{start}{1 + max((int(end) for end in ends if end.isdecimal()), default=0)}"
-    edit.set_secret(("previousSecrets", key), old, is_exact=True)
-    edit.save()
+    edit.set_secret(("previousSecrets", key), value, is_exact=True)
     return key
 
 

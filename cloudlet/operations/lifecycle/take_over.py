@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from typing import Any
 
+from cloudlet.operations.configuration import backup_passwords
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
@@ -84,6 +85,7 @@ def forget_state(lab: DeployedLab, echo: Callable[[str], None], *, yes: bool) ->
         current_layout().generated
         / f"{lab.stack.name}-state-{datetime.now(UTC):%Y%m%d-%H%M%S}.json"
     )
+    backup_passwords.keep_deployed(lab.stack)
     atomic_file.write(copy, json.dumps(state))
     lab.stack.replace_state(state_edits.emptied(state))
     echo(f"Your old state is in {copy}")

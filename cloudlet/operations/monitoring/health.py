@@ -212,6 +212,7 @@ def _copies(seen: HealthReport) -> Iterable[Problem]:
     yield from copies.behind(seen.compared)
     if backup := seen.lab.configured.backup:
         yield from copies.problems(backup.every, seen.copied, time.time())
+        yield from copies.with_old_password(seen.recorded.resources)
 
 
 def _certificate(seen: HealthReport) -> Iterator[Problem]:
@@ -271,6 +272,7 @@ def notes(seen: HealthReport) -> list[str]:
         *(it.message() for it in seen.compared if not it.newer),
         *foreign.old_fillers(seen.running or running.NOTHING, seen.recorded),
         *seen.folder_notes,
+        *copies.with_unknown_password(seen.recorded.resources),
         *copies.shrink_warnings(seen.copied, time.time()),
         *(f"{time.ctime(at)}: {it} restarted Docker, as {why}" for at, it, why in seen.repairs),
     ]

@@ -44,6 +44,13 @@ def settings(steps: Sequence[PreviewStep], *, phones_change: bool) -> Iterator[I
             continue
         if item := _setting(type_, resources, phones_change=phones_change):
             yield item
+    # Otherwise the entry for `backup` or for a phone explains this step.
+    changing = {step.type for step in steps if step.action}
+    if "BackupPasswords" in changing and "Copies" not in changing and not phones_change:
+        remarks = ("backups that have an earlier password get the present one",)
+        yield Item(
+            kind=ItemKind.SETTING, name="backupPassword", action=PlanAction.CHANGE, remarks=remarks
+        )
 
 
 def _setting(type_: str, resources: Sequence[PreviewStep], *, phones_change: bool) -> Item | None:

@@ -11,13 +11,14 @@ from cloudlet.toolchain.tables import table
 from components.phones.copy_places import READ_SCRIPT, age, format_time, parse_time
 from components.project.hints import hint
 from components.project.program_terms import setting_name
+from components.project.saved_state import SavedResource, of_type
 from components.project.sizes import format_size
 from components.project.spans import format_duration
 from components.remote.logins import connect
 from components.remote.parallel import query_reachable
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
-from components.volumes import origins
+from components.volumes import old_passwords, origins
 from components.volumes.decision import CLOCK_SKEW
 from components.volumes.on_phones import FILES_SECONDS
 
@@ -160,7 +161,7 @@ def problems(every: int, copied: Iterable[LastCopy], now: float) -> Iterator[Pro
                 kind="copy-failed",
                 subject=one.volume,
                 message=f"{one.volume}: the backup from {ago(one.tried, now)} {_failure(one)}; "
-                "remove the cause, and the phone retries automatically",
+                + _remedy(one),
             )
         if now - one.made > 2 * every:
             advice = (
@@ -177,8 +178,29 @@ def problems(every: int, copied: Iterable[LastCopy], now: float) -> Iterator[Pro
             )
 
 
+def _remedy(last: LastCopy) -> str:
+    if old_passwords.WRONG_PASSWORD in last.failed:
+        return old_passwords.step_to_add()
+    return "remove the cause, and the phone retries automatically"
+
+
 def _failure(one: LastCopy) -> str:
     return f"is missing on {one.failed}" if one.places else f"failed: {one.failed}"
+
+
+def with_old_password(saved: Sequence[SavedResource]) -> Iterator[Problem]:
+    """Yields a problem for each repository whose password the last `up` could not change."""
+    for record in of_type(saved, "BackupPasswords"):
+        for leftover in record["outputs"].get("left", ()):
+            message = old_passwords.left_text(leftover)
+            yield Problem(kind="copy-old-password", subject=leftover["volume"], message=message)
+
+
+def with_unknown_password(saved: Sequence[SavedResource]) -> Iterator[str]:
+    """Yields a warning for each repository that `up` could not open. It may be another lab's."""
+    for record in of_type(saved, "BackupPasswords"):
+        for leftover in record["outputs"].get("foreign", ()):
+            yield f"{old_passwords.foreign_text(leftover)}. `{hint('refresh')}` ends this warning"
 
 
 def comparisons(

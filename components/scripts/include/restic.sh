@@ -1,5 +1,6 @@
 # Reaches the places of copies with restic. copies_setup.sh writes the files that this needs.
 # shellcheck shell=sh
+. include/old_passwords.sh
 
 PLACE=$CLOUDLET_DIR/copies
 # A phone that has stopped making copies can still report those that it keeps.
@@ -17,10 +18,16 @@ NO_REPOSITORY=10
 LOCKED=11
 WRONG_PASSWORD=12
 KILLED=137
+UNOPENABLE="the volume's folder there has a missing or damaged config or key; put a dot before the folder's name to start anew"
 
 password_file=$PLACE/password
 # Callers set this to the size of the volume that they copy.
 kilobytes=0
+
+ssh_options() {
+	echo "-i $PLACE/key -o UserKnownHostsFile=$PLACE/known_hosts -o StrictHostKeyChecking=$HOST_KEYS" \
+		"-o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15"
+}
 
 # ask REPOSITORY ARGUMENT...: restic, with our password and our SSH key
 ask() {
@@ -34,13 +41,28 @@ ask() {
 	# With few small packs under way, restic reads steadily, so that volume.sh can see when a copy hangs.
 	set -- restic --quiet --retry-lock 30s --repo "$repository" --password-file "$password_file" \
 		--pack-size 4 -o sftp.connections=2 -o s3.connections=2 \
-		--cache-dir "$PLACE/cache" -o "sftp.args=-i $PLACE/key -o UserKnownHostsFile=$PLACE/known_hosts \
--o StrictHostKeyChecking=$HOST_KEYS -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15" "$@"
+		--cache-dir "$PLACE/cache" -o "sftp.args=$(ssh_options)" "$@"
 	if have nice; then
 		set -- nice -n 10 "$@"
 	fi
 	# restic takes more memory with each core. After SIGTERM, it would still wait for a server that hangs.
 	TZ=UTC GOMAXPROCS=2 timeout -s KILL "$limit" "$@" </dev/null
+}
+
+# ask_with_any_password REPOSITORY ARGUMENT...: as ask, for reading. It does not change the password, which a lock or a
+# full disk would prevent.
+ask_with_any_password() {
+	local password_file messages status
+	# Another phone may change the password meanwhile, so the present one is also the last.
+	for password_file in "$PLACE/password" $(old_password_files) "$PLACE/password"; do
+		status=0
+		{ messages=$(ask "$@" 2>&1 >&4 4>&-) || status=$?; } 4>&1
+		[ "$status" -eq "$WRONG_PASSWORD" ] || break
+	done
+	if [ -n "$messages" ]; then
+		printf '%s\n' "$messages" >&2
+	fi
+	return "$status"
 }
 
 # refusal MESSAGES: prints why the server refuses this phone; fails if it does not
@@ -68,11 +90,21 @@ damage() {
 	echo "a copy there is damaged; delete the file snapshots/$id* in that volume's folder there"
 }
 
+# is_unopenable MESSAGES: whether a repository's config or key is missing or damaged. A wrong password has other words.
+is_unopenable() {
+	printf '%s\n' "$1" | grep -qE -e 'repository already contains keys' -e 'config or key .* is damaged' \
+		-e 'config file has zero size' -e 'config cannot be loaded: .*too short' -e 'Fatal: .*<key/.*invalid data returned'
+}
+
 # reason STATUS <MESSAGES: why restic failed, in one line
 reason() {
 	local messages unloaded words
 	messages=$(cat)
 	if [ "$1" -ne "$LOCKED" ] && [ "$1" -ne "$WRONG_PASSWORD" ] && refusal "$messages"; then
+		return
+	fi
+	if is_unopenable "$messages"; then
+		echo "$UNOPENABLE"
 		return
 	fi
 	# Some commands only warn of a snapshot, and fail for a different reason.
@@ -88,9 +120,6 @@ reason() {
 	"$KILLED":*'dial tcp'*) echo "it does not answer" ;;
 	"$KILLED":*) echo "restic took too long, or was killed" ;;
 	"$WRONG_PASSWORD":*) echo "the password is wrong, because its copies have another one" ;;
-	*'repository already contains keys'*)
-		echo "the volume's folder there has no file named config; put a dot before the folder's name to start anew"
-		;;
 	*SSH_FX_FAILURE* | *'sftp: no space left'*) echo "its disk is full" ;;
 	*'no space left'* | *'No space left'*) echo "the disk of $PHONE is full" ;;
 	*'Connection refused'* | *'No route to host'* | *'timed out'*) echo "it does not answer" ;;
@@ -117,13 +146,20 @@ attempt() {
 	return "$status"
 }
 
-# renew REPOSITORY: gives it the lab's new password, if it still has the one before
+# renew REPOSITORY: replaces each key that an earlier password opens. If it fails, it prints the reason.
 renew() {
-	[ -s "$PLACE/password.old" ] || return 1
-	(
-		password_file=$PLACE/password.old
-		attempt "$1" key passwd --new-password-file "$PLACE/password" >/dev/null
-	)
+	local password_file why status
+	for password_file in $(old_password_files); do
+		status=0
+		# A phone that died may have left a lock.
+		why=$(attempt "$1" unlock && attempt "$1" key passwd --new-password-file "$PLACE/password") || status=$?
+		if [ "$status" -ne 0 ] && [ "$status" -ne "$WRONG_PASSWORD" ]; then
+			echo "$why"
+			return "$status"
+		fi
+	done
+	password_file=$PLACE/password
+	attempt "$1" unlock
 }
 
 # parse_snapshots REPOSITORY <JSON: prints a line for each copy: time, phone, user:group, mode, snapshot, repository,
@@ -187,16 +223,12 @@ snapshots() {
 	local status=0
 	local answer
 	# A phone that died may have left a lock.
-	answer=$(ask "$1" snapshots --no-lock --json ${2:+--host "$2"} 2>&1) || status=$?
+	answer=$(ask_with_any_password "$1" snapshots --no-lock --json ${2:+--host "$2"} 2>&1) || status=$?
 	case $status in
 	0) ;;
 	"$NO_REPOSITORY") return 0 ;;
 	*)
-		if [ "$status" -eq "$WRONG_PASSWORD" ] && renew "$1"; then
-			snapshots "$@"
-		else
-			echo "unread $(printf '%s\n' "$answer" | reason "$status")"
-		fi
+		echo "unread $(printf '%s\n' "$answer" | reason "$status")"
 		return
 		;;
 	esac

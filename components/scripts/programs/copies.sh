@@ -3,6 +3,7 @@
 #   copies.sh now              copies all of them now
 # shellcheck shell=sh
 . include/restic.sh
+. include/sftp.sh
 . include/volumes.sh
 . include/origins.sh
 
@@ -23,8 +24,8 @@ next_order() {
 	END { printf "%.0f\n", n }'
 }
 
-# open_repository REPOSITORY [OTHER]: makes it if needed, so that OTHER's data can be copied into it
-open_repository() {
+# open_or_make REPOSITORY [OTHER]: makes it if needed, so that OTHER's data can be copied into it
+open_or_make() {
 	local status=0
 	local why
 	# A phone that died meanwhile may have left a lock.
@@ -38,14 +39,46 @@ open_repository() {
 			attempt "$1" init
 		fi
 		;;
-	*)
-		if [ "$status" -eq "$WRONG_PASSWORD" ] && renew "$1"; then
-			return
+	"$WRONG_PASSWORD")
+		# The change fails if another phone makes it at the same time.
+		if ! why=$(renew "$1") && ! attempt "$1" unlock >/dev/null; then
+			echo "$why"
+			return 1
 		fi
+		;;
+	*)
 		echo "$why"
 		return 1
 		;;
 	esac
+}
+
+# set_aside REPOSITORY [OTHER]: puts a dot before the name of a repository that was damaged before it got a snapshot.
+# Another phone may have replaced it meanwhile. So the damage is checked after the keys are read, and the new name has a
+# key's id: a second phone that has seen the same keys finds that name taken.
+set_aside() {
+	local name="${1##*/}"
+	local keys made
+	can_browse "$1" || return 1
+	keys=$(restic_ids "$1/keys") || return 1
+	[ "$(open_or_make "$@")" = "$UNOPENABLE" ] || return 1
+	made=$(restic_ids "$1/snapshots") || return 1
+	[ -z "$made" ] || return 1
+	browse "${1%/*}" "rename $name .$name.damaged-$(printf %.8s "$keys")" >/dev/null
+}
+
+# open_repository REPOSITORY [OTHER]: as open_or_make, but starts anew after a failed first backup
+open_repository() {
+	local why
+	if why=$(open_or_make "$@"); then
+		return 0
+	fi
+	if [ "$why" = "$UNOPENABLE" ] && set_aside "$@"; then
+		open_or_make "$@"
+	else
+		echo "$why"
+		return 1
+	fi
 }
 
 # choose_method VOLUME FOLDER: sets $users, $COMMAND and $CHANGED for `volume.sh take`. A service's backup command needs

@@ -61,6 +61,7 @@ PROVIDERS = {
     ("volume_labels", "VolumeLabelsProvider"): "VolumeLabels",
     ("volumes.failover", "FailoverProvider"): "Failover",
     ("volumes.failover", "StandbyProvider"): "Standby",
+    ("volumes.copy_passwords", "BackupPasswordsProvider"): "BackupPasswords",
     ("wifi", "WifiProvider"): "WifiJoined",
 }
 

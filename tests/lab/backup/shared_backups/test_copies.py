@@ -78,9 +78,8 @@ class TestTheStatus:
         configuration = lab.config.read_bytes()
         lab.pulumi("config", "set", "--secret", "cloudlet:backupPassword", "another").ok()
         try:
-            lab.up().ok()
-            # With the old password, the phone would give the copies the new one.
-            lab.on(STORAGE, f"rm {COPIES_DIR}/password.old")
+            assert "may still have" not in lab.up().ok().output
+            lab.on(STORAGE, f"echo a-typo >{COPIES_DIR}/password")
             assert f"{KEEPER}: the password is wrong" in failure_in_status(lab)
         finally:
             lab.config.write_bytes(configuration)

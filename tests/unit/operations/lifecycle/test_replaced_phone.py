@@ -38,6 +38,7 @@ ON_ONE_PHONE = {
 ON_ALL_PHONES = {
     # It gives its phone the host keys of the others.
     "Copies": {"phone": HOSTS["phone-2"], "phones": list(PHONES)},
+    "BackupPasswords": {"phones": HOSTS, "password": "secret"},
     "Failover": {"phones": HOSTS},
     "Standby": {"phones": HOSTS},
     "SentImages": {"phones": [*HOSTS.values()], "images": []},

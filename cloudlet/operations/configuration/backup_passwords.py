@@ -1,0 +1,76 @@
+"""Keeps replaced values of ``backupPassword`` in the lab's config file, which outlives both the
+phones and Pulumi's state."""
+
+from collections.abc import Iterable, Sequence
+from itertools import chain
+
+from cloudlet.operations import plain_file
+from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
+from cloudlet.toolchain.terminal import say
+from components.project.saved_state import SavedResource, of_type, plain
+
+SETTING = "backupPassword"
+
+
+def keep(stack: PulumiStack, passwords: Iterable[str], present: str | None = None) -> list[str]:
+    """Adds those ``passwords`` that the file lacks to ``previousSecrets``, and returns their keys.
+    ``present`` is the value that is about to replace the file's, which is then kept, too."""
+    # Imported late, because the loader is slow to import, and most commands keep nothing.
+    from .lab_edit import LabEdit  # noqa: PLC0415
+    from .stack_secrets import add_previous  # noqa: PLC0415
+
+    edit = LabEdit(stack, ROOT)
+    written = edit.text(SETTING)
+    kept = [
+        str(value)
+        for key, value in edit.get("previousSecrets").items()
+        if key.rpartition(".")[0] == SETTING
+    ]
+    known = {value.rstrip("\n") for value in ("", written if present is None else present, *kept)}
+    wanted = dict.fromkeys(value.rstrip("\n") for value in (*passwords, written))
+    keys = [add_previous(edit, SETTING, value) for value in wanted if value not in known]
+    if keys:
+        edit.save()
+    return keys
+
+
+def keep_deployed(stack: PulumiStack) -> None:
+    """Keeps each password in Pulumi's state that a repository may have. After `pulumi config set`
+    or `git revert`, the file lacks it."""
+    if not _is_set(stack, SETTING) or not of_type(stack.resources(), "Copies"):
+        return
+    for key in keep(stack, _in_use(stack.decrypted_resources())):
+        say(
+            f"{stack.file.name}: added previousSecrets.{key}, because some backups may still have "
+            "that password; commit the file"
+        )
+
+
+def before_up(stack: PulumiStack) -> None:
+    """Keeps the passwords if `up` is about to remove the scheduled backups from the state."""
+    if not _is_set(stack, "backup"):
+        keep_deployed(stack)
+
+
+def after_up(stack: PulumiStack) -> None:
+    """Keeps the passwords if `up` has not reached all repositories."""
+    if _is_set(stack, SETTING) and _has_leftovers(stack.resources()):
+        keep_deployed(stack)
+
+
+def _is_set(stack: PulumiStack, key: str) -> bool:
+    return key in (plain_file.settings(stack.file) or {})
+
+
+def _has_leftovers(saved: Sequence[SavedResource]) -> bool:
+    return any(record["outputs"].get("left") for record in of_type(saved, "BackupPasswords"))
+
+
+def _in_use(saved: Sequence[SavedResource]) -> list[str]:
+    renewals = of_type(saved, "BackupPasswords")
+    outputs = [record["outputs"] for record in (*renewals, *of_type(saved, "Copies"))]
+    deployed = [plain(output["password"]) for output in outputs]
+    if renewals and len({*deployed}) == 1 and not _has_leftovers(saved):
+        return deployed
+    earlier = (plain(output.get("previous_passwords")) or () for output in outputs)
+    return [*chain.from_iterable(earlier), *deployed]

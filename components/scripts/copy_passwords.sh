@@ -1,0 +1,100 @@
+# As root. Gives the existing copies the lab's present password. Passwords travel as lines in base64.
+#   known        prints `password PASSWORD` for each password that this phone has, and `volume NAME` for each
+#                repository that it has used
+#   keep         adds OLD_PASSWORDS to the earlier passwords
+#   renew URL    changes the password of each repository at that place. Prints `left NAME REASON` if that fails, with
+#                - for the whole place, and `foreign NAME` if no password opens a repository. VOLUME_NAMES has the
+#                repositories to try at a place that cannot be listed
+# These variables come before this text: OLD_PASSWORDS for keep; PASSWORD and VOLUME_NAMES for renew.
+# shellcheck shell=sh
+. include/restic.sh
+. include/sftp.sh
+
+known() {
+	local file
+	for file in "$PLACE/password" $(old_password_files); do
+		if [ -s "$file" ]; then
+			echo "password $(base64 <"$file" | tr -d '\n')"
+		fi
+	done
+	for file in "$PLACE"/status/* "$PLACE"/compared/*; do
+		if [ -e "$file" ]; then
+			echo "volume ${file##*/}"
+		fi
+	done
+	if [ -e "$PLACE/declared" ]; then
+		awk 'NF { print "volume", $2 }' "$PLACE/declared"
+	fi
+}
+
+keep() {
+	umask 077
+	keep_passwords "$OLD_PASSWORDS"
+}
+
+# repositories URL: prints their names, or fails and prints the reason
+repositories() {
+	local answer
+	if ! can_browse "$1"; then
+		echo "$VOLUME_NAMES"
+	elif answer=$(browse "$1" 'ls -1'); then
+		printf '%s\n' "$answer" | grep -xE '[A-Za-z0-9][A-Za-z0-9_.@-]*' || true
+	elif ! is_missing_folder "$answer"; then
+		printf '%s\n' "$answer" | reason 1
+		return 1
+	fi
+}
+
+# ensure_renewed REPOSITORY: if it fails, prints the reason
+ensure_renewed() {
+	local status=0
+	local answer
+	answer=$(ask "$1" list keys --no-lock 2>&1) || status=$?
+	case $status in
+	"$NO_REPOSITORY") ;;
+	"$WRONG_PASSWORD") renew "$1" ;;
+	0)
+		# An interrupted change leaves the old key beside the new one.
+		if [ "$(printf '%s\n' "$answer" | grep -cxE '[0-9a-f]{64}')" -gt 1 ]; then
+			renew "$1"
+		fi
+		;;
+	*)
+		printf '%s\n' "$answer" | reason "$status"
+		return "$status"
+		;;
+	esac
+}
+
+renew_place() {
+	local names name why status
+	[ "$(cat "$PLACE/password" 2>/dev/null)" = "$(printf %s "$PASSWORD")" ] || die "it does not have the new password yet"
+	if ! names=$(repositories "$1"); then
+		echo "left - $names"
+		return
+	fi
+	for name in $names; do
+		status=0
+		# programs/copies.sh opens repositories under the same lock.
+		why=$({ flock 9 && ensure_renewed "$1/$name"; } 9<"$PLACE") || status=$?
+		case $status in
+		0) ;;
+		"$WRONG_PASSWORD") echo "foreign $name" ;;
+		"$KILLED")
+			# Each further repository would take as long.
+			echo "left - $why"
+			return
+			;;
+		*) echo "left $name $why" ;;
+		esac
+	done
+}
+
+main() {
+	case $1 in
+	renew) renew_place "$2" ;;
+	*) "$1" ;;
+	esac
+}
+
+main "$@"
