@@ -1,7 +1,8 @@
 """A fake phone that runs the real scripts of scheduled backups, with the real settings.
 
-Its restic keeps each snapshot as a tar in the folder ``servers``, which also has the clock, and
-outlives the phone. The clock is in the past, so that a file with a later time was just written.
+Its restic keeps each snapshot as a tar, and each password as a key, in the folder ``servers``. That
+also has the clock, and outlives the phone.
+The clock is in the past, so that a file with a later time was just written.
 """
 
 import os
@@ -47,6 +48,8 @@ while [ $# -gt 0 ]; do
 	--from-repo) there=$(folder "$2"); shift ;;
 	--tag) tag=$2; shift ;;
 	--host) host=$2; shift ;;
+	--password-file) password=$2; shift ;;
+	--new-password-file) new=$2; shift ;;
 	--) shift; break ;;
 	-o | --*password-file | --cache-dir | --retry-lock | --stdin-filename | --pack-size) shift ;;
 	-*) ;;
@@ -55,19 +58,55 @@ while [ $# -gt 0 ]; do
 	shift
 done
 [ ! -e "${here%/*}.off" ] || { echo "ssh: connect to host: Connection refused" >&2; exit 1; }
-[ "$task" != init ] || mkdir -p "$here"
-cd "$here" 2>/dev/null || exit 10
+fatal() { echo "Fatal: $2" >&2; exit "$1"; }
+add_key() { cp "$1" "$here/keys/$(printf %064d $$)"; }
+if [ "$task" = init ]; then
+	[ ! -d "$here/keys" ] || fatal 1 "repository already contains keys"
+	mkdir -p "$here/keys" "$here/snapshots"
+	add_key "$password"
+	echo sound >"$here/config"
+fi
+[ -e "$here/config" ] && cd "$here" || exit 10
+read -r given <"$password"
+for key in keys/* ''; do
+	[ -n "$key" ] || fatal 12 "wrong password or no key found"
+	read -r right <"$key"
+	[ "$given" != "$right" ] || break
+done
+read -r config <config
+[ "$config" = sound ] || fatal 1 "$config"
 case $task in
+list) ls keys ;;
+key)
+	[ ! -e lock ] || fatal 11 "repository is already locked"
+	add_key "$new"
+	rm "$key" ;;
 backup)
 	id=$(date +%s)
 	"$@" >"$id.tar" || exit 1
+	: >"snapshots/$(printf %064d "$id")"
 	printf '{"time":"%s.5Z","hostname":"%s","tags":["%s"],"id":"%s"}' \\
 		"$($BUSYBOX date -ud "@$id" +%FT%T)" "$host" "$(echo "$tag" | sed 's/,/","/g')" "$id" \\
 		>"$id.json" ;;
-copy) cp "$there"/* . ;;
+copy) cp -r "$there"/*.* "$there/snapshots" . ;;
 forget) for id in $ids; do rm "$id".*; done ;;
 dump) cat "${ids%% *}.tar" ;;
 snapshots) grep -hs "hostname...$host" ./*.json || true ;;
+esac
+"""
+_SFTP = """
+for server; do :; done
+server=${server#*@}
+server=$SERVERS/${server%:*}
+[ ! -e "$server.off" ] || { echo "ssh: connect to host: Connection refused" >&2; exit 255; }
+IFS='"' read -r _ folder _
+read -r task old new
+case $folder in */*) folder=${folder#*/} ;; *) folder=. ;; esac
+cd "$server/$folder" 2>/dev/null || { echo "stat remote: No such file or directory" >&2; exit 1; }
+[ ! -e unreadable ] || { echo "remote readdir(\\"$folder\\"): Permission denied" >&2; exit 0; }
+case $task in
+@ls) ls -1 ;;
+@rename) [ ! -e "$new" ] && mv "$old" "$new" ;;
 esac
 """
 
@@ -85,6 +124,7 @@ class BackupPhone:
         for program, body in {
             "docker": _DOCKER,
             "restic": f"SERVERS={servers} BUSYBOX={busybox}\n{_RESTIC}",
+            "sftp": f"SERVERS={servers}\n{_SFTP}",
             "date": f"cat {self._clock}",
             # A test cannot set the time of a file's last change.
             "stat": f'[ "$2" != %Z ] || {{ shift 2; set -- -c %Y "$@"; }}; {busybox} stat "$@"',
@@ -112,6 +152,7 @@ class BackupPhone:
         for file, key in {
             "settings": "SETTINGS",
             "places": "PLACES",
+            "password": "PASSWORD",
             "volume.sh": "VOLUME_SCRIPT",
         }.items():
             self.fake.write(f"{PLACE}/{file}", self.fake.text(texts[key]) + "\n")

@@ -38,6 +38,10 @@ def _decrypted(value):
     return {key: _decrypted(each) for key, each in value.items()}
 
 
+def _as_text(value):
+    return value if isinstance(value, str) else json.dumps(value)
+
+
 @dataclass(frozen=True, kw_only=True)
 class FileLab(PulumiStack):
     """Reads and writes the lab's file as `pulumi config --path` does."""
@@ -62,7 +66,7 @@ class FileLab(PulumiStack):
     def configuration(self):
         return {
             f"cloudlet:{key}": {
-                "value": value if isinstance(value, str) else json.dumps(_decrypted(value)),
+                "value": _as_text(_decrypted(value)),
                 "secret": _decrypted(value) != value,
             }
             for key, value in self.written.items()

@@ -78,6 +78,7 @@ def phone(request: pytest.FixtureRequest, tmp_path: Path) -> FakePhone:
     made = FakePhone(tmp_path, request.param)
     made.program("docker", _DOCKER)
     made.program("restic", _RESTIC)
+    made.program("sftp", "exit 255")
     settings = {"PHONE": "phone-1", "EVERY": "3600", "KEEP": "3", "COPIES": "2", "HOST_KEYS": "yes"}
     settings |= {"TARGETS": "4", "MACHINE": "1f"}
     made.write(f"{HELD}/declared", "\n")
@@ -198,6 +199,8 @@ NO_SESSION = "\nFatal: unable to open repository: unable to start the sftp sessi
         (1, f"Host key verification failed.{NO_SESSION}", "its host key has changed"),
         (1, f"{UNLOADED}invalid data returned{GO_STACK}", "delete the file snapshots/4490fcde*"),
         (1, "Fatal: create key failed: repository already contains keys", "to start anew"),
+        (1, "Fatal: config or key 3d56 is damaged: ciphertext verification failed", "to start anew"),
+        (1, f"config file has zero size, invalid repository?{GO_STACK}", "to start anew"),
         (1, f"{UNLOADED}connection lost{GO_STACK}", "the connection broke"),
     ],
 )
@@ -316,6 +319,7 @@ def test_a_phone_whose_last_volume_has_left_lists_none_for_monitoring(phone: Fak
 def test_a_servers_host_key_stays_while_the_destinations_and_phones_do(phone: FakePhone) -> None:
     def install(**settings: str) -> str:
         names = "SETTINGS PLACES DECLARED COMMANDS ENVIRONMENT PASSWORD KEY KNOWN_HOSTS"
+        settings["OLD_PASSWORDS"] = ""
         given = dict.fromkeys([*names.split(), "COPIES_SCRIPT", "VOLUME_SCRIPT"], "a") | settings
         skipped = ("install_restic", "let_copies_in", "put_service", "start_service")
         commands = "".join(f"{it}() {{ :; }}\n" for it in skipped) + "install"

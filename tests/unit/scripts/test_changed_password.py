@@ -1,0 +1,273 @@
+"""A changed backupPassword never locks an owner out of the backups.
+
+The providers, the commands that edit the lab's file and the phones' scripts are real.
+"""
+
+import io
+import itertools
+import json
+import sys
+from dataclasses import dataclass, field
+
+import pytest
+from backup_phone import NAS, PLACE, BackupPhone
+from catalogue_samples import FileLab, encrypted
+from file_trees import write
+
+from cloudlet.operations.configuration import backup_passwords, lab_secrets
+from cloudlet.operations.volumes import copies
+from cloudlet.program.inputs import backup_args
+from components.phones import installed
+from components.remote.ssh import PhoneError, UnreachableError
+from components.volumes.copies import CopiesProvider
+from components.volumes.copy_passwords import BackupPasswordsProvider
+
+PHOTOS, REMOVED = "app_photos", "gone_data"
+FILES = {"photo": b"photo"}
+BUCKET = "s3:http://key@bucket/attic"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Laptop(FileLab):
+    """``state`` has the outputs of each resource, by its type."""
+
+    state: dict = field(default_factory=dict)
+
+    def resources(self):
+        return [
+            {"type": f"pulumi-python:dynamic/cloudlet:{noun}", "outputs": outputs}
+            for noun, outputs in self.state.items()
+        ]
+
+    decrypted_resources = resources
+
+
+class Owner:
+    """Has one phone, whose two volumes have a backup with the password `first`."""
+
+    def __init__(self, folder, monkeypatch, place=NAS):
+        self.folder, self.monkeypatch, self.numbers = folder, monkeypatch, itertools.count()
+        monkeypatch.setattr(installed, "run", self._run)
+        self.laptop = Laptop.at(folder, backup={"to": [place]}, backupPassword=encrypted("first"))
+        self.loses_phone()
+        self.up()
+        for volume in (PHOTOS, REMOVED):
+            write(self.phone.data(volume), FILES)
+        self.phone.runs(PHOTOS, REMOVED)
+        self.phone.round()
+
+    def _run(self, _props, script, *arguments, settings=None, **_options):
+        if not self.is_on:
+            raise UnreachableError("phone-1 does not answer.")
+        done = self.phone.fake.run(script, *arguments, settings=settings)
+        if done.returncode:
+            raise PhoneError(done.stderr)
+        return done.stdout
+
+    def loses_phone(self):
+        self.phone = BackupPhone(self.folder / f"phone{next(self.numbers)}", self.folder / "servers")
+        fake, self.is_on = self.phone.fake, True
+        (fake.root / PLACE / "password").unlink()
+        restic = fake.place_of("restic").read_text()
+        fake.program("restic", f'[ "$2" != --help ] || exec echo --stdin-from-command\n{restic}')
+        fake.program("ssh", "")
+
+    def sets(self, password, name="backupPassword"):
+        self.monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(password.encode())))
+        return lab_secrets.store(self.laptop, name)
+
+    def sets_with_pulumi(self, password):
+        with self.laptop.changing():
+            self.laptop.set_secret("cloudlet:backupPassword", password)
+
+    def _inputs(self):
+        args, host = backup_args(self.laptop.lab(), {})["phone-1"], self.phone.host.to_inputs()
+        shared = {key: vars(args)[key] for key in ("places", "password", "previous_passwords")}
+        return {
+            "Copies": (CopiesProvider(), vars(args) | {"phone": host, "scripts": "1"}),
+            "BackupPasswords": (BackupPasswordsProvider(), shared | {"phones": {"phone-1": host}}),
+        }
+
+    def plain_up(self, until=""):
+        """Returns the types that have changed. The run is killed before the type ``until``."""
+        changed, state = [], self.laptop.state
+        for noun, (provider, inputs) in self._inputs().items():
+            if noun == until:
+                break
+            news = json.loads(json.dumps(inputs))
+            if noun not in state:
+                state[noun] = provider.create(news).outs
+            elif provider.diff("id", state[noun], news).changes:
+                state[noun] = provider.update("id", state[noun], news).outs
+            else:
+                continue
+            changed.append(noun)
+        return changed
+
+    def up(self):
+        changed = self.plain_up()
+        backup_passwords.after_up(self.laptop)
+        return changed
+
+    def status(self):
+        return [problem.message for problem in copies.with_old_password(self.laptop.resources())]
+
+    def passwords(self, volume):
+        keys = self.phone.servers.glob(f"*/{volume}/keys/*")
+        return sorted(key.read_text().strip() for key in keys)
+
+    def assert_recovers(self, password):
+        self.phone.off()
+        self.up()
+        assert self.phone.files(PHOTOS) == FILES
+        assert self.passwords(PHOTOS) == self.passwords(REMOVED) == [password]
+        assert (self.status(), self.up()) == ([], [])
+
+
+@pytest.fixture
+def owner(tmp_path, monkeypatch):
+    return Owner(tmp_path, monkeypatch)
+
+
+@pytest.mark.parametrize("place", [NAS, BUCKET])
+def test_up_changes_the_password_of_every_repository(place, tmp_path, monkeypatch):
+    owner = Owner(tmp_path, monkeypatch, place)
+    owner.sets("second")
+    owner.assert_recovers("second")
+
+
+@pytest.mark.parametrize(
+    ("sets", "up", "lost"),
+    [
+        ("sets", "plain_up", "phone state"),
+        ("sets_with_pulumi", "up", "phone state"),
+        ("sets_with_pulumi", "plain_up", "phone"),
+        ("sets_with_pulumi", "plain_up", "state"),
+    ],
+)
+def test_the_backups_open_after_two_changes_while_the_nas_was_off(owner, sets, up, lost):
+    owner.phone.off("nas")
+    for password in ("second", "third"):
+        getattr(owner, sets)(password)
+        getattr(owner, up)()
+    (problem,) = owner.status()
+    assert "the backups on nas may still have an earlier backupPassword (it does not" in problem
+    if "phone" in lost:
+        owner.loses_phone()
+    if "state" in lost:
+        owner.laptop.state.clear()
+    owner.assert_recovers("third")
+
+
+def test_the_phone_may_be_lost_before_any_up(owner):
+    owner.sets_with_pulumi("second")
+    owner.is_on = False
+    owner.plain_up()
+    assert "no phone answers" in owner.status()[0]
+    owner.loses_phone()
+    owner.assert_recovers("second")
+
+
+def test_a_password_that_only_a_killed_run_has_deployed_is_kept(owner):
+    owner.sets_with_pulumi("second")
+    owner.plain_up(until="BackupPasswords")
+    write(owner.phone.data(PHOTOS), FILES)
+    owner.phone.round(seconds=86400)
+    assert owner.passwords(PHOTOS) == ["second"]
+    owner.sets_with_pulumi("third")
+    owner.loses_phone()
+    owner.assert_recovers("third")
+
+
+def test_git_revert_brings_the_old_password_back(owner):
+    committed = owner.laptop.file.read_text()
+    owner.sets("second")
+    owner.up()
+    owner.laptop.file.write_text(committed)
+    owner.loses_phone()
+    owner.assert_recovers("first")
+
+
+def test_the_file_gets_the_password_before_a_command_discards_the_state(owner, capsys):
+    backup_passwords.keep_deployed(owner.laptop)
+    assert "previousSecrets" not in owner.laptop.written
+    owner.sets_with_pulumi("second")
+    backup_passwords.keep_deployed(owner.laptop)
+    assert "added previousSecrets.backupPassword.1" in capsys.readouterr().out
+    owner.laptop.state.clear()
+    owner.loses_phone()
+    owner.assert_recovers("second")
+
+
+def changed_by_an_older_release(owner):
+    owner.sets_with_pulumi("second")
+    owner.phone.fake.write(f"{PLACE}/password.old", "first\n")
+    owner.phone.fake.write(f"{PLACE}/password", "second\n")
+    state = owner.laptop.state
+    del state["BackupPasswords"], state["Copies"]["previous_passwords"]
+    state["Copies"] |= {"password": "second", "scripts": "older"}
+
+
+def test_an_upgrade_saves_the_password_that_only_the_phone_has(owner):
+    changed_by_an_older_release(owner)
+    owner.phone.off("nas")
+    owner.up()
+    owner.loses_phone()
+    owner.laptop.state.clear()
+    owner.assert_recovers("second")
+
+
+def test_the_owner_can_enter_a_password_that_nothing_has_kept(owner):
+    changed_by_an_older_release(owner)
+    owner.loses_phone()
+    owner.up()
+    assert "the password is wrong" in owner.phone.backups(PHOTOS).unread[0]
+    owner.sets("a wrong guess", "previousSecrets.backupPassword")
+    owner.up()
+    warnings = [*copies.with_unknown_password(owner.laptop.resources())]
+    assert f"no known password opens the backups of {PHOTOS} on nas" in warnings[0]
+    assert (owner.status(), owner.up()) == ([], [])
+    owner.sets("first", "previousSecrets.backupPassword")
+    owner.assert_recovers("second")
+    assert not [*copies.with_unknown_password(owner.laptop.resources())]
+
+
+def test_a_locked_repository_is_named_and_restored_with_its_old_password(owner):
+    lock = owner.phone.servers / "nas" / PHOTOS / "lock"
+    lock.touch()
+    owner.sets("second")
+    owner.loses_phone()
+    owner.up()
+    (problem,) = owner.status()
+    assert f"the backups of {PHOTOS} on nas may still have" in problem
+    assert owner.passwords(PHOTOS) == ["first"]
+    assert owner.phone.fake.succeeds("read_copies.sh", "check", PHOTOS).split()[0] == "1"
+    lock.unlink()
+    owner.assert_recovers("second")
+
+
+def test_a_power_cut_during_the_change_leaves_no_old_key(owner):
+    owner.sets("second")
+    write(owner.phone.servers / "nas" / PHOTOS, {f"keys/{'f' * 64}": b"second\n"})
+    owner.up()
+    assert {*owner.passwords(PHOTOS)} == {"second"}
+
+
+def test_a_folder_that_cannot_be_listed_does_not_count_as_done(owner):
+    (owner.phone.servers / "nas" / "unreadable").touch()
+    owner.sets("second")
+    owner.up()
+    assert "Permission denied" in owner.status()[0]
+
+
+def test_a_refresh_finds_a_phone_that_has_lost_an_earlier_password(owner):
+    owner.sets("two\nlines with ' and $")
+    owner.up()
+    owner.sets("third")
+    owner.up()
+    provider, state = BackupPasswordsProvider(), owner.laptop.state
+    assert "drift" not in provider.read("id", state["BackupPasswords"]).outs
+    (owner.phone.fake.root / PLACE / "password.old.2").unlink()
+    state["BackupPasswords"] = provider.read("id", state["BackupPasswords"]).outs
+    assert owner.up() == ["BackupPasswords"]
+    assert "drift" not in provider.read("id", state["BackupPasswords"]).outs
