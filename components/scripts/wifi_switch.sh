@@ -116,8 +116,9 @@ main() {
 		roll_back "joined wifi '$ssid', but cloudlet could not reach\
  it there within $CONFIRM_SECONDS s; check that your computer is on that network, and the phone's address."
 	fi
-	wifi_forget "$candidate" "$ssid" "$@" || true
+	# In this order, a power cut always leaves a profile with which the phone joins by itself.
 	nmcli connection modify "$candidate" connection.id "$ssid" connection.autoconnect yes
+	wifi_forget "$candidate" "$ssid" "$@" || true
 	set_state 'done'
 }
 

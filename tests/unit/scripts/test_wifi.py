@@ -351,3 +351,21 @@ def test_a_missing_networkmanager_is_an_error_with_a_remedy(tmp_path: Path) -> N
         "nmcli is missing; install NetworkManager on the phone, or delete cloudlet:wifi from the "
         "lab's file"
     )
+
+
+def test_a_power_cut_at_any_moment_leaves_a_profile_that_joins_by_itself(
+    phone: WifiPhone, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    phone.wifi.profiles["old"]["connection.autoconnect"] = "yes"
+    ask, joining = phone.wifi.ask, []
+
+    def ask_and_look(words: list[str], given: str) -> list[str]:
+        profiles = phone.wifi.profiles.values()
+        joining.append(any(profile["connection.autoconnect"] == "yes" for profile in profiles))
+        return ask(words, given)
+
+    monkeypatch.setattr(phone.wifi, "ask", ask_and_look)
+    phone.order("ut-public")
+    assert phone.verdict() == "done"
+    assert "old" not in phone.wifi.profiles
+    assert all(joining)
