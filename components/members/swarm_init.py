@@ -43,6 +43,8 @@ FAULT_TOLERANT_MANAGERS = 3
 TASK_HISTORY = 4
 # Marks swarms that cloudlet created or adopted. cloudlet deletes no other swarm.
 MANAGED_LABEL = "cloudlet.swarm"
+# The `tokenEpoch` of the present join tokens, for a computer that has no state; missing for 0.
+EPOCH_LABEL = "cloudlet.token-epoch"
 # Settings that a swarm cannot change later, each with its key in the lab's config file.
 IMMUTABLE_SETTINGS = {
     "address_pool": "addressPool",
@@ -123,7 +125,7 @@ class SwarmInitProvider(Provider):
         managers = [host for host in props["managers"] if host["name"] in props["leaders"]]
         hosts = [Host.from_inputs(manager) for manager in managers]
         found = _existing_swarm_id(_by_address(managers))
-        swarm_id = found or _initialise(hosts[0], managers[0]["address"], props["settings"])
+        swarm_id = found or _initialise(hosts[0], managers[0]["address"], props)
         with any_manager(hosts, swarm_id) as client:
             if not found and len(hosts) < FAULT_TOLERANT_MANAGERS:
                 _renew_certificate(client)
@@ -155,14 +157,7 @@ class SwarmInitProvider(Provider):
             addresses.refuse_moved_swarm(known)
         rotate = _news["token_epoch"] != _olds.get("token_epoch", _news["token_epoch"])
         with any_manager(hosts_of(_news), _id) as client:
-            swarm = client.get("/swarm")
-            client.post(
-                "/swarm/update",
-                {**swarm["Spec"], **_spec(_news["settings"], swarm["Spec"])},
-                version=swarm["Version"]["Index"],
-                rotateWorkerToken=rotate,
-                rotateManagerToken=rotate,
-            )
+            _update(client, _news, rotate=rotate)
             kept = {key: _olds.get(key) for key in ("reachability", "taken_over")}
             return UpdateResult({**_news, **kept, **_tokens(client)})
 
@@ -313,7 +308,28 @@ def _take_over(manager: Engine, props: _Inputs) -> list[str]:
         spec.update(_spec(settings, spec), Labels=labels | {MANAGED_LABEL: "true"})
 
     update_spec(manager, "/swarm", change)
+    # The computer that changed `tokenEpoch` may have been lost before its `up`.
+    if _epoch_labels(props).items() - (swarm["Spec"].get("Labels") or dict[str, str]()).items():
+        _update(manager, props, rotate=True)
     return taking_over.list_stacks(manager, props.get("members", {}), props.get("services"))
+
+
+def _epoch_labels(props: _Inputs) -> dict[str, str]:
+    return {EPOCH_LABEL: f"{props['token_epoch']:.0f}"} if props["token_epoch"] else {}
+
+
+def _update(manager: Engine, props: _Inputs, *, rotate: bool) -> None:
+    swarm = manager.get("/swarm")
+    labels: dict[str, str] = {**(swarm["Spec"].get("Labels") or {})}
+    labels.pop(EPOCH_LABEL, None)
+    spec = {**swarm["Spec"], **_spec(props["settings"], swarm["Spec"])}
+    manager.post(
+        "/swarm/update",
+        {**spec, "Labels": labels | _epoch_labels(props)},
+        version=swarm["Version"]["Index"],
+        rotateWorkerToken=rotate,
+        rotateManagerToken=rotate,
+    )
 
 
 def _manager_states(hosts: Mapping[str, Host]) -> dict[str, dict[str, Any]]:
@@ -339,7 +355,8 @@ def _may_elect(
     )
 
 
-def _initialise(host: Host, address: str, settings: _SettingsProps) -> str:
+def _initialise(host: Host, address: str, props: _Inputs) -> str:
+    settings, labels = props["settings"], {MANAGED_LABEL: "true", **_epoch_labels(props)}
     with engine(host) as client:
         taking_over.refuse_worker(client)
         client.post(
@@ -350,7 +367,7 @@ def _initialise(host: Host, address: str, settings: _SettingsProps) -> str:
                 "DefaultAddrPool": [settings["address_pool"]],
                 "SubnetSize": int(settings["address_pool_mask"]),
                 "DataPathPort": int(settings["data_path_port"]),
-                "Spec": {"Labels": {MANAGED_LABEL: "true"}, **_spec(settings, {})},
+                "Spec": {"Labels": labels, **_spec(settings, {})},
             },
         )
         return cluster_id(swarm_state(client))

@@ -222,6 +222,13 @@ def test_another_token_epoch_makes_both_tokens_anew(swarm: Swarm) -> None:
     assert swarm.queries[-1]["rotateManagerToken"] is True
 
 
+def test_a_new_computer_keeps_tokens_that_are_of_its_epoch(swarm: Swarm) -> None:
+    PROVIDER.update(SWARM, props(), props(token_epoch=1.0))
+    swarm.spec, swarm.log = swarm.bodies[-1], []
+    PROVIDER.create(props(token_epoch=1.0))
+    assert swarm.log == []
+
+
 def test_other_settings_leave_the_tokens_as_they_are(swarm: Swarm) -> None:
     PROVIDER.update(SWARM, props(), props(settings={**SETTINGS, "heartbeat": "5000000000"}))
     assert swarm.bodies[-1]["Dispatcher"] == {"HeartbeatPeriod": 5_000_000_000}
