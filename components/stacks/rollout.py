@@ -165,7 +165,8 @@ class RolloutProvider(Provider):
                     echo_once(f"{props['service']}: differs from its file in {words}; updating it")
                 rolls_back = was_running and rollout_wait.should_roll_back(manager, props, running)
                 ports = rollout_wait.choose_ports(manager, props, rolls_back=rolls_back)
-                if changed or renewal.wanted(spec):
+                needs_login = "spec" in outs and _needs_login(props, running)
+                if changed or renewal.wanted(spec) or needs_login:
                     rolls_back &= _send(manager, props, spec, running, handover)
                 else:
                     # The service was taken over, or an earlier `up` was interrupted, or failed.
@@ -309,6 +310,13 @@ def _is_edited(olds: Mapping[str, Any], news: RolloutInputs) -> bool:
 
 def _has_other_definition(replaced: Mapping[str, Any], news: RolloutInputs) -> bool:
     return "file_digest" in replaced and replaced["file_digest"] != news["file_digest"]
+
+
+def _needs_login(props: RolloutInputs, running: ServiceObject) -> bool:
+    """Returns whether a service that is taken over gets the registry login again. Swarm does not
+    show the one that it has, which may be revoked. A job or a completed task must not run again."""
+    is_job = not props["service_id"]
+    return bool(props.get("login")) and not is_job and not is_kept_ended(running)
 
 
 def _is_new_version(olds: RolloutOutputs, news: RolloutInputs) -> bool:
