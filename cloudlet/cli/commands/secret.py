@@ -23,7 +23,8 @@ def run() -> None:
     NAME is a name under `secrets`, such as POSTGRES_PASSWORD; `STACK.NAME` for a stack's own
     secret, where STACK is an application and not the lab; or `password`, `wifiPassword`,
     `backupPassword`, `certificate`, `dnsToken`, `phonePasswords.PHONE`,
-    `namePasswords.NAME` or `logins.REGISTRY.password`.
+    `namePasswords.NAME` or `logins.REGISTRY.password`. Setting `previousSecrets.backupPassword`
+    adds an earlier password that some scheduled backups still have.
     """
 
 

@@ -12,22 +12,20 @@ from components.project.saved_state import SavedResource, of_type, plain
 SETTING = "backupPassword"
 
 
-def keep(stack: PulumiStack, passwords: Iterable[str], present: str | None = None) -> list[str]:
-    """Adds those ``passwords`` that the file lacks to ``previousSecrets``, and returns their keys.
-    ``present`` is the value that is about to replace the file's, which is then kept, too."""
+def keep(stack: PulumiStack, passwords: Iterable[str]) -> list[str]:
+    """Adds the ``passwords`` that the file lacks to ``previousSecrets``. Returns their keys."""
     # Imported late, because the loader is slow to import, and most commands keep nothing.
     from .lab_edit import LabEdit  # noqa: PLC0415
     from .stack_secrets import add_previous  # noqa: PLC0415
 
     edit = LabEdit(stack, ROOT)
-    written = edit.text(SETTING)
     kept = [
         str(value)
         for key, value in edit.get("previousSecrets").items()
         if key.rpartition(".")[0] == SETTING
     ]
-    known = {value.rstrip("\n") for value in ("", written if present is None else present, *kept)}
-    wanted = dict.fromkeys(value.rstrip("\n") for value in (*passwords, written))
+    known = {value.rstrip("\n") for value in ("", edit.text(SETTING), *kept)}
+    wanted = dict.fromkeys(value.rstrip("\n") for value in passwords)
     keys = [add_previous(edit, SETTING, value) for value in wanted if value not in known]
     if keys:
         edit.save()

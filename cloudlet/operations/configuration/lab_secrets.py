@@ -24,6 +24,7 @@ _OF_PHONE = re.compile(r"phonePasswords\.([a-z0-9-]+)")
 _OF_NAME = re.compile(r"namePasswords\.([a-z0-9](?:[a-z0-9-]{0,28}[a-z0-9])?)")
 _LOGIN = re.compile(r"logins\.([\w.:-]+)\.password")
 _PREVIOUS = re.compile(r"previousSecrets\.([\w.-]+\.[0-9]+)", re.ASCII)
+_KEPT_SETTINGS = ("password", "wifiPassword", backup_passwords.SETTING)
 _OLD_BACKUP_PASSWORD = f"previousSecrets.{backup_passwords.SETTING}"
 
 
@@ -113,7 +114,7 @@ def store(stack: PulumiStack, name: str) -> str:
     _check_value(name, value.removesuffix("\n"))
 
     # Imported late, because the loader is slow to import, and tab completion needs this module.
-    from .stack_secrets import keep_previous, set_own  # noqa: PLC0415
+    from .stack_secrets import keep_previous, keep_setting, set_own  # noqa: PLC0415
 
     owner, variable = _owner_and_variable(name)
     with stack.changing():
@@ -124,8 +125,8 @@ def store(stack: PulumiStack, name: str) -> str:
         previous = ""
         if variable and may_exist:
             previous = keep_previous(stack, owner, variable, value)
-        if name == backup_passwords.SETTING and may_exist:
-            remark = _keep_backup_password(stack, value)
+        if _is_kept_setting(name) and may_exist and (key := keep_setting(stack, name, value)):
+            remark += f" (the old value is now previousSecrets.{key})"
         if owner:
             remark = set_own(stack, owner, variable, value)
         else:
@@ -133,10 +134,9 @@ def store(stack: PulumiStack, name: str) -> str:
     return _stored_message(stack, name, known, previous) + remark
 
 
-def _keep_backup_password(stack: PulumiStack, value: str) -> str:
-    """Keeps the password that ``value`` replaces. Returns a remark, which may be empty."""
-    keys = backup_passwords.keep(stack, (), present=value)
-    return "".join(f" (previousSecrets.{key} keeps the old one for restores)" for key in keys)
+def _is_kept_setting(name: str) -> bool:
+    """Returns whether a phone or a backup may still have this setting's old value."""
+    return name in _KEPT_SETTINGS or bool(_OF_PHONE.fullmatch(name))
 
 
 def _add_old_backup_password(stack: PulumiStack) -> str:

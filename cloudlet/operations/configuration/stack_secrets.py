@@ -46,9 +46,20 @@ def keep_previous(stack: PulumiStack, owner: str, variable: str, value: str) -> 
     """
     edit = LabEdit(stack, ROOT)
     old = (edit.get("stackSecrets", owner) if owner else edit.get("secrets")).get(variable)
+    return _keep(edit, f"{owner}.{variable}" if owner else variable, old, value)
+
+
+def keep_setting(stack: PulumiStack, name: str, value: str) -> str:
+    """Like :func:`keep_previous`, for a setting such as ``phonePasswords.pi``."""
+    edit = LabEdit(stack, ROOT)
+    setting, _, entry = name.partition(".")
+    return _keep(edit, name, edit.get(setting).get(entry) if entry else edit.text(setting), value)
+
+
+def _keep(edit: LabEdit, name: str, old: object, value: str) -> str:
     if not isinstance(old, str) or old in ("", value.removesuffix("\n")):
         return ""
-    key = add_previous(edit, f"{owner}.{variable}" if owner else variable, old)
+    key = add_previous(edit, name, old)
     edit.save()
     return key
 

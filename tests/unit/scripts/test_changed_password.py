@@ -65,7 +65,9 @@ class Owner:
         return done.stdout
 
     def loses_phone(self):
-        self.phone = BackupPhone(self.folder / f"phone{next(self.numbers)}", self.folder / "servers")
+        self.phone = BackupPhone(
+            self.folder / f"phone{next(self.numbers)}", self.folder / "servers"
+        )
         fake, self.is_on = self.phone.fake, True
         (fake.root / PLACE / "password").unlink()
         restic = fake.place_of("restic").read_text()

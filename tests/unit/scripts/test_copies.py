@@ -199,7 +199,11 @@ NO_SESSION = "\nFatal: unable to open repository: unable to start the sftp sessi
         (1, f"Host key verification failed.{NO_SESSION}", "its host key has changed"),
         (1, f"{UNLOADED}invalid data returned{GO_STACK}", "delete the file snapshots/4490fcde*"),
         (1, "Fatal: create key failed: repository already contains keys", "to start anew"),
-        (1, "Fatal: config or key 3d56 is damaged: ciphertext verification failed", "to start anew"),
+        (
+            1,
+            "Fatal: config or key 3d56 is damaged: ciphertext verification failed",
+            "to start anew",
+        ),
         (1, f"config file has zero size, invalid repository?{GO_STACK}", "to start anew"),
         (1, f"{UNLOADED}connection lost{GO_STACK}", "the connection broke"),
     ],

@@ -14,7 +14,7 @@ DAMAGES = {
     "no config": None,
     "two phones at once": "config or key 3d56 is damaged: ciphertext verification failed",
     "empty config": "config file has zero size, invalid repository?",
-    "half a config": "config cannot be loaded: trying to decrypt invalid data: ciphertext too short",
+    "cut config": "config cannot be loaded: trying to decrypt invalid data: ciphertext too short",
     "empty key": "LoadRaw(<key/16d2a6216d>): invalid data returned",
 }
 each_damage = pytest.mark.parametrize("config", DAMAGES.values(), ids=DAMAGES)

@@ -79,6 +79,8 @@ class TestTheStatus:
         lab.pulumi("config", "set", "--secret", "cloudlet:backupPassword", "another").ok()
         try:
             assert "may still have" not in lab.up().ok().output
+            keys = f"restic --no-cache --no-lock -r {KEPT}/{DATABASE} list keys"
+            assert len(lab.on(KEEPER, f"RESTIC_PASSWORD=another {keys}").split()) == 1
             lab.on(STORAGE, f"echo a-typo >{COPIES_DIR}/password")
             assert f"{KEEPER}: the password is wrong" in failure_in_status(lab)
         finally:
