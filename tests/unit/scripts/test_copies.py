@@ -41,6 +41,7 @@ while [ $# -gt 0 ]; do
 	--from-repo) there=$(folder "$2"); shift ;;
 	--tag) tag=$2; shift ;;
 	--host) host=$2; shift ;;
+	--password-file) password=${2##*/}; shift ;;
 	--) shift; break ;;
 	-o | --*password-file | --cache-dir | --retry-lock | --stdin-filename | --pack-size) shift ;;
 	-*) ;;
@@ -53,7 +54,9 @@ for phone in $(cat "$STATE/off" 2>/dev/null); do
 done
 [ ! -e "$STATE/says" ] || { cat "$STATE/says" >&2; exit "$(cat "$STATE/status")"; }
 case $words in
-" unlock") [ ! -e "$STATE/wrong" ] || exit 12; [ -d "$here" ] || exit 10 ;;
+" unlock")
+	[ ! -e "$STATE/wrong" ] || [ "$password" = password.old ] || exit 12
+	[ -d "$here" ] || exit 10 ;;
 " init") mkdir "$here" ;;
 " key passwd") rm "$STATE/wrong" ;;
 " backup")
