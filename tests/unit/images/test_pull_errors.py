@@ -69,7 +69,8 @@ def test_after_no_such_image_the_phone_pulls_once_for_the_reason(talk, monkeypat
     spec = {"Name": "s", "TaskTemplate": template, "Mode": {"Replicated": {"Replicas": 1}}}
     task = {"NodeID": "n", "Spec": template, "Status": {"Err": "No such image: web:1@sha256:1"}}
     node = {"Spec": {"Labels": {"cloudlet.phone": "phone-1"}}}
-    talk(Manager(services__s={"Spec": spec}, tasks=[task, task], nodes__n=node))
+    service = {"ID": "id", "Version": {"Index": 1}, "Spec": spec}
+    talk(Manager(services__s=service, services=[service], tasks=[task, task], nodes__n=node))
     phone = Phone(reason)
 
     def fail(*_, **__):
