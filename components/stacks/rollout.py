@@ -165,9 +165,11 @@ class RolloutProvider(Provider):
                     echo_once(f"{props['service']}: differs from its file in {words}; updating it")
                 rolls_back = was_running and rollout_wait.should_roll_back(manager, props, running)
                 ports = rollout_wait.choose_ports(manager, props, rolls_back=rolls_back)
-                needs_login = "spec" in outs and _needs_login(props, running)
-                if changed or renewal.wanted(spec) or needs_login:
+                if changed or renewal.wanted(spec):
                     rolls_back &= _send(manager, props, spec, running, handover)
+                elif "spec" in outs and _needs_login(props, running):
+                    same = keep_equivalent_parts(spec, running["Spec"])
+                    update_service(manager, props["service"], same, props.get("login", ""))
                 else:
                     # The service was taken over, or an earlier `up` was interrupted, or failed.
                     rollout_wait.resume_update(manager, running, rolls_back=False)
