@@ -98,7 +98,11 @@ _SFTP = """
 for server; do :; done
 server=${server#*@}
 server=$SERVERS/${server%:*}
-[ ! -e "$server.off" ] || { echo "ssh: connect to host: Connection refused" >&2; exit 255; }
+if [ -e "$server.off" ]; then
+	read -r why <"$server.off"
+	printf 'ssh: %s\\r\\nConnection closed\\r\\n' "${why:-connect to host: Connection refused}" >&2
+	exit 255
+fi
 IFS='"' read -r _ folder _
 read -r task old new
 case $folder in */*) folder=${folder#*/} ;; *) folder=. ;; esac

@@ -99,7 +99,8 @@ is_unopenable() {
 # reason STATUS <MESSAGES: why restic failed, in one line
 reason() {
 	local messages unloaded words
-	messages=$(cat)
+	# ssh ends its lines with CR LF.
+	messages=$(tr -d '\r')
 	if [ "$1" -ne "$LOCKED" ] && [ "$1" -ne "$WRONG_PASSWORD" ] && refusal "$messages"; then
 		return
 	fi
@@ -122,7 +123,7 @@ reason() {
 	"$WRONG_PASSWORD":*) echo "the password is wrong, because its copies have another one" ;;
 	*SSH_FX_FAILURE* | *'sftp: no space left'*) echo "its disk is full" ;;
 	*'no space left'* | *'No space left'*) echo "the disk of $PHONE is full" ;;
-	*'Connection refused'* | *'No route to host'* | *'timed out'*) echo "it does not answer" ;;
+	*'Connection refused'* | *'No route to host'* | *' unreachable'* | *'timed out'*) echo "it does not answer" ;;
 	*'unable to start the sftp session'*)
 		# restic often ends before it has passed on the words of ssh. Only a server outside of the lab may lack our key.
 		if [ "$HOST_KEYS" = yes ]; then

@@ -161,6 +161,24 @@ def test_the_backups_open_after_two_changes_while_the_nas_was_off(owner, sets, u
     owner.assert_recovers("third")
 
 
+@pytest.mark.parametrize(
+    ("message", "reason"),
+    [
+        ("connect to host nas port 22: No route to host", "(it does not answer)"),
+        # musl's words, and thus Alpine's.
+        ("connect to host nas port 22: Host is unreachable", "(it does not answer)"),
+        ("connect to host nas port 22: Network unreachable", "(it does not answer)"),
+        ("Could not resolve hostname nas: Name does not resolve", "does not resolve Connection"),
+    ],
+)
+def test_up_goes_on_whatever_ssh_says_about_a_nas_that_is_off(owner, message, reason):
+    (owner.phone.servers / "nas.off").write_text(f"{message}\n")
+    owner.sets("second")
+    owner.up()
+    (problem,) = owner.status()
+    assert reason in problem
+
+
 def test_the_phone_may_be_lost_before_any_up(owner):
     owner.sets_with_pulumi("second")
     owner.is_on = False
