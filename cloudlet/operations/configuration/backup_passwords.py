@@ -7,6 +7,7 @@ from itertools import chain
 from cloudlet.operations import plain_file
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.toolchain.terminal import say
+from components.project.own_program import is_own_program
 from components.project.saved_state import SavedResource, of_type, plain
 
 SETTING = "backupPassword"
@@ -35,7 +36,7 @@ def keep(stack: PulumiStack, passwords: Iterable[str]) -> list[str]:
 def keep_deployed(stack: PulumiStack) -> None:
     """Keeps each password in Pulumi's state that a repository may have. After `pulumi config set`
     or `git revert`, the file lacks it."""
-    if not _is_set(stack, SETTING) or not of_type(stack.resources(), "Copies"):
+    if not of_type(stack.resources(), "Copies") or not _is_set(stack, SETTING):
         return
     for key in keep(stack, _in_use(stack.decrypted_resources())):
         say(
@@ -46,7 +47,7 @@ def keep_deployed(stack: PulumiStack) -> None:
 
 def before_up(stack: PulumiStack) -> None:
     """Keeps the passwords if `up` is about to remove the scheduled backups from the state."""
-    if not _is_set(stack, "backup"):
+    if _is_set(stack, SETTING) and not _is_set(stack, "backup"):
         keep_deployed(stack)
 
 
@@ -57,7 +58,11 @@ def after_up(stack: PulumiStack) -> None:
 
 
 def _is_set(stack: PulumiStack, key: str) -> bool:
-    return key in (plain_file.settings(stack.file) or {})
+    if (written := plain_file.settings(stack.file)) is not None:
+        return key in written
+    from cloudlet.operations.labs import own_values  # noqa: PLC0415  loads slowly
+
+    return stack.file.is_file() and not is_own_program() and key in own_values(stack)
 
 
 def _has_leftovers(saved: Sequence[SavedResource]) -> bool:

@@ -219,6 +219,13 @@ def test_the_file_gets_the_password_before_a_command_discards_the_state(owner, c
     owner.assert_recovers("second")
 
 
+def test_a_file_that_only_pulumi_can_read_gets_the_password_too(owner):
+    owner.sets_with_pulumi("second")
+    owner.laptop.file.write_text(f"{owner.laptop.file.read_text()}environment: [school]\n")
+    backup_passwords.keep_deployed(owner.laptop)
+    assert lab_secrets.get(owner.laptop, "previousSecrets.backupPassword.1") == "first"
+
+
 def changed_by_an_older_release(owner):
     owner.sets_with_pulumi("second")
     owner.phone.fake.write(f"{PLACE}/password.old", "first\n")
