@@ -38,7 +38,7 @@ def keep_deployed(stack: PulumiStack) -> None:
     or `git revert`, the file lacks it."""
     if not of_type(stack.resources(), "Copies") or not _is_set(stack, SETTING):
         return
-    for key in keep(stack, _in_use(stack.decrypted_resources())):
+    for key in keep(stack, _recorded(stack.decrypted_resources())):
         say(
             f"{stack.file.name}: added previousSecrets.{key}, because some backups may still have "
             "that password; commit the file"
@@ -69,11 +69,9 @@ def _has_leftovers(saved: Sequence[SavedResource]) -> bool:
     return any(record["outputs"].get("left") for record in of_type(saved, "BackupPasswords"))
 
 
-def _in_use(saved: Sequence[SavedResource]) -> list[str]:
-    renewals = of_type(saved, "BackupPasswords")
-    outputs = [record["outputs"] for record in (*renewals, *of_type(saved, "Copies"))]
-    deployed = [plain(output["password"]) for output in outputs]
-    if renewals and len({*deployed}) == 1 and not _has_leftovers(saved):
-        return deployed
+def _recorded(saved: Sequence[SavedResource]) -> list[str]:
+    records = (*of_type(saved, "BackupPasswords"), *of_type(saved, "Copies"))
+    outputs = [record["outputs"] for record in records]
+    # Even a complete change misses a destination that is not listed, or a bucket's unknown volumes.
     earlier = (plain(output.get("previous_passwords")) or () for output in outputs)
-    return [*chain.from_iterable(earlier), *deployed]
+    return [*chain.from_iterable(earlier), *(plain(output["password"]) for output in outputs)]

@@ -219,6 +219,16 @@ def test_the_file_gets_the_password_before_a_command_discards_the_state(owner, c
     owner.assert_recovers("second")
 
 
+def test_a_destination_that_was_not_listed_during_the_change_opens_after_down(owner):
+    with owner.laptop.changing():
+        owner.laptop.set_all({"cloudlet:backup.to[0]": "sftp://me@attic/copies"})
+    owner.sets_with_pulumi("second")
+    owner.up()
+    assert (owner.status(), owner.passwords(PHOTOS)) == ([], ["first"])
+    backup_passwords.keep_deployed(owner.laptop)
+    assert lab_secrets.get(owner.laptop, "previousSecrets.backupPassword.1") == "first"
+
+
 def test_a_file_that_only_pulumi_can_read_gets_the_password_too(owner):
     owner.sets_with_pulumi("second")
     owner.laptop.file.write_text(f"{owner.laptop.file.read_text()}environment: [school]\n")
