@@ -25,6 +25,9 @@ _ELSEWHERE = "where you made it, because cloudlet did not deploy it"
 _SUCCESSOR_SECONDS = 45
 # Swarm watches a task for five seconds before it completes a rollback, and restarts it after five.
 _ROLLBACK_LAG_SECONDS = 10
+# Swarm reports a rollback until the next update, which may be months later. The phones forget their
+# oldest failures, so the first known one may be hours after the true first.
+_ROLLBACK_BLAME_SECONDS = 24 * 3600
 _RUN_ONCE = (
     'If it should run only once, write restart: "no" in a stack with compose:, or '
     "deploy.restart_policy.condition: on-failure"
@@ -179,6 +182,8 @@ def _fault(
             f"was stopped for a handover by an `up` that did not succeed; run `{hint('up')}` "
             "again, with the corrected or the old files"
         )
+    if not _has_failed_soon_after_change(service, running, failures):
+        service = replace(service, is_rolled_back=False)
     if loop := _crash_loop(service, failures):
         last = loop[-1]
         error = failed_tasks.explain(last.error, service.name, running)
@@ -204,6 +209,14 @@ def _fault(
     if not reason:
         reason = _why_a_task_does_not_run(service, running, recorded, failures)
     return "service-lacks-tasks", f"runs {service.running} of {service.wanted} tasks: {reason}"
+
+
+def _has_failed_soon_after_change(
+    service: SwarmService, running: SwarmSnapshot, failures: Sequence[TaskFailure]
+) -> bool:
+    times = [failure.at for failure in failures]
+    times += [task.since for task in running.failed_of(service.name)]
+    return any(0 <= time - service.changed <= _ROLLBACK_BLAME_SECONDS for time in times)
 
 
 def _crash_loop(service: SwarmService, failures: Sequence[TaskFailure]) -> Sequence[TaskFailure]:

@@ -160,6 +160,14 @@ def test_an_old_version_that_has_run_for_long_enough_is_no_problem(changed, fail
     assert named(swarm([web], [task(web)]), failed) == []
 
 
+@pytest.mark.parametrize(("state", "failed"), [("ready", [2]), ("running", [130, 70, 10])])
+def test_a_crash_weeks_after_a_rollback_is_no_reason_to_restore(state, failed) -> None:
+    web = {**WEB, "UpdateStatus": {"State": "rollback_completed"}, "UpdatedAt": time(20 * 86400)}
+    (line,) = named(swarm([web], [task(web, 1, state, desired=state)]), failed)
+    assert "Remove the cause" in line
+    assert "restore" not in line
+
+
 def test_a_task_that_swarm_has_not_allocated_is_not_blamed_on_its_program() -> None:
     (line,) = named(swarm([WEB], [task(WEB, 1, "new")]))
     assert "Swarm has not allocated" in line
