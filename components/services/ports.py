@@ -9,6 +9,10 @@ from dataclasses import dataclass
 
 from components.compose import Service
 
+# A relay or an FTP server takes ports from a range for each session. A shorter row of ports, such
+# as 8000 to 8002, belongs to several servers.
+_MIN_RANGE_LENGTH = 5
+
 
 @dataclass(frozen=True, order=True)
 class ContainerPort:
@@ -64,10 +68,23 @@ class ServerPorts:
             return AwaitedPorts(ports=ports, needs_all=True)
         udp = (ContainerPort(number, "udp") for number in self.udp)
         published = frozenset([*map(ContainerPort, self.tcp), *udp])
-        if in_use := published.intersection(opened_before):
+        in_use = frozenset(
+            port
+            for port in published.intersection(opened_before)
+            if not _is_in_range(port, published)
+        )
+        if in_use:
             return AwaitedPorts(ports=in_use, needs_all=True)
         # A VPN or a relay may bind its UDP port only when it has a peer.
         return AwaitedPorts(ports=published) if self.tcp else AwaitedPorts()
+
+
+def _is_in_range(port: ContainerPort, published: frozenset[ContainerPort]) -> bool:
+    def is_published_from(first: int) -> bool:
+        numbers = range(first, first + _MIN_RANGE_LENGTH)
+        return all(ContainerPort(number, port.protocol) in published for number in numbers)
+
+    return any(is_published_from(port.number - offset) for offset in range(_MIN_RANGE_LENGTH))
 
 
 def server_ports(service: Service) -> ServerPorts:

@@ -100,6 +100,17 @@ class TestPortsThatMatter:
         service.up(ports=[80.0, 443.0])
         assert (service.seconds < 6, capsys.readouterr().out) == (True, "")
 
+    @pytest.mark.parametrize("in_use", [49160, 49170, 49200])
+    @pytest.mark.parametrize(("key", "suffix"), [("ports", ""), ("udp_ports", "/udp")])
+    def test_a_port_that_the_old_task_took_from_a_range_costs_no_wait(
+        self, service, capsys, key, suffix, in_use
+    ):
+        service.before = Program({80: 0, f"{in_use}{suffix}": 0})
+        inputs = {"ports": [80], "udp_ports": []}
+        inputs[key] += range(49160, 49201)
+        service.up(**inputs)
+        assert (service.seconds < 6, capsys.readouterr().out) == (True, "")
+
     def test_a_warning_names_only_the_port_that_stays_closed(self, service, capsys):
         service.before = Program({80: 0, 443: 0})
         service.up(ports=[80.0, 443.0])
