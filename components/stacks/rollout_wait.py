@@ -163,7 +163,8 @@ def choose_ports(
         # An unchanged rollout keeps its old outputs, but Pulumi stores its new inputs.
         old = _server_ports(recorded_inputs() or before)
     opened = None
-    if before is not None and (new.depends_on_old_task or old.depends_on_old_task):
+    is_edited = before is not None and before["spec_digest"] != props["spec_digest"]
+    if is_edited and (new.depends_on_old_task or old.depends_on_old_task):
         opened = opened_ports(manager, props["service"])
     awaited = new.awaited(opened or ())
     if awaited and _skips_wait(props, before):

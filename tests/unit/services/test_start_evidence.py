@@ -121,6 +121,11 @@ class TestPortsThatMatter:
         service.up(**inputs)
         assert service.probed == {"new"}
 
+    def test_the_old_task_is_not_asked_if_its_version_stays(self, service):
+        service.old_spec = service.new_spec | {"Mode": {"Replicated": {"Replicas": 2}}}
+        service.up(before={"spec_digest": "b", "replicas": 2}, ports=[80.0, 443.0])
+        assert (service.phase, "before" in service.probed) == ("new", False)
+
     @pytest.mark.parametrize("before", [{"2456/udp": 0}, {}])
     def test_a_bound_udp_port_counts(self, service, capsys, before):
         service.before, service.new = Program(before), Program({"2456/udp": 0})
