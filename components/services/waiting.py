@@ -379,7 +379,9 @@ class _Observer:
 
     def finds_task_that_ended_well(self, seen: RolloutSample, *, is_last_poll: bool) -> bool:
         """Checks whether a task that was replaced since the last poll exited with 0. The last poll
-        also checks running tasks, because a busy phone reports an exit seconds late."""
-        suspects = self._placed if is_last_poll else self._placed - seen.progress.placed
+        also checks running tasks that are not known to listen, because a busy phone reports an exit
+        seconds late."""
+        checks_all = is_last_poll and not seen.listeners.listening
+        suspects = self._placed if checks_all else self._placed - seen.progress.placed
         self._placed = seen.progress.placed
         return any(has_ended_well(self.manager, *task) for task in suspects)

@@ -5,6 +5,8 @@ from updated_service import NEVER, Program, UpdatedService
 
 from components.compose.units import SECOND
 from components.remote.ssh import PhoneError
+from components.services import waiting
+from components.stacks import rollout_wait
 
 RUNS, FAILS = "the old version runs again", "the old version does not start either"
 RESTORE = "`make restore FILE=<file> VOLUMES=shop` brings the old data back"
@@ -167,6 +169,21 @@ class TestLateReports:
         service.new = Program({80: 3}, lives=(7,), lag=NEVER)
         assert "0 of 1 tasks run" in error_of(service)
         assert service.seconds < 400
+
+
+class TestWithoutRestart:
+    @pytest.fixture
+    def asked(self, monkeypatch):
+        """The tasks about whose end their phone was asked. None of them has exited with 0."""
+        tasks = []
+        monkeypatch.setattr(rollout_wait, "was_healthy", lambda *_: False)
+        monkeypatch.setattr(waiting, "has_ended_well", lambda _, task, __: tasks.append(task))
+        return tasks
+
+    @pytest.mark.parametrize(("ports", "tasks"), [([80.0], []), ([], ["new0"])])
+    def test_only_a_task_that_does_not_listen_may_have_ended(self, service, asked, ports, tasks):
+        service.up(may_end="yes", ports=ports)
+        assert asked == tasks
 
 
 class TestIntendedExit:
