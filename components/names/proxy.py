@@ -336,6 +336,8 @@ def _without_ports(service: Service, named: Sequence[Route]) -> Service:
         ports=tuple(port for port in service.ports if port not in closed),
         host_ports=host_ports if named[0].on_host else None,
         proxied_ports=tuple(route.port for route in named),
+        # A hostname shows a server, which must not stay down after an exit with 0.
+        may_end=False,
         labels={key: value for key, value in service.labels.items() if key not in pages},
     )
 

@@ -14,7 +14,7 @@ from components.compose import ComposeError, load
 from components.compose.model import ENDLESS, IMAGE_CHECK
 from components.compose.units import SECOND
 from components.names import one_machine
-from components.names.proxy import Route
+from components.names.proxy import Route, behind_proxy
 from components.services.docker_spec import ServiceReferences, service_spec
 from components.services.drift import changed_keys
 from components.services.fingerprints import spec_digest
@@ -83,6 +83,11 @@ def test_only_compose_lets_a_service_start_before_the_other_is_healthy():
 )
 def test_a_service_may_end_unless_its_file_shows_a_server(web, may_end):
     assert ours(app(web)).services["web"].may_end == may_end
+
+
+@pytest.mark.parametrize("web", ["", "ports: ['80:3000']"])
+def test_a_service_with_a_hostname_is_a_server(web):
+    assert not behind_proxy({"app": ours(app(web))}, ROUTES)["app"].services["web"].may_end
 
 
 def test_a_service_may_wait_for_the_end_of_one_that_always_restarts():
