@@ -64,9 +64,7 @@ def await_new_networks(
 def explain(manager: Engine, spec: ServiceSpec, subnets: WantedSubnets) -> str:
     """Returns why the service's tasks stay in the state ``new``, and what to do."""
     networks, services = _networks(manager), manager.get("/services")
-    own = _named(networks, _targets(spec))
-    if _mesh_ports(spec.get("EndpointSpec")):
-        own += [network for network in networks if network.is_ingress]
+    own = _used_by(spec, networks)
     reasons = [*_missing_subnets(manager, own, networks, subnets), *_taken_ports(spec, services)]
     if not reasons:
         tasks = manager.get("/tasks")
@@ -75,6 +73,19 @@ def explain(manager: Engine, spec: ServiceSpec, subnets: WantedSubnets) -> str:
         "cloudlet finds no cause in the service's networks or ports; look for `allocat` in "
         "Docker's log on the managers' leader"
     )
+
+
+def has_full_network(manager: Engine, spec: ServiceSpec) -> bool:
+    """Returns whether one of the service's networks has no free address."""
+    services, tasks = manager.get("/services"), manager.get("/tasks")
+    return any(_is_full(network, services, tasks) for network in _used_by(spec, _networks(manager)))
+
+
+def _used_by(spec: ServiceSpec, networks: Sequence[_Network]) -> list[_Network]:
+    own = _named(networks, _targets(spec))
+    if _mesh_ports(spec.get("EndpointSpec")):
+        own += [network for network in networks if network.is_ingress]
+    return own
 
 
 def _networks(manager: Engine) -> list[_Network]:

@@ -27,6 +27,8 @@ SCHEDULING_TIMEOUT_SECONDS = 45.0
 ALLOCATION_TIMEOUT_SECONDS = 20.0
 # The error of a task whose phone has waited in vain for its own address in the task's network.
 _PHONE_LACKS_ADDRESS = "ip addresses may be exhausted"
+# If the network has room, the address may only be late, so the next task gets its chance.
+MAX_MISSING_ADDRESSES = 2
 
 # This many failures while nothing else starts mean that the service will not recover. A database
 # needs about a minute on a phone to create its files.
@@ -177,6 +179,8 @@ class RolloutSample:
     """The time since the run last started a service that this one may need."""
     has_health_check: bool = False
     """Whether the service or its image has one. Used only if :func:`is_clean_start`."""
+    has_full_network: bool = False
+    """Whether one of its networks has no free address. Used only if :func:`missing_addresses`."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -288,7 +292,14 @@ def _seconds_to_watch(goal: Goal, seen: RolloutSample) -> float:
 
 
 def _lacks_address(seen: RolloutSample) -> bool:
-    return any(_PHONE_LACKS_ADDRESS in error for error in seen.failures.errors)
+    return missing_addresses(seen.failures) >= (
+        1 if seen.has_full_network else MAX_MISSING_ADDRESSES
+    )
+
+
+def missing_addresses(failures: Failures) -> int:
+    """Counts the tasks that have failed because their phone got no address in a network."""
+    return sum(_PHONE_LACKS_ADDRESS in error for error in failures.errors)
 
 
 def _cannot_start(failures: Failures) -> bool:

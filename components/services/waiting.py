@@ -64,6 +64,7 @@ from .verdict import (
     is_overdue,
     is_stuck,
     judge,
+    missing_addresses,
     never_ran,
 )
 
@@ -350,6 +351,8 @@ class _Observer:
         if goal.fails_at_first_crash and seen.failures.errors:
             seconds = seconds_since_needed_server(self._work, self.service["Spec"])
             seen = replace(seen, seconds_since_other_server=seconds)
+        if missing_addresses(seen.failures):
+            seen = replace(seen, has_full_network=self._has_full_network)
         self._work.stuck = is_stuck(goal, seen)
         # A task that exits with 0 before it is healthy has the state "running" for a moment.
         has_exited = any(lacks_process(progress.tasks[key]) for key in progress.running_tasks)
@@ -370,6 +373,10 @@ class _Observer:
         """Whether the service has a health check, or one of its image has failed."""
         template = self.service["Spec"]["TaskTemplate"]
         return declares_health_check(template) or self.failures.has_failed_check
+
+    @cached_property
+    def _has_full_network(self) -> bool:
+        return allocation.has_full_network(self.manager, self.service["Spec"])
 
     @cached_property
     def _has_health_check(self) -> bool:

@@ -1,5 +1,7 @@
 """If Swarm does not allocate a network or a task, `up` fails within a minute, and says why."""
 
+from contextlib import nullcontext
+
 import pytest
 from updated_service import MONITOR, Program, UpdatedService, spec
 
@@ -118,6 +120,20 @@ def test_a_phone_that_gets_no_address_ends_the_wait_at_its_first_task(clock, mon
     service.error = "node is missing network attachments, ip addresses may be exhausted"
     error = error_of(service, [network("shop_inner", "10.77.1.0/30")], takes_back=False)
     assert "the network shop_inner has no free address in 10.77.1.0/30" in error
+
+
+@pytest.mark.parametrize(("failures", "fails"), [(1, False), (99, True)])
+def test_a_phone_may_get_its_address_late_if_the_subnet_has_room(
+    clock, monkeypatch, failures, fails
+):
+    service = UpdatedService(clock, monkeypatch)
+    service.new_spec, service.new = spec("web:2", "shop_inner"), Program({80: 31}, (30,) * failures)
+    service.error = "node is missing network attachments, ip addresses may be exhausted"
+    service.answers["/networks"] = [network("shop_inner", "10.77.1.0/24")]
+    with pytest.raises(PhoneError, match="may be exhausted") if fails else nullcontext():
+        service.up(takes_back=False)
+    assert service.phase == "new"
+    assert len(service.tasks()) <= 3
 
 
 def test_a_port_of_the_mesh_is_named_with_its_holder(service):
