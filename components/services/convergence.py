@@ -69,7 +69,7 @@ class Progress:
     - ``lost``: a task has lost its phone, and the restart policy does not replace it.
     - ``unallocated`` tasks should run, but lack an address or a port (``allocation.py``).
     - ``waiting`` is the scheduler's reason if a task cannot be scheduled.
-    - ``stop_message`` is set if Swarm has paused the update, (``is_paused``), or rolls it back.
+    - ``stop_message`` is set if Swarm has paused the update (``is_paused``), or rolls it back.
     - ``watched_seconds`` is the extra time for which cloudlet watches the tasks: the update's
       ``monitor`` period if only a phone that is down keeps the update from completing, or else 0.
     """
