@@ -64,7 +64,8 @@ def of_services(
         # Failures before the last change were those of a different version.
         own = [it for it in failures if it.service_id == service.id and it.at >= service.changed]
         own.sort(key=lambda failure: failure.at)
-        if found := _stranded(service, running, off) or _fault(service, running, recorded, own):
+        judged = _without_stale_rollback(service, running, own)
+        if found := _stranded(service, running, off) or _fault(judged, running, recorded, own):
             yield Problem(kind=found[0], subject=service.name, message=f"{service.name} {found[1]}")
         elif text := _changed_image(service, running, recorded):
             yield Problem(kind="service-image-changed", subject=service.name, message=text)
@@ -182,8 +183,6 @@ def _fault(
             f"was stopped for a handover by an `up` that did not succeed; run `{hint('up')}` "
             "again, with the corrected or the old files"
         )
-    if not _has_failed_soon_after_change(service, running, failures):
-        service = replace(service, is_rolled_back=False)
     if loop := _crash_loop(service, failures):
         last = loop[-1]
         error = failed_tasks.explain(last.error, service.name, running)
@@ -211,12 +210,15 @@ def _fault(
     return "service-lacks-tasks", f"runs {service.running} of {service.wanted} tasks: {reason}"
 
 
-def _has_failed_soon_after_change(
+def _without_stale_rollback(
     service: SwarmService, running: SwarmSnapshot, failures: Sequence[TaskFailure]
-) -> bool:
+) -> SwarmService:
+    """Disregards the service's rollback, unless a task has failed soon after it."""
     times = [failure.at for failure in failures]
     times += [task.since for task in running.failed_of(service.name)]
-    return any(0 <= time - service.changed <= _ROLLBACK_BLAME_SECONDS for time in times)
+    if any(0 <= time - service.changed <= _ROLLBACK_BLAME_SECONDS for time in times):
+        return service
+    return replace(service, is_rolled_back=False)
 
 
 def _crash_loop(service: SwarmService, failures: Sequence[TaskFailure]) -> Sequence[TaskFailure]:
