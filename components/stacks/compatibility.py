@@ -14,13 +14,13 @@ from pulumi.output import Unknown
 from components.compose import Placement, Service, StackSpec
 from components.compose.phones_needed import SAME_WORD_SIZE
 from components.dynamic import Provider, echo_once
-from components.handover.network_plan import ENDANGERED
 from components.images.architecture import compatibility_warning, incompatibility, mixed_word_sizes
 from components.placement.constraints import Node, candidates
 from components.project import identities, repeats
 from components.project.errors import CloudletError
 from components.project.identities import Saved
 from components.project.saved_state import of_type
+from components.services import orphans
 
 
 class _ServiceProps(TypedDict):
@@ -34,6 +34,7 @@ class _ServiceProps(TypedDict):
 
 class _Props(TypedDict):
     stack: str
+    contents: NotRequired[list[str]]  # the secrets and configs that it defines, as KIND/NAME
     services: dict[str, _ServiceProps] | Unknown
     nodes: list[dict[str, Any] | Unknown] | Unknown  # the fields of :class:`constraints.Node`
 
@@ -47,6 +48,7 @@ class CompatibilityProvider(Provider):
         return of_type(identities.stack(state(), news["swarm_id"], news["stack"]), "Compatibility")
 
     def check(self, _olds: dict[str, Any], news: _Props) -> CheckResult:
+        orphans.set_defined(news["stack"], news.get("contents", ()))
         if lines := problems(news):
             # Pulumi would start a CheckFailure with the name of the resource that "has a problem".
             raise CloudletError("\n".join(lines))
@@ -59,7 +61,10 @@ class CompatibilityProvider(Provider):
 
 
 class Compatibility(Resource, module="cloudlet", name="Compatibility"):
-    """Blocks dependent resources unless each service's image runs on all its eligible phones."""
+    """Blocks dependent resources unless each service's image runs on all its eligible phones.
+
+    It comes before all of a stack's objects, so its inputs also keep the stack's ``records``.
+    """
 
     def __init__(
         self,
@@ -70,7 +75,7 @@ class Compatibility(Resource, module="cloudlet", name="Compatibility"):
         services: Mapping[str, Mapping[str, pulumi.Input[Any]]],
         nodes: Sequence[Mapping[str, pulumi.Input[Any]]],
         noted: pulumi.Input[str] = "",
-        endangered_networks: pulumi.Input[list[str] | None] = None,
+        records: Mapping[str, pulumi.Input[list[str] | None]] | None = None,
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         inputs = {
@@ -79,7 +84,7 @@ class Compatibility(Resource, module="cloudlet", name="Compatibility"):
             "services": {key: dict(service) for key, service in services.items()},
             "nodes": [dict(node) for node in nodes],
             **({} if noted == "" else {"noted": noted}),
-            ENDANGERED: endangered_networks,
+            **(records or {}),
         }
         super().__init__(CompatibilityProvider(), name, inputs, opts)
 

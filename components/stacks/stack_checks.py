@@ -2,6 +2,9 @@
 
 import pulumi
 
+from components.compose import StackSpec
+from components.handover.network_plan import ENDANGERED
+
 from . import notes
 from .compatibility import Compatibility, encrypted_network
 from .fixed_names import FixedNames, fixed_contents
@@ -53,7 +56,19 @@ def _compatibility(scope: StackScope, images: Images) -> Compatibility:
             for key, service in spec.services.items()
         },
         noted=notes.print_if_new(spec, scope.placeholders),
-        endangered_networks=scope.succession.endangered_networks(),
+        records={
+            "contents": _defined_contents(spec) or None,
+            ENDANGERED: scope.succession.endangered_networks(),
+        },
         nodes=scope.swarm.nodes,
         opts=pulumi.ResourceOptions(parent=scope.parent, depends_on=[scope.swarm]),
     )
+
+
+def _defined_contents(spec: StackSpec) -> list[str]:
+    return [
+        f"{kind}/{content.name}"
+        for kind, contents in (("secrets", spec.secrets), ("configs", spec.configs))
+        for content in contents.values()
+        if not content.external
+    ]

@@ -11,6 +11,7 @@ import pytest
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
 from components.stacks import external, shared_object
+from components.stacks.compatibility import CompatibilityProvider
 
 NAMESPACE = "com.docker.stack.namespace"
 ACCESS = {"managers": [{"name": "pixel"}], "swarm_id": "s"}
@@ -218,3 +219,24 @@ def test_nothing_is_said_of_what_is_there_or_will_be(
     capsys: pytest.CaptureFixture[str], inputs: dict[str, Any]
 ) -> None:
     assert told(capsys, **inputs) == ""
+
+
+@pytest.mark.parametrize(
+    ("defined", "stays"),
+    [
+        ({"edge": ["secrets/edge_key"]}, True),
+        ({"edge": []}, False),
+        ({"edge": [], "new": ["secrets/edge_key"]}, True),
+    ],
+)
+def test_a_shared_secret_goes_when_no_stack_defines_it_any_more(swarm, defined, stays):
+    for stack, contents in defined.items():
+        inputs = {"stack": stack, "contents": contents, "services": {}, "nodes": []}
+        CompatibilityProvider().check({}, inputs)
+    shared_object.SharedObjectProvider().delete("s1", SECRET)
+    assert bool(swarm.secrets) is stays
+
+
+def test_a_shared_network_goes_although_its_stack_still_runs(swarm):
+    shared_object.SharedObjectProvider().delete("n1", NETWORK)
+    assert not swarm.networks
