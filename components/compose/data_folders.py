@@ -65,6 +65,10 @@ class KnownFolder:
     """A mount lacked ``:ro``."""
     services: frozenset[str] = frozenset()
     """The Swarm services that mounted it, without a release's fillers."""
+    shared_files: frozenset[str] = frozenset()
+    """The files in its volume that services mounted singly."""
+    file_configs: frozenset[str] = frozenset()
+    """The lab's configs that replaced mounted files, without their hashes."""
     had: Versions = field(default_factory=dict[str, Sequence[str]])
     may_remove_many: bool = False
     is_pruned: bool = False
@@ -126,6 +130,23 @@ class WrittenMount:
         return "{" + ", ".join([*keys, f"{ROLE}: {role}"]) + "}"
 
 
+@dataclass(frozen=True, kw_only=True)
+class SharedFile:
+    """A file that a service mounts singly from its folder's volume. ``name`` is relative to that
+    folder. ``own_volumes`` are the volumes that the file may have had without sharing."""
+
+    name: str
+    path: str
+    own_volumes: tuple[str, ...]
+    mount: WrittenMount = field(compare=False)
+
+    def separate_mount(self, role: FolderRole) -> str:
+        """Returns the mount with which the file has its own volume."""
+        line = self.mount.with_role(self.path, role)
+        # Without that key, a small file becomes a config.
+        return line if self.mount.read_only else line.removesuffix("}") + ", read_only: false}"
+
+
 def _in_yaml(path: str) -> str:
     if re.fullmatch(r"[\w./-]+", path):
         return path
@@ -170,6 +191,9 @@ class DataFolder:
     has_filler: bool = False
     is_new: bool = False
     """Pulumi's state does not show which of the folder's files are deployed; the phones know."""
+    shared_files: tuple[SharedFile, ...] = ()
+    last_shared: frozenset[str] = frozenset()
+    """The names of the shared files in Pulumi's state."""
     deleted: Versions = field(default_factory=dict[str, Sequence[str]], compare=False)
     kept: tuple[str, ...] = ()
     """For a release, of the files that only the deployed version has: which the user has deleted,
@@ -193,6 +217,10 @@ class DataFolder:
     def mount_line(self, role: FolderRole) -> str:
         """Returns the mount that gives the folder this role."""
         return self.mount.with_role(self.path, role)
+
+    @property
+    def newly_shared(self) -> list[SharedFile]:
+        return [file for file in self.shared_files if file.name not in self.last_shared]
 
     @property
     def is_edited(self) -> bool:

@@ -5,7 +5,7 @@ overrules them during `up`.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from typing import Any, cast
 
 from components.compose import StackSpec
@@ -45,6 +45,7 @@ def storage_of(
     folders = {
         it.volume: {"role": str(roles.get(it.volume, it.role or "")), "mark": it.mark}
         | ({"written": True} if it.is_written else {})
+        | ({"files": [file.name for file in it.shared_files]} if it.shared_files else {})
         | ({"edits": edits[it.volume]} if edits and it.volume in edits else {})
         for it in spec.data_folders
         if it.volume in mounted and it.place
@@ -70,18 +71,34 @@ def parse(resources: Iterable[SavedResource]) -> LastDeployment:
         )
         for volume, it in _mapping(inputs, "storage", "folders").items():
             role = FolderRole(it["role"]) if it["role"] else None
-            users = folders.get(volume, KnownFolder()).services
+            earlier = folders.get(volume, KnownFolder())
+            users = earlier.services
             if RELEASE_LABEL not in _mapping(inputs, "spec", "Labels"):
                 users = frozenset([*users, str(inputs.get("service"))])
             folders[volume] = KnownFolder(
-                role=role, mark=it["mark"], is_written="written" in it, services=users
+                role=role,
+                mark=it["mark"],
+                is_written="written" in it,
+                services=users,
+                shared_files=earlier.shared_files.union(it.get("files", ())),
             )
         for volume, known in () if "storage" in inputs else _inferred(inputs):
             if known.mark or volume not in inferred:
                 inferred[volume] = known
     homes = (_mapping(it, "outputs", "homes") for it in of_type(resources, "Volumes"))
     volumes = frozenset(name for each in homes for name in each)
-    return LastDeployment(folders=inferred | folders, services=services, volumes=volumes)
+    configs = _file_configs(resources)
+    folders = {
+        volume: replace(known, file_configs=configs)
+        for volume, known in (inferred | folders).items()
+    }
+    return LastDeployment(folders=folders, services=services, volumes=volumes)
+
+
+def _file_configs(resources: Sequence[SavedResource]) -> frozenset[str]:
+    contents = (_mapping(resource, "inputs") for resource in resources)
+    names = (str(plain(inputs.get("name"))) for inputs in contents if "data" in inputs)
+    return frozenset(name.rpartition("-")[0] for name in names if "_file" in name)
 
 
 def archive_parts(resources: Sequence[SavedResource], volume: str, version: str) -> list[str]:

@@ -22,7 +22,7 @@ from components.compose.data_folders import DataFolder, FolderRole
 from components.compose.secret_places import masked
 from components.images.image_facts import Registries
 from components.images.lock_file import LockFile
-from components.moving_in import releases
+from components.moving_in import releases, separate_files
 from components.moving_in.importer import Importer, Manager
 from components.moving_in.mirroring import Consent, forecasts
 from components.moving_in.receipts import Receipts
@@ -106,6 +106,7 @@ class Gates:
         stack = spec.name
         self._specs[stack] = spec
         has_folders = _spread_mirrors(spec) or _released(spec) or _new_folders(spec)
+        has_folders = has_folders or _newly_sharing(spec)
         if not (_pinned_volumes(spec) or _has_versions(spec) or has_folders):
             return None
         if not self._is_real:
@@ -186,6 +187,10 @@ class Gates:
             await _resolved({"backups": [it.id for it in backups]})
             check = partial(releases.check, has_backups=bool(backups))
             if refusal := await in_thread(check, first, hosts, manager, receipts):
+                return Ruling(refusal=refusal)
+        if sharing := _newly_sharing(spec):
+            hosts, manager, _ = await self._phones()
+            if refusal := await in_thread(separate_files.check, sharing, hosts, manager):
                 return Ruling(refusal=refusal)
         for folder in _released(spec):
             releases.record(folder, receipts)
@@ -367,6 +372,10 @@ def _released(spec: StackSpec) -> list[DataFolder]:
 
 def _new_folders(spec: StackSpec) -> list[DataFolder]:
     return [it for it in spec.data_folders if it.is_new]
+
+
+def _newly_sharing(spec: StackSpec) -> list[DataFolder]:
+    return [folder for folder in spec.data_folders if folder.newly_shared]
 
 
 def _pinned_volumes(spec: StackSpec) -> set[str]:

@@ -29,6 +29,8 @@ class PathUse:
     read_only: bool
     writable: bool = False
     role: FolderRole | None = None
+    subpath: str = ""
+    """For a mount of only one file in the path: that file, relative to the path."""
 
 
 def mount_for_role(uses: Sequence[PathUse]) -> WrittenMount:
@@ -44,14 +46,15 @@ def of_mounts(path: str, uses: Sequence[PathUse], known: KnownFolder) -> FolderF
     chosen = {use.role for use in uses if use.role}
     if len(chosen) > 1:
         uses[0].place.problem(f"the mounts of {shown(path)} differ in {ROLE}; write one role")
-    builds = (entries(use.service, "build") for use in uses if "build" in use.service)
+    whole = [use for use in uses if not use.subpath]
+    builds = (entries(use.service, "build") for use in whole if "build" in use.service)
     return FolderFacts(
         chosen=min(chosen, default=None),
         known=known,
         has_files=False,
         is_written=not all(use.read_only for use in uses),
         is_code=any((text(it, "context") or ".") == path for it in builds),
-        is_named_data=folder_kinds.is_named_data(path, *(use.target for use in uses)),
+        is_named_data=folder_kinds.is_named_data(path, *(use.target for use in whole)),
     )
 
 

@@ -24,7 +24,7 @@ from components.compose.system_paths import looks_like_file
 from components.compose.yaml_text import Value
 
 from . import folder_differences as differences
-from . import listing, mirrored
+from . import listing, mirrored, shared_files
 from .disk import Disk, DiskEntry, is_local, normalize_path
 from .draft import Draft
 from .filler import (
@@ -366,7 +366,7 @@ class FolderVolumes:
             inner = str(PurePosixPath(path).relative_to(parent))
             for use in () if inner.startswith(("..", "~")) else self._uses.get(str(parent), ()):
                 target, taken = normalize_path(use.target, inner), self._targets[id(use.service)]
-                if target not in taken:
+                if target not in taken and not use.subpath:
                     taken.add(target)
                     found.append(replace(use, target=target))
         return found
@@ -377,7 +377,7 @@ class FolderVolumes:
 
     def _covered(self, path: str) -> set[str]:
         """Returns the subpaths of ``path`` that other mounts hide in every service."""
-        first, *others = map(self._inside, self._uses[path])
+        first, *others = (self._inside(use) for use in self._uses[path] if not use.subpath)
         return {normalize_path(path, inner) for inner in first.intersection(*others)}
 
     def _left_out(self, path: str) -> frozenset[str]:
@@ -425,7 +425,10 @@ class FolderVolumes:
                 target=use.target,
                 read_only=use.read_only,
                 # An empty data folder gets its owner and first content from the image.
-                volume={"nocopy": bool(folder.mark) or is_owned, "subpath": subpath},
+                volume={
+                    "nocopy": bool(folder.mark or use.subpath) or is_owned,
+                    "subpath": use.subpath or subpath,
+                },
             )
             append(use.service, "volumes", mount)
 
@@ -450,6 +453,8 @@ class FolderVolumes:
             # Without files to send, the label stays, so that no service restarts.
             mark=facts.known.mark,
             last_mark=facts.known.mark,
+            shared_files=tuple(shared_files.describe(self._draft.stack, self._disk, path, uses)),
+            last_shared=facts.known.shared_files,
             is_new=is_local_folder and volume not in self._draft.known_folders,
         )
 

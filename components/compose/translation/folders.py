@@ -15,6 +15,7 @@ from .folder_volumes import VOLUMES, FolderVolumes, mounts_by_target
 from .imports import name_imports
 from .long_forms import WRITABLE
 from .nodes import Keys, append, entries, flag, items, node_like, put, text, without
+from .shared_files import share_files
 
 
 def translate_folders(draft: Draft, disk: Disk) -> None:
@@ -40,7 +41,7 @@ def translate_folders(draft: Draft, disk: Disk) -> None:
             else:
                 uses.setdefault(path, []).append(_use(mount, name, service))
         service["volumes"] = node_like(service["volumes"], unchanged)
-    FolderVolumes(draft, disk, uses).translate()
+    FolderVolumes(draft, disk, share_files(draft, disk, uses)).translate()
 
 
 def _name_volumes(name: str, draft: Draft) -> None:

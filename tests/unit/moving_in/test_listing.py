@@ -137,6 +137,7 @@ WALKERS = {
     "app_folder._walk": "the disk below the listing",
     "source.survey": "the listing of an import, which copies every file",
     "imports._has_files": "whether a named volume's import has any entry",
+    "shared_files._is_in_volume": "only the way to one file, with the listing's filter",
     "receipts.phones": "cloudlet's receipts",
     "project_files.collect": "the lab's program",
     "project_files.add_program": "the paths that the lab's program names",
