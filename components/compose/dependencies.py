@@ -15,11 +15,13 @@ _CONDITIONS = (_STARTED, "service_healthy", _DONE)
 class Dependencies:
     """A service's ``depends_on``. ``inside`` lists services of the same stack. Those that are also
     in ``done`` must have exited successfully, and those in ``started`` need not be healthy.
-    ``outside`` lists all other names, which may belong to another stack."""
+    A change of those in ``restart`` restarts the service. ``outside`` lists all other names, which
+    may belong to another stack."""
 
     inside: tuple[str, ...] = ()
     done: tuple[str, ...] = ()
     started: tuple[str, ...] = ()
+    restart: tuple[str, ...] = ()
     outside: tuple[str, ...] = ()
 
 
@@ -27,12 +29,18 @@ def depends_on(node: YamlNode, known: frozenset[str]) -> Dependencies:
     """Parses ``depends_on``, a list or a mapping. ``known`` are the compose file's services."""
     names: list[str] = []
     conditions: dict[str, str] = {}
+    restart: list[str] = []
     if node.is_mapping:
         for name, entry in node.entries().items():
             names.append(name)
-            fields = entry.fields({"condition", "required"}, ignored={"restart"})
+            fields = entry.fields({"condition", "required", "restart"})
             if "condition" in fields:
                 conditions[name] = fields["condition"].choice(*_CONDITIONS)
+            if "restart" in fields and fields["restart"].boolean():
+                if name in known:
+                    restart.append(name)
+                else:
+                    fields["restart"].warn("cloudlet ignores this key for another stack's service")
     else:
         names = list(dict.fromkeys(item.text() for item in node.items() if item.text()))
     inside = tuple(name for name in names if name in known)
@@ -42,6 +50,7 @@ def depends_on(node: YamlNode, known: frozenset[str]) -> Dependencies:
         inside=inside,
         done=tuple(name for name in inside if conditions.get(name) == _DONE),
         started=tuple(name for name in started if conditions.get(name, _STARTED) == _STARTED),
+        restart=tuple(restart),
         outside=tuple(name for name in names if name not in known),
     )
 

@@ -293,6 +293,7 @@ class Service:
     oom_score_adj: int = 0
     group_add: tuple[str, ...] = ()
     depends_on_started: tuple[str, ...] = ()
+    depends_on_restart: tuple[str, ...] = ()
     as_compose: bool = False
     """Whether the service comes from a ``docker compose`` file."""
     may_end: bool = False

@@ -145,6 +145,7 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
         depends_on=needed.inside,
         depends_on_done=needed.done,
         depends_on_started=needed.started,
+        depends_on_restart=needed.restart,
         depends_on_outside=needed.outside,
         ulimits=fields.read("ulimits", _ulimits, ()),
         tty=fields.read("tty", YamlNode.boolean, False),

@@ -13,10 +13,13 @@ from .docker_spec import constraints_of
 from .drift import changed_keys
 
 
-def update_service(manager: Engine, service: str, spec: ServiceSpec, login: str) -> None:
+def update_service(
+    manager: Engine, service: str, spec: ServiceSpec, login: str, *, restarts: bool = False
+) -> None:
     """Updates the service, and retries if it was changed concurrently.
 
     ``login`` is the ``X-Registry-Auth`` header for pulls. If it is empty, the old login stays.
+    With ``restarts``, Swarm replaces the tasks even if they match the spec.
     """
     for is_last in attempts(CONFLICT_PAUSES):
         running = inspect_service(manager, service)
@@ -25,7 +28,7 @@ def update_service(manager: Engine, service: str, spec: ServiceSpec, login: str)
         # `docker service update --force` increases this number. Keep it, because another number
         # restarts all tasks.
         forced = running["Spec"]["TaskTemplate"].get("ForceUpdate", 0)
-        if _would_keep_old_ports(running["Spec"], spec):
+        if restarts or _would_keep_old_ports(running["Spec"], spec):
             forced += 1
         full_spec = disks.guarded(manager, spec, running["Spec"])
         full_spec = _with_run_time(manager, full_spec, running["Spec"])

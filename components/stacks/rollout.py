@@ -54,7 +54,7 @@ from components.services.waiting import (
 )
 from components.volumes import image_records, renewal, unnamed, version_messages
 
-from . import rollout_drift, rollout_plan, rollout_wait
+from . import rollout_drift, rollout_plan, rollout_restarts, rollout_wait
 from .drain import Drain
 from .external import look_up
 from .rollout_args import RolloutArgs, inputs_of
@@ -73,6 +73,7 @@ class RolloutProvider(Provider):
     """Updates the service if its compose file changed, or if a refresh found drift."""
 
     updates = ("replicas", "spec_digest", "managers", "login", DRIFT, UNSETTLED)
+    updates += (rollout_restarts.MARK,)
     replaces = ("service_id", "job")
 
     def check(self, _olds: dict[str, Any], news: RolloutInputs) -> CheckResult:
@@ -85,7 +86,7 @@ class RolloutProvider(Provider):
                 "nothing in the swarm"
             )
         new_digest = _new_digest(_olds, news)
-        inputs: dict[str, Any] = dict(news)
+        inputs = rollout_restarts.checked(_olds, news)
         inputs["spec_digest"] = _olds["spec_digest"] if new_digest is None else new_digest
 
         news = with_stand_ins(news)
@@ -95,6 +96,13 @@ class RolloutProvider(Provider):
             inputs[SERVICE_PLAN] = rollout_plan.describe(before, news)
         elif not _olds and _has_other_definition(before, news):
             echo_once(f"{news['service']}: {rollout_plan.in_words(before, news)}")
+        if changed := rollout_restarts.causes(_olds, news):
+            if plan_words.is_for_plan():
+                inputs[SERVICE_PLAN] = rollout_restarts.with_restart(
+                    inputs.get(SERVICE_PLAN), changed
+                )
+            else:
+                echo_once(f"{news['service']}: {rollout_restarts.reason(changed)}")
 
         if has_spec(news):
             if _olds and (warning := rollout_plan.rotation_warning(_olds, news)):
@@ -228,9 +236,10 @@ class RolloutProvider(Provider):
                     renews or handover.was_stopped or _applies_spec(_olds, _news, running)
                 )
                 has_new_login = _news.get("login", "") != _olds.get("login", "")
-                differs = renews or has_new_login or changed_keys(spec, running["Spec"])
-                if applies_spec and differs:
-                    rolls_back &= _send(manager, _news, spec, running, handover)
+                restarts = rollout_restarts.is_due(_olds, _news)
+                is_forced = renews or has_new_login or restarts
+                if applies_spec and (is_forced or changed_keys(spec, running["Spec"])):
+                    rolls_back &= _send(manager, _news, spec, running, handover, restarts=restarts)
                 else:
                     rollout_wait.resume_update(manager, running, rolls_back=rolls_back)
 
@@ -331,7 +340,7 @@ def _applies_spec(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObj
     tasks, as after a restore or a change of the managers."""
     if any(olds.get(key) != news.get(key) for key in ("spec_digest", "replicas", "login", DRIFT)):
         return True
-    if news.get(HANDOVER, {}).get("is_forced"):
+    if rollout_restarts.is_due(olds, news) or news.get(HANDOVER, {}).get("is_forced"):
         return True
     # `cloudlet update` stops services behind Pulumi's back. A completed one must not run again.
     return "updating" in news and not is_kept_ended(running)
@@ -361,15 +370,20 @@ def _send(
     spec: ServiceSpec,
     running: ServiceObject,
     handover: ServiceHandover,
+    *,
+    restarts: bool = False,
 ) -> bool:
     """Prepares the service's volumes, and sends ``spec``. Returns whether a failure may still roll
     back: the old version must not return once its data has moved, or was renewed."""
     allocation.await_new_networks(manager, spec, running["Spec"], props.get("subnets", {}))
     rollout_wait.await_job_runs(manager, spec, running)
-    has_moved = _move_unnamed_data(manager, props, running)
+    has_moved = _move_unnamed_data(manager, props, running, restarts=restarts)
     handover.is_final = bool(renewal.renew(manager, spec)) or has_moved
     spec = keep_equivalent_parts(spec, running["Spec"])
-    handover.send(partial(update_service, manager, props["service"], spec, props.get("login", "")))
+    login = props.get("login", "")
+    handover.send(
+        partial(update_service, manager, props["service"], spec, login, restarts=restarts)
+    )
     return not handover.is_final
 
 
@@ -384,14 +398,17 @@ def _await_image(props: RolloutInputs) -> None:
     arrivals.wait_for(image_of(props["spec"]))
 
 
-def _move_unnamed_data(manager: Engine, props: RolloutInputs, running: ServiceObject) -> bool:
+def _move_unnamed_data(
+    manager: Engine, props: RolloutInputs, running: ServiceObject, *, restarts: bool
+) -> bool:
     """Saves the data of a task that the new spec replaces. Returns whether data has moved, so that
     the old spec, which lacks the new volume, must not come back."""
     spec = whole_numbers(props["spec"])
     changed = changed_keys(spec, running["Spec"])
     is_replaced = touches(changed, "TaskTemplate") or "ports" in changed or not props["replicas"]
     is_new = EARLY_LABEL in running["Spec"].get("Labels", {}) or image_of(running["Spec"]) == "none"
-    if is_new or not is_replaced or not props.get("storage", {}).get("image", {}).get("image"):
+    has_image = props.get("storage", {}).get("image", {}).get("image")
+    if is_new or not (is_replaced or restarts) or not has_image:
         return False
     return unnamed.carry_over(manager, host_cache.all_hosts(manager), spec, echo_once)
 

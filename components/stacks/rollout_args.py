@@ -81,6 +81,8 @@ class RolloutArgs:
     """What the service may need, but gets only after its rollout (``services/needs.py``)."""
     check_start_period: float | None = None
     """How long the health check's program may be missing; ``None`` sets no limit."""
+    restart_inputs: Mapping[str, Any] = field(default_factory=dict[str, Any])
+    """See ``rollout_restarts.py``."""
     is_built: bool = False
     is_in_code: bool = False
     fill: Callable[[Any], Any] = lambda value: value
@@ -120,7 +122,7 @@ class RolloutArgs:
 
 def inputs_of(args: RolloutArgs) -> tuple[dict[str, Any], list[str]]:
     """Returns the rollout's inputs, and the names of those that are derived from a secret."""
-    inputs = _required_inputs(args) | _optional_inputs(args)
+    inputs = _required_inputs(args) | _optional_inputs(args) | {**args.restart_inputs}
     secret_inputs = [key for key in _derived_from_secrets(args) if key in inputs]
     for key in secret_inputs:
         inputs[key] = pulumi.Output.secret(inputs[key])

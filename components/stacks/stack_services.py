@@ -31,6 +31,7 @@ from components.services.stack_order import in_dependency_order
 from components.services.start_order import when_started
 from components.storage.gates import Gate
 
+from . import rollout_restarts
 from .lost_transforms import watched
 from .rollout import Rollout
 from .rollout_args import RolloutArgs
@@ -65,6 +66,7 @@ class StackServices:
         self._gates = {key: [it] for key, it in gate(references).items()} if gate else {}
         self._known_secrets = sorted((scope.secret_values | secret_marks.searchable(spec)) - {""})
         self._started: dict[str, _Dependency] = {}
+        self._digests: dict[str, pulumi.Output[str]] = {}
         self.rollouts: dict[str, Rollout] = {}
         for service in in_dependency_order(spec.services):
             outside = scope.links.awaited_names(spec.name, service)
@@ -179,6 +181,12 @@ class StackServices:
         ]
         resolved = pulumi.Output.all(filled, self._images.references[service.name], *contents)
         networks = [scope.spec.networks[item.network] for item in service.attachments]
+        digest = resolved.apply(lambda it: spec_digest(replace(it[0], image=it[1]), it[2:]))
+        self._digests[service.name] = digest
+        restarting = {
+            f"{scope.spec.name}_{key}": self._digests[key]
+            for key in rollout_restarts.dependencies(service, scope.spec)
+        }
         return RolloutArgs.of(
             service,
             service=self._swarm_name(service),
@@ -187,7 +195,8 @@ class StackServices:
             fill=partial(scope.placeholders.fill_each, source=service),
             late_texts=self._late_texts(service),
             is_in_code=is_in_code(scope.spec.name),
-            file_digest=resolved.apply(lambda it: spec_digest(replace(it[0], image=it[1]), it[2:])),
+            file_digest=digest,
+            restart_inputs=rollout_restarts.inputs(restarting),
             first_digest=resolved.apply(
                 lambda it: first_spec_digest(replace(it[0], image=it[1]), it[2:])
             ),

@@ -14,7 +14,7 @@ from .disk import Disk
 from .draft import Draft
 from .folders import translate_folders
 from .networking import translate_networking
-from .nodes import Keys, entries, flag, items, node_like, text, without
+from .nodes import Keys, entries, flag, items, node_like, text
 from .overriding import remove_repeats
 from .project import Project, Scope
 from .renaming import rename
@@ -118,7 +118,7 @@ def _choose_services(draft: Draft, profiles: str) -> None:
                 continue
             if name in draft.places and name not in draft.services:
                 need.problem(f"no profile of {name} is active; add one to COMPOSE_PROFILES")
-            needs[name] = without(need, ("restart",))
+            needs[name] = need
         if "depends_on" in service:
             service["depends_on"] = node_like(service["depends_on"], needs)
 

@@ -1,0 +1,92 @@
+"""Implements ``restart: true`` under ``depends_on``: a dependency's change restarts a service.
+
+Nothing of it is in the service's spec or digest, so that a running service gets the feature without
+a restart. A rollout's inputs have the digests of its dependencies instead.
+"""
+
+import hashlib
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+import pulumi
+from pulumi.output import Unknown
+
+from components.compose import Service, StackSpec
+from components.dynamic import program_state
+from components.project.plan_data import ServicePlan
+from components.project.saved_state import of_type, plain
+
+Props = Mapping[str, Any]
+# The input with the ``file_digest`` of each dependency, by its name in Swarm.
+DIGESTS = "restarts_with"
+# The same digests in Pulumi's state before the run. Only ``check`` gets them.
+DEPLOYED_DIGESTS = "restarts_with_deployed"
+# The input that changes with each restart. It is missing until the first one.
+MARK = "restart_mark"
+
+
+def dependencies(service: Service, spec: StackSpec) -> list[str]:
+    """Returns the services whose change restarts this one, also by restarting one between them."""
+    found, pending = set[str](), [service]
+    while pending:
+        new = {*pending.pop().depends_on_restart} - found
+        pending += (spec.services[name] for name in new)
+        found |= new
+    return sorted(found)
+
+
+def inputs(digests: Mapping[str, pulumi.Input[str]]) -> dict[str, Any]:
+    """Returns a rollout's inputs for the dependencies with these digests. For the program."""
+    if not digests:
+        return {}
+    return {DIGESTS: {**digests}, DEPLOYED_DIGESTS: _deployed(digests)}
+
+
+def _deployed(services: Iterable[str]) -> dict[str, str]:
+    rollouts = of_type(program_state.reader()(), "Rollout")
+    saved = (rollout.get("inputs", {}) for rollout in rollouts)
+    digests = {props.get("service"): plain(props.get("file_digest")) for props in saved}
+    return {name: digest for name in services if isinstance(digest := digests.get(name), str)}
+
+
+def causes(olds: Props, news: Props) -> list[str]:
+    """Returns the dependencies that have changed since the rollout with the inputs ``olds``."""
+    if not (olds.get("replicas") and news["replicas"]):
+        return []
+    # The old inputs lack a dependency if the same `up` brings its `restart: true`.
+    before = {**news.get(DEPLOYED_DIGESTS, {}), **olds.get(DIGESTS, {})}
+    digests: Props = news.get(DIGESTS, {})
+    return sorted(name for name, digest in digests.items() if before.get(name, digest) != digest)
+
+
+def checked(olds: Props, news: Props) -> dict[str, Any]:
+    """Returns the inputs to store, with a new mark if the service must restart."""
+    stored = {key: value for key, value in news.items() if key != DEPLOYED_DIGESTS}
+    if MARK in olds:
+        stored[MARK] = olds[MARK]
+    if changed := causes(olds, news):
+        digests = [news[DIGESTS][name] for name in changed]
+        text = repr([olds.get(MARK), *digests])
+        unknown = [digest for digest in digests if isinstance(digest, Unknown)]
+        stored[MARK] = unknown[0] if unknown else hashlib.sha256(text.encode()).hexdigest()[:16]
+    return stored
+
+
+def is_due(olds: Props, news: Props) -> bool:
+    """Returns whether an update with these checked inputs must replace the service's tasks."""
+    return olds.get(MARK) != news.get(MARK)
+
+
+def reason(changed: Iterable[str]) -> str:
+    """Describes the restart that the ``changed`` dependencies cause."""
+    return f"restarts after the change of {', '.join(changed)}"
+
+
+def with_restart(plan: ServicePlan | None, changed: Iterable[str]) -> ServicePlan:
+    """Adds the restart to the plan of a service's own changes."""
+    plan = plan or ServicePlan(changes=[], remarks=[], edited=[])
+    return ServicePlan(
+        changes=plan["changes"],
+        remarks=[*plan["remarks"], reason(changed)],
+        edited=[*plan["edited"], "ForceUpdate"],
+    )
