@@ -1,6 +1,7 @@
 """Builds the Pulumi output ``applications``: each stack's ports and admin login. Does no I/O."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
+from itertools import groupby
 from typing import Any
 
 from components import config
@@ -13,6 +14,7 @@ from components.project import localhost
 from . import admin_login, stack_variables
 from .admin_login import AdminLogin
 from .stack_files import LabStacks, layout_of
+from .web_pages import has_tasks
 
 _NOT_HTTP = (
     *(22, 23, 2222, 3389, 5900),  # SSH, Telnet, remote desktops
@@ -35,6 +37,7 @@ def describe(lab: config.LabConfig, stacks: LabStacks) -> dict[str, dict[str, An
     web UI. It has ``user`` and ``secret`` (an argument for `cloudlet secret`) if the stack seems to
     have a login; both are empty for an application from cloudlet's catalogue that has no login.
     A stopped stack has only the key ``stopped``, and one of scheduled jobs has no ``ports``.
+    A service with ``replicas: 0`` has no address.
     """
     entries = {name: _describe_stack(name, lab, stacks) for name in lab.stacks}
     return {name: entry for name, entry in entries.items() if entry}
@@ -46,9 +49,11 @@ def _describe_stack(name: str, lab: config.LabConfig, stacks: LabStacks) -> dict
     spec = stacks.specs[name]
     entry: dict[str, Any] = {}
     if _lists_ports(name, lab, stacks):
-        entry["ports"] = []
-        for key, service in spec.services.items():
-            entry["ports"] += _addresses(service, f"{name}_{key}", lab)
+        services = {f"{name}_{key}": service for key, service in spec.services.items()}
+        running = {full: service for full, service in services.items() if has_tasks(service)}
+        # An empty list says that the stack publishes no port.
+        if (addresses := _all_addresses(running, lab)) or not _all_addresses(services, lab):
+            entry["ports"] = addresses
     if login := _shown_login(name, spec, lab):
         entry["user"] = login.user
         entry["secret"] = login.secret
@@ -88,6 +93,40 @@ def _shown_login(name: str, spec: StackSpec, lab: config.LabConfig) -> AdminLogi
         if variable not in stack.plain_variables and contains(login.user, value):
             return AdminLogin(user="", secret=login.secret)
     return login
+
+
+def _all_addresses(services: Mapping[str, Service], lab: config.LabConfig) -> list[str]:
+    """Returns the services' TCP addresses. Without any, it returns those of other protocols."""
+    tcp = [line for name, service in services.items() for line in _addresses(service, name, lab)]
+    return tcp or [
+        line for name, service in services.items() for line in _other_addresses(service, name, lab)
+    ]
+
+
+def _other_addresses(service: Service, name: str, lab: config.LabConfig) -> list[str]:
+    """Returns the address of each range of ports, as in ``192.168.8.11:7000-7002/udp``."""
+    is_on_host = not service.written_ports
+    ports = service.written_ports or service.host_ports or ()
+    has_host_mode = any(port.mode == "host" for port in ports)
+    is_anywhere = is_on_host or (lab.routing == "mesh" and has_host_mode)
+    lines: list[str] = []
+    for protocol in sorted({port.protocol for port in ports}):
+        own = [port for port in ports if port.protocol == protocol]
+        numbers = {port.target if is_on_host else port.published for port in own}
+        if None in numbers:
+            lines.append(f"a {protocol} port that Swarm chooses for {name}")
+        for span in _ranges(sorted(filter(None, numbers))):
+            if is_anywhere:
+                lines.append(f"port {span}/{protocol} of the phone that runs {name}")
+            else:
+                lines.append(f"{lab.entry_address}:{span}/{protocol}")
+    return lines
+
+
+def _ranges(numbers: list[int]) -> list[str]:
+    runs = groupby(enumerate(numbers), key=lambda pair: pair[1] - pair[0])
+    spans = ([number for _, number in run] for _, run in runs)
+    return [f"{span[0]}-{span[-1]}" if len(span) > 1 else str(span[0]) for span in spans]
 
 
 def _addresses(service: Service, name: str, lab: config.LabConfig) -> list[str]:

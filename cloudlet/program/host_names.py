@@ -83,7 +83,13 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
 
     at_localhost = stack_variables.is_at_localhost(lab)
     offers_root = has_own_authority and not at_localhost
-    named_pages = _pages(by_host, at_localhost)
+    services = services_by_name(stacks.specs)
+    answering = {
+        host: route
+        for host, route in by_host.items()
+        if web_pages.has_tasks(services[route.service][1])
+    }
+    named_pages = _pages(answering, at_localhost)
     links = [*named_pages.items(), *_pages_at_ports(lab, stacks, secrets)]
     # Over HTTP, because a visitor downloads the root certificate from this page.
     front_page_url = localhost.FRONT_PAGE if at_localhost else f"http://{front_page}"
@@ -237,7 +243,6 @@ def _pages(routes: Mapping[str, Route], at_localhost: bool) -> dict[str, str]:
             host, route.name, at_localhost
         )
         for host, route in routes.items()
-        if not route.stopped
     }
 
 

@@ -21,7 +21,7 @@ def labelled(
 ) -> Iterator[tuple[str, str]]:
     """Yields the title and URL of each page. Skips a label without a valid port."""
     for stack in stacks:
-        for service in (it for it in stack.services.values() if not it.stopped):
+        for service in filter(has_tasks, stack.services.values()):
             for label, title in service.labels.items():
                 page = _PAGE.fullmatch(label)
                 if page is None:
@@ -35,6 +35,11 @@ def labelled(
                 # Pulumi cannot encrypt the key of a map, and visitors read the front page.
                 is_secret = _is_secret(service, label, secrets)
                 yield f"{stack.name}_{service.name}:{port}" if is_secret else title, address
+
+
+def has_tasks(service: Service) -> bool:
+    """Returns whether a task may answer at the service's addresses."""
+    return not service.stopped and service.replicas > 0
 
 
 def is_valid(address: str) -> bool:

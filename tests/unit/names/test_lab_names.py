@@ -217,3 +217,8 @@ def test_a_stacks_own_proxy_keeps_its_name_and_the_labs_proxy_does_not_restart(
     )
     assert [it.aliases for it in beside.attachments if it.network == "applications"] == [()]
     assert spec_digest(beside, []) == spec_digest(usual, [])
+
+
+def test_a_name_whose_service_has_no_replicas_is_no_page_to_visit(root: Path) -> None:
+    running, idle = (read(root, f"{WEB}, deploy: {{replicas: {count}}}").names for count in (1, 0))
+    assert running.pages.keys() - idle.pages.keys() == {"wiki"}

@@ -472,3 +472,23 @@ def test_a_phone_gets_the_watchdog_only_if_the_labs_file_allows_it(
     made, _ = run(lambda: Phone("phone-1", phone))
     programs = made.one("phone-1-programs").inputs["script"]["programs"]
     assert {*programs} & {"exchange_names", "watchdog"} == wanted
+
+
+@pytest.mark.parametrize(
+    ("keys", "addresses"),
+    [
+        ("ports: ['1194:1194/udp']", ["10.0.0.1:1194/udp"]),
+        (
+            "ports: ['7000-7002:7000-7002/udp', '53:53/udp']",
+            ["10.0.0.1:53/udp", "10.0.0.1:7000-7002/udp"],
+        ),
+        ("ports: ['80:80', '443:443/udp']", ["http://10.0.0.1:80"]),
+        ("ports: ['80:80'], deploy: {replicas: 0}", None),
+        ("ports: ['80:80'], deploy: {replicas: 0, labels: {cloudlet.page.80: Shop}}", None),
+    ],
+)
+def test_up_names_the_addresses_at_which_a_task_answers(root, keys, addresses):
+    (root / "stacks/shop.yml").write_text(f"services: {{web: {{image: web:1, {keys}}}}}")
+    lab = read(root)
+    assert lab.applications.get("shop", {}).get("ports") == addresses
+    assert outputs.pages(lab.stacks.values(), "a") == {}
