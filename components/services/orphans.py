@@ -9,6 +9,8 @@ from components.remote.engine_api import Engine, EngineError
 from components.run import shared
 
 _IN_USE = re.compile(r"\bin use\b")
+# If another request deletes a network just then, Swarm's answer does not have the status 404.
+_GONE = re.compile(r"\bnot found\b")
 
 
 class _Defined(dict[str, Collection[str]]):
@@ -39,7 +41,7 @@ def remove_orphan(manager: Engine, kind: str, docker_id: str, *, name: str, make
     except EngineError as error:
         if _IN_USE.search(error.reason):
             return False
-        if error.status != 404:
+        if error.status != 404 and not _GONE.search(error.reason):
             raise
     return True
 

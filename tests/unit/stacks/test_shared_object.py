@@ -240,3 +240,13 @@ def test_a_shared_secret_goes_when_no_stack_defines_it_any_more(swarm, defined, 
 def test_a_shared_network_goes_although_its_stack_still_runs(swarm):
     shared_object.SharedObjectProvider().delete("n1", NETWORK)
     assert not swarm.networks
+
+
+@pytest.mark.parametrize("status", [404, 500])
+def test_a_network_that_another_user_has_just_removed_gets_no_message(swarm, capsys, status):
+    def delete(_path):
+        raise EngineError("pixel", status, "rpc error: code = Unknown desc = network n1 not found")
+
+    swarm.stacks, swarm.delete = (), delete
+    shared_object.SharedObjectProvider().delete("n1", NETWORK)
+    assert capsys.readouterr().out == ""
