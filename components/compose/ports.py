@@ -1,7 +1,7 @@
 """Reads published ports, in the short form (``8080:80/tcp``, ranges) and the long one."""
 
 import ipaddress
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sized
 from typing import Literal
 
 from .collapse import collapse
@@ -12,6 +12,8 @@ from .report import use_compose
 Protocol = Literal["tcp", "udp", "sctp"]
 _PROTOCOLS: tuple[Protocol, ...] = ("tcp", "udp", "sctp")
 _HOW = "write 8080:80, 8080:80/udp, 8000-8003:8000-8003 or the long form with target:"
+# Docker starts a process of about 1 MB for each port that a task publishes on its phone.
+_MANY_PORTS = 256
 
 
 def ports(nodes: Iterable[YamlNode | None]) -> tuple[Port, ...]:
@@ -41,6 +43,16 @@ def ports(nodes: Iterable[YamlNode | None]) -> tuple[Port, ...]:
             key=lambda port: (port.published or 65_536, port.protocol, port.target),
         )
     )
+
+
+def warn_if_many(published: Sized, service: YamlNode) -> None:
+    """Warns if a service publishes so many ports that they may exhaust a phone's memory."""
+    if len(published) > _MANY_PORTS:
+        service.at("ports", None).warn(
+            f"publishes {len(published)} ports, which can freeze a phone, because Docker sets up "
+            "each port separately, with up to 1 MB of memory; write a smaller range, or put the "
+            "service into the host's network"
+        )
 
 
 def placed(node: YamlNode) -> Iterator[tuple[Port, YamlNode]]:

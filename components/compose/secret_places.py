@@ -76,6 +76,11 @@ def masked(lines: Iterable[str], specs: Iterable[StackSpec]) -> tuple[str, ...]:
     )
 
 
+def has_secret_source(mount: YamlNode) -> bool:
+    """Returns whether messages hide a mount's source, and the name of the volume for it."""
+    return bool(_with_source(mount))
+
+
 def _hidden_name_hint() -> str:
     return f"The volume's name has a variable's value; `{hint('volumes')}` shows it after `up`"
 

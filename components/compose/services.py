@@ -35,7 +35,7 @@ from .model import (
 from .mounts import Volume, mounts
 from .networks import HOST_MODE, attachments
 from .node import Fields, YamlNode
-from .ports import ports
+from .ports import ports, warn_if_many
 from .report import use_compose
 from .schedules import as_job, schedule_node
 from .spelling import misspelt
@@ -192,6 +192,8 @@ def _networking(
     attached = attachments(fields.get("networks"), name, around.networks)
     is_on_host = any(around.networks[attachment.network].name == "host" for attachment in attached)
     declared = ports([layer.get("ports") for layer in layers])
+    if not is_on_host:
+        warn_if_many(declared, node)
     # Compose publishes nothing with `network_mode: host`.
     has_host_mode = is_on_host and node.report.compose and attached[0].network == HOST_MODE
     return _Networking(

@@ -71,26 +71,36 @@ def with_notes(stacks: Mapping[str, StackSpec], nodes: Collection[Node]) -> dict
             users = ", ".join(f"all replicas of {it}" if counts[it] > 1 else it for it in counts)
             note = f"stacks.{spec.name}: {users} run on one phone, because of {names}"
             found[group.stack] = replace(spec, notes=(*spec.notes, one_line(note)))
-            if any(map(_could_be_released, folders.values())):
+            if any(_may_be_only_read(folder, spec) for folder in folders.values()):
                 crowded.add(group.stack)
     for name in crowded:
-        found[name] = replace(found[name], notes=(*found[name].notes, _unpinning_note(found[name])))
+        spec = found[name]
+        read = (folder for folder in spec.data_folders if _may_be_only_read(folder, spec))
+        advice = sorted(_unpinning_note(name, folder) for folder in read)
+        found[name] = replace(spec, notes=(*spec.notes, *advice))
     return found
 
 
-def _could_be_released(folder: DataFolder) -> bool:
-    return folder.role is FolderRole.MIRROR and folder.may_be_release and not folder.is_chosen
+def _may_be_only_read(folder: DataFolder, spec: StackSpec) -> bool:
+    """Returns whether a mirror could be a release, and nothing shows that a service writes it."""
+    if folder.role is not FolderRole.MIRROR or not folder.may_be_release or folder.is_chosen:
+        return False
+    mounts = (mount for service in spec.services.values() for mount in service.mounts)
+    # Whoever writes :ro at one mount has left it out at the others on purpose.
+    is_marked = any(mount.read_only for mount in mounts if mount.source == folder.volume)
+    # Applications keep caches and uploads in their project's folder.
+    is_project = folder.path == "."
+    return not (folder.is_written and (is_marked or is_project or folder.shared_files))
 
 
-def _unpinning_note(spec: StackSpec) -> str:
-    """Names one mount for each folder. Unlike ``:ro``, a role also changes a deployed mirror."""
-    lines = [
-        f"stacks.{spec.name}: a folder that services only read need not keep them on one phone. "
-        "For each such folder, replace this one mount, which makes all its mounts read-only:"
-    ]
-    folders = sorted(filter(_could_be_released, spec.data_folders), key=lambda it: it.path)
-    lines += [f"  {it.mount.place}: {it.mount_line(FolderRole.RELEASE)}" for it in folders]
-    return "\n".join(map(one_line, lines))
+def _unpinning_note(stack: str, folder: DataFolder) -> str:
+    """Names one of the folder's mounts. Unlike ``:ro``, a role also changes a deployed mirror. The
+    note has one line, because Pulumi's log prints further lines only at the end of a run."""
+    return one_line(
+        f"stacks.{stack}: if services only read {folder.path}, it need not keep them on one phone; "
+        f"to make all its mounts read-only, write this at {folder.mount.place}: "
+        f"{folder.mount_line(FolderRole.RELEASE)}"
+    )
 
 
 def writers_across_stacks(stacks: Collection[StackSpec], nodes: Sequence[Node]) -> Iterator[str]:

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 
 from components.compose.data_folders import KEEP_FILE
+from components.compose.secret_places import has_secret_source
 from components.compose.sections import IMPORT
 from components.compose.system_paths import is_missing_below_run, looks_like_file
 from components.project.hints import copy_hint
@@ -65,10 +66,13 @@ def of_missing_folder(
         return f"{path} becomes a volume into which no service writes. {_PHONES_OWN_FOLDER}. {fill}"
     if is_missing_below_run(path):
         return ""
+    named = f"mount a volume with `name: {volume}`"
+    if any(has_secret_source(use.place) for use in uses):
+        named = "before the first `up`, mount a named volume instead"
     return (
         f"{path} becomes the volume {volume}, which does not get the files at that path, from the "
-        f"phone or from this computer. {_PHONES_OWN_FOLDER}. Otherwise, mount a volume with "
-        f"`name: {volume}`, whose {IMPORT} may name a folder to start with"
+        f"phone or from this computer. {_PHONES_OWN_FOLDER}. Otherwise, {named}, whose "
+        f"{IMPORT} may name a folder to start with"
     )
 
 

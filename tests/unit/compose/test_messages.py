@@ -8,6 +8,7 @@ import yaml
 from catalogue_samples import FileLab
 from file_trees import write
 
+from components import compose
 from components.dynamic import program_state
 from components.project.repeats import merged
 from components.stacks import notes
@@ -90,3 +91,53 @@ def test_notes_appear_only_for_a_new_or_changed_stack(load, monkeypatch):
     for each, count in ((spec, 1), (spec, 1), (edited, 2), (edited, 2)):
         inputs["noted"] = notes.print_if_new(each, Placeholders())
         assert len(printed) == count
+
+
+@pytest.mark.parametrize(
+    ("keys", "count"),
+    [
+        ({"ports": ["10000-11000:10000-11000/udp"]}, 1001),
+        ({"ports": ["8000-8199:8000-8199", "9000-9199:9000-9199/udp"]}, 400),
+        ({"ports": ["8000-8099:8000-8099"]}, 0),
+        ({"ports": ["10000-11000:10000-11000/udp"], "network_mode": "host"}, 0),
+    ],
+)
+def test_a_service_with_hundreds_of_published_ports_gets_a_warning(load, keys, count):
+    lines = [line for line in load({"turn": keys}).warnings if "smaller range" in line]
+    assert [f"services.turn.ports: publishes {count} ports" in line for line in lines] == (
+        [True] if count else []
+    )
+
+
+def test_a_stack_file_gets_the_warning_of_many_ports_too():
+    text = "services: {turn: {image: turn, ports: ['1000-1999:1000-1999']}}"
+    spec = compose.load(text, source="app.yml", stack="app", variables={}, read=bytes)
+    assert "publishes 1000 ports" in " ".join(spec.warnings)
+
+
+def test_each_folder_that_may_be_only_read_has_a_whole_note_of_one_line(load):
+    mounts = ["./conf:/conf", "./lua:/lua"]
+    services = {"a": {"volumes": mounts}, "b": {"volumes": mounts}}
+    files = {"conf/a.ini": b"1", "lua/a.lua": b"1"}
+    advice = [note for note in load(services, files).specs["app"].notes if "role: release" in note]
+    assert [("./conf" in note, "./lua" in note, "\n" in note) for note in advice] == [
+        (True, False, False),
+        (False, True, False),
+    ]
+
+
+@pytest.mark.parametrize(
+    "mounts", [("./certs:/certs", "./certs:/certs:ro"), (".:/var/www", ".:/var/www")]
+)
+def test_no_note_proposes_to_make_a_written_folder_read_only(load, mounts):
+    services = {name: {"volumes": [mount]} for name, mount in zip("ab", mounts, strict=True)}
+    stacks = load(services, {"certs/site.pem": b"1", "index.php": b"1"})
+    assert "role: release" not in " ".join(stacks.specs["app"].notes)
+
+
+def test_advice_never_asks_to_type_a_hidden_name(load):
+    services = {"web": {"volumes": ["${CONFIG}/web:/config"]}}
+    (line,) = load(services, {".env": b"CONFIG=~/.jitsi-meet-cfg"}).warnings
+    assert "jitsi" not in line
+    assert "name: [secret]" not in line
+    assert "x-cloudlet-import" in line

@@ -321,7 +321,7 @@ def test_the_plan_names_the_mounts_that_unpin_all_services(app):
     mounts = {"posts": ["./d:/d"], "users": ["./d:/d"], "front": ["./lua:/lua"]}
     describe_services(app, **mounts)
     app.write({"d/a.json": b"1", "lua/a.lua": b"1"})
-    note = app.remember(planned()).notes[-1]
+    note = "\n".join(app.remember(planned()).notes)
     for service, line in re.findall(r"services\.(\w+)\.volumes\[0\]: (.*)", note):
         mounts[service] = printed_mounts(line)
     describe_services(app, **mounts)
