@@ -7,7 +7,9 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from cloudlet.pulumi_run.launch import Launch
+from cloudlet.toolchain import terminal
 from components import config
+from components.config.encrypted_values import EncryptedValues
 from components.config.lab import LabConfig as Configured
 from components.placement.groups import VolumeGroup
 from components.project.own_program import is_own_program, record_in_code
@@ -181,9 +183,11 @@ def own_values(stack: PulumiStack) -> dict[str, dict[str, Any]]:
     # Most commands have the passphrase by now, but `restore` must first restore the lab config.
     passphrase.provide(stack)
     values = stack.configuration().items()
-    return {
-        key.removeprefix(NAMESPACE): value for key, value in values if key.startswith(NAMESPACE)
-    }
+    own = {key.removeprefix(NAMESPACE): value for key, value in values if key.startswith(NAMESPACE)}
+    texts = {key: value.get("value", "") for key, value in own.items()}
+    encrypted = [key for key, value in own.items() if value.get("secret")]
+    terminal.hide(EncryptedValues(texts, encrypted, stack.file).spellings())
+    return own
 
 
 def hosts(configured: Configured, known: Mapping[str, Any]) -> dict[str, Host]:

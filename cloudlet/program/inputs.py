@@ -114,6 +114,9 @@ def read(
     record_form(Form.LAB_FILE, on_disk=not is_mocked())
     try:
         lab = _lab(values, encrypted=encrypted, project=project, root=root)
+    except CloudletError as error:
+        raise pulumi.RunError(str(error)) from None
+    try:
         lock = _lock(lab, root)
         hostnames = hostnames_of(lab, root, is_inline=is_inline)
         found = read_stacks(lab, root, _image_mounts(lab, root), lock, hostnames)
@@ -123,7 +126,8 @@ def read(
         warnings = [*warnings, *lab_images.warnings(contexts)]
         unlocked = _lock_warnings(lock, specs, portable(lab.lock, root)) if lab.lock else []
     except CloudletError as error:
-        raise pulumi.RunError(str(error)) from None
+        raise pulumi.RunError(lab.masked(str(error))) from None
+    warnings += secret_places.masked(unlocked, specs.values())
     return LabArgs(
         phones=_phones(lab, root, found),
         password=_password(lab.password),
@@ -156,7 +160,7 @@ def read(
         secret_values=lab.secret_values.union(
             each.password.get_secret_value() for each in lab.logins.values()
         ),
-        warnings=(*lab.warnings, *warnings, *secret_places.masked(unlocked, specs.values())),
+        warnings=(*lab.warnings, *map(lab.masked, warnings)),
         names=names,
         incomplete=(hostnames, found) if hostnames and hostnames.awaited else None,
         applications=applications.describe(lab, found),

@@ -11,7 +11,12 @@ import sys
 import threading
 from typing import TYPE_CHECKING, Final, TextIO
 
+from components.project.redaction import SECRET, is_distinctive, replace_words
+from components.run import shared
+
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from rich.console import Console
 
 # The marks of progress rows: a symbol, the symbol in ASCII, and its style.
@@ -72,10 +77,20 @@ def wrapped(text: str, width: int) -> str:
     return "\n".join(lines)
 
 
+class _Masks(dict[str, str]):
+    """What :func:`say` prints in the place of each hidden text."""
+
+
+def hide(secrets: Iterable[str]) -> None:
+    """Keeps these texts out of all later messages of this command."""
+    with OUTPUT_LOCK:
+        shared(_Masks).update(dict.fromkeys(filter(is_distinctive, secrets), SECRET))
+
+
 def say(message: object, file: TextIO | None = None) -> None:
     """Prints a message for people, wrapped if it goes to a terminal. Use ``print`` for data."""
     with OUTPUT_LOCK:
-        stream, text = file or sys.stdout, str(message)
+        stream, text = file or sys.stdout, replace_words(str(message), shared(_Masks))
         if not stream:
             # Standard output is closed, or redirected to None.
             return

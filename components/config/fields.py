@@ -111,7 +111,7 @@ _label_value = matching(
     "spaces and . _ : / -, and start with a letter or digit",
 )
 _user = matching(_USER, "{} is not a user name; use lower-case letters, digits, - and _")
-_login_name = matching(_LOGIN_NAME, "{} is not a user name; write the name that you log in with")
+_login_name = matching(_LOGIN_NAME, "is not a user name; write the name that you log in with")
 _log_size = matching(_SIZE, "{} is not a size; write one like 5m (k, m or g, 6 digits at most)")
 _cache_size = matching(_CACHE_SIZE, "{} is not a size; write one like 500m or 4g (m or g)")
 

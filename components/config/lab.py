@@ -10,6 +10,7 @@ from pydantic import SecretStr
 
 from components.compose.model import Resources
 from components.project.hints import DEFAULT_STACK
+from components.project.redaction import SECRET, replace_words
 
 from . import model
 from .model import Availability, Battery, Cleanup, Role, Routing, WrittenEngine, WrittenSwarm
@@ -171,6 +172,12 @@ class LabConfig:
     timezone: str | None = None
     program_stacks: Mapping[str, StackConfig] = field(default_factory=dict[str, StackConfig])
     """The stacks that the program declares in code. Commands read them from Pulumi's state."""
+    hidden_texts: frozenset[str] = field(default=frozenset(), repr=False, compare=False)
+    """The encrypted values of settings that usually are no secrets."""
+
+    def masked(self, message: str) -> str:
+        """Returns a message about the lab without the encrypted values of its settings."""
+        return replace_words(message, dict.fromkeys(self.hidden_texts, SECRET))
 
     @property
     def all_stacks(self) -> dict[str, StackConfig]:

@@ -8,11 +8,13 @@ from pathlib import Path
 
 from pydantic import ValidationError
 
+from components.project import stack_settings
 from components.project.hints import DEFAULT_STACK
 
 from . import plain_variables
 from .checks import check_across_keys
 from .document import Document
+from .encrypted_values import EncryptedValues
 from .keys import KEYS
 from .lab import (
     LabConfig,
@@ -39,6 +41,24 @@ def load(
     compose files must exist. ``encrypted`` lists the config keys that Pulumi stores encrypted; a
     secret stored in plain text is an error. Raises ConfigError with all errors, quoting no secret.
     """
+    written, problems = _check(values, root, encrypted)
+    secrets = EncryptedValues(values, encrypted or (), stack_settings.file_of(root, name))
+    if written is None or problems:
+        shown = secrets.in_problems(problems, lambda other: _check(other, root, encrypted)[1])
+        raise ConfigError(str(problem) for problem in sorted(shown, key=_place))
+    if encrypted is None or "stacks" in encrypted:
+        plain = plain_variables.find(written.stacks, root, name)
+    else:
+        plain = {key: frozenset(it.variables) for key, it in written.stacks.items()}
+    lab = replace(
+        resolve(written, root, plain=plain), name=name, hidden_texts=frozenset(secrets.spellings())
+    )
+    return replace(lab, warnings=tuple(map(lab.masked, lab.warnings)))
+
+
+def _check(
+    values: Mapping[str, str], root: Path, encrypted: Collection[str] | None
+) -> tuple[Configuration | None, list[ConfigProblem]]:
     raw, problems = parse(values)
     problems += find_dates(raw, ())
     written, found = _validate(raw)
@@ -46,14 +66,7 @@ def load(
     problems += [problem for problem in found if problem.path not in reported]
     document = Document(raw, problems)
     across = check_across_keys(document, encrypted=encrypted)
-    problems = deduplicate([*problems, *across, *check_files(document, root)])
-    if written is None or problems:
-        raise ConfigError(str(problem) for problem in sorted(problems, key=_place))
-    if encrypted is None or "stacks" in encrypted:
-        plain = plain_variables.find(written.stacks, root, name)
-    else:
-        plain = {key: frozenset(it.variables) for key, it in written.stacks.items()}
-    return replace(resolve(written, root, plain=plain), name=name)
+    return written, deduplicate([*problems, *across, *check_files(document, root)])
 
 
 def _validate(raw: Mapping[str, object]) -> tuple[Configuration | None, list[ConfigProblem]]:

@@ -115,6 +115,11 @@ def _not_only_port(value: object) -> object:
     return value
 
 
+def is_target(value: str) -> bool:
+    """Returns whether the text has the form of a service with an optional port."""
+    return re.fullmatch(_TARGET, value) is not None
+
+
 def _target(value: str) -> str:
     found = re.fullmatch(_TARGET, value)
     if not found:

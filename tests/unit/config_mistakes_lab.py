@@ -173,10 +173,7 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
     ),
     "a login with name and password in one": (
         {"logins": {"ghcr.io": {"username": "me:token", "password": "token"}}},
-        (
-            "logins.'ghcr.io'.username: 'me:token' is not a user name; write the name that you log "
-            "in with"
-        ),
+        ("logins.'ghcr.io'.username: is not a user name; write the name that you log in with"),
     ),
     "a login that is text": (
         {"logins": {"ghcr.io": "me"}},

@@ -10,7 +10,9 @@ from pydantic.alias_generators import to_camel
 
 from cloudlet.operations.errors import OperationError
 from components.config import addresses, fields
+from components.config.encrypted_values import EncryptedValues
 from components.config.model import PhoneSsh, PhoneWifi, WrittenSsh, WrittenWifi
+from components.config.parsing import parse
 from components.config.problems import ConfigProblem, describe
 from components.project.hints import set_secret
 
@@ -78,9 +80,24 @@ def read(values: Mapping[str, Mapping[str, Any]]) -> ContactSettings:
     try:
         settings = ContactSettings.model_validate(raw)
     except ValidationError as error:
-        problems = describe(error, ContactSettings)
+        problems = _without_secrets(describe(error, ContactSettings), values)
         raise OperationError("\n".join(str(problem) for problem in problems)) from None
     if settings.wifi is not None and settings.wifi_password is None:
         text = f"is missing, but wifi needs it; run {set_secret('cloudlet:wifiPassword')}"
         raise OperationError(str(ConfigProblem(path=("wifiPassword",), text=text)))
     return settings
+
+
+def _without_secrets(
+    problems: list[ConfigProblem], values: Mapping[str, Mapping[str, Any]]
+) -> list[ConfigProblem]:
+    def check(texts: Mapping[str, str]) -> list[ConfigProblem]:
+        try:
+            ContactSettings.model_validate(parse(texts)[0])
+        except ValidationError as error:
+            return describe(error, ContactSettings)
+        return []
+
+    texts = {key: value["value"] for key, value in values.items()}
+    encrypted = [key for key, value in values.items() if value.get("secret")]
+    return EncryptedValues(texts, encrypted, None).in_problems(problems, check)
