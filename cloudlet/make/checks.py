@@ -20,6 +20,20 @@ from cloudlet.simulator import lab_name
 _STRICT: Final = ("use", "passphrase", "update", "cp")
 # Even a strict target accepts these variables.
 _COMMON: Final = "STACK DEBUG PYTHON MADE CLOUDLET* PULUMI_* DOCKER_* SSH_* AWS_* *_proxy *_PROXY"
+# What each target removes or replaces if the variable that should narrow it is ignored.
+_REMOVING: Final = {
+    "down": "removes the whole lab",
+    "clean": "removes the whole lab",
+    "remove": "removes a whole application",
+    "delete-volume": "deletes a volume's data",
+    "restore": "replaces data",
+}
+# The variables with which users choose a part of a lab.
+_NARROWING: Final = [
+    name + plural
+    for name in ("APP", "APPLICATION", "PHONE", "SERVICE", "VOLUME")
+    for plural in ("", "S")
+]
 # For each target and variable, the variables of other targets that users write instead.
 _MIX_UPS: Final[Mapping[str, Mapping[str, str]]] = {
     "search": {"WORD": "APP"},
@@ -75,6 +89,8 @@ def check(target: str, make: MakeCall) -> None:
         _check_test_selection(target, make)
         _check_test_lab(make)
     _check_spelling(target, make)
+    if target in _REMOVING:
+        _refuse_ignored_narrowing(target, make)
     if make.bare_words and target in _BARE_WORD_ADVICE:
         word = make.bare_words[0]
         advice = _BARE_WORD_ADVICE[target]
@@ -145,10 +161,25 @@ def _refuse_application_as_stack(target: str, make: MakeCall) -> None:
 def _refuse_partial_removal(target: str, make: MakeCall) -> None:
     names_part = any(name in make.typed for name in ("APP", "PHONE", "SERVICE", "VOLUME"))
     if names_part or make.bare_words:
-        raise UsageError(
-            f"`make {target}` removes the whole lab; "
-            "for one application, run `make remove APP=...` and `make up`"
-        )
+        raise UsageError(f"`make {target}` {_REMOVING[target]}; {_narrowing_advice(target)}")
+
+
+def _refuse_ignored_narrowing(target: str, make: MakeCall) -> None:
+    """Refuses `make down app=notes`, which would remove more than the user means."""
+    used = {name for goal in (target, *make.goals) for name in _variables_of(goal)}
+    for name in make.typed:
+        if name not in used and intended_name(name, _NARROWING):
+            raise UsageError(
+                f"`make {target}` {_REMOVING[target]}, and has no {name}; "
+                f"{_narrowing_advice(target)}"
+            )
+
+
+def _narrowing_advice(target: str) -> str:
+    own = [variable.name for variable in TARGETS[target] if variable.name in _NARROWING]
+    if own:
+        return f"choose with {' and '.join(own)}"
+    return "for one application, run `make remove APP=...` and `make up`"
 
 
 def _refuse_lab_in_any_variable(target: str, make: MakeCall) -> None:
@@ -172,7 +203,7 @@ def _check_names(target: str, make: MakeCall) -> None:
     has_no = f"`make {target}` has no"
     for right, wrong_names in _MIX_UPS.get(target, {}).items():
         for wrong in wrong_names.split():
-            if wrong in make.given:
+            if wrong in make.given and not _is_passed_on(right, make):
                 raise UsageError(f"{has_no} {wrong}; write {right}={make.value(wrong)}")
     if target in WITH_SHELL_LINE and "COMMAND" in make.given:
         raise UsageError(f"{has_no} COMMAND; write CMD")
@@ -197,12 +228,14 @@ def _check_spelling(target: str, make: MakeCall) -> None:
         if name in valid_names:
             continue
         right = intended_name(name, _variables_of(target))
-        if right is None:
-            continue
-        # An outer Makefile may pass on its own variable, as in `$(MAKE) up STACK=$(STACK_NAME)`.
-        if make.is_nested and right in make.given and make.value(right) == make.value(name):
-            continue
-        raise UsageError(f"`make {target}` has no {name}; write {right}={make.value(name)}")
+        if right and not _is_passed_on(right, make):
+            raise UsageError(f"`make {target}` has no {name}; write {right}={make.value(name)}")
+
+
+def _is_passed_on(name: str, make: MakeCall) -> bool:
+    """Returns whether an outer Makefile sets the variable. A similar name is then its own, as in
+    `for s in $(STACKS); do $(MAKE) up STACK=$$s; done`."""
+    return make.is_nested and bool(make.value(name))
 
 
 def _variables_of(target: str) -> list[str]:

@@ -1,6 +1,7 @@
 """make refuses a variable that is close to one of the target's own, and accepts unrelated ones."""
 
 import os
+import re
 import sys
 
 import pytest
@@ -8,6 +9,14 @@ import pytest
 from cloudlet.make.__main__ import main
 from cloudlet.make.checks import check
 from cloudlet.make.targets import TARGETS, MakeCall, UsageError
+from tests.unit.command_reference import ROOT
+
+# From the help, so that a new target needs no edit here.
+REMOVING = re.findall(
+    r"^([a-z-]+):.*## .*\b(?:remove|delete|restore)\b",
+    (ROOT / "Makefile").read_text(),
+    re.MULTILINE,
+)
 
 
 def environment_of(line, level):
@@ -42,13 +51,47 @@ def test_every_target_refuses_typos_of_each_of_its_variables(target):
                 assert f"has no {typo};" in refusal(f"{target} {typo}=1")
 
 
+def near_misses(name):
+    """Yields the name in both cases and numbers, as it is and with each slip of one letter."""
+    for word in (name, f"{name}S"):
+        for at in range(len(word)):
+            start, letter, rest = word[:at], word[at], word[at + 1 :]
+            swapped = start + rest[:1] + letter + rest[1:]
+            for slip in (word, swapped, start + rest, f"{start}Q{rest}", start + letter * 2 + rest):
+                yield from (slip, slip.lower(), slip.title(), f"{slip}_NAME")
+
+
+@pytest.mark.parametrize("target", REMOVING)
+def test_a_target_that_removes_refuses_every_near_miss_of_a_variable_that_would_narrow_it(target):
+    own = {variable.name for variable in TARGETS[target]}
+    typos = {typo for name in ("APP", "PHONE", "SERVICE", "VOLUME") for typo in near_misses(name)}
+    complete = " ".join(f"{name}=1" for name in own)
+    assert not refusal(f"{target} {complete}")
+    assert [typo for typo in typos - own if not refusal(f"{target} {complete} {typo}=a")] == []
+
+
+def test_the_help_shows_which_targets_remove():
+    assert {"down", "clean", "remove", "delete-volume", "restore"} <= {*REMOVING}
+
+
+def test_a_target_that_removes_leaves_another_goals_variable_to_that_goal():
+    assert not refusal("backup down VOLUMES=a")
+    assert not refusal("down new-lab NAME=a PHONES=3")
+
+
+@pytest.mark.parametrize("target", TARGETS)
+def test_a_users_makefile_may_loop_over_the_plural_of_a_variable(target):
+    for name in ("STACK", *(variable.name for variable in TARGETS[target])):
+        assert "has no" not in refusal(f"{target} {name}S=1,2 {name}=1", level="2")
+
+
 @pytest.mark.parametrize("level", ["1", "2"], ids=["typed", "in a user's Makefile"])
 @pytest.mark.parametrize(
     ("line", "advice"),
     [
         ("delete-volume VOLUME=v PHOEN=p", "PHONE=p"),
         ("delete-volume VOLUME=v PHONE_NAME=p", "PHONE=p"),
-        ("down STACK=dev stack=school", "STACK=school"),
+        ("down stack=school", "STACK=school"),
         ("upgrade phoens=p", "PHONE=p"),
         ("upgrade PHONES=p", "PHONE=p"),
         ("move no-copy=1", "NO_COPY=1"),
