@@ -133,6 +133,8 @@ _BY_TEMPLATE = {
 # https://github.com/go-gitea/gitea/issues/38769
 _UNSAFE_GITEA = re.compile(
     r"(\b(?:docker\.gitea\.com|gitea)/gitea:)1\.(?:(?:1?\d|2[0-6])(?:\.\d+)?|27\.0)(?![\d.])"
+    # Docker would pull the old image by its digest, whatever the tag says.
+    r"(-[\w.-]+)?(?:@sha256:[0-9a-f]+)?"
 )
 # The version of the built-in template.
 _SAFE_GITEA = "28.4.0"
@@ -141,7 +143,7 @@ _SAFE_GITEA = "28.4.0"
 def with_safe_images(files: Mapping[str, str]) -> dict[str, str]:
     """Returns a template's files with known vulnerable image versions replaced."""
     return {
-        name: _UNSAFE_GITEA.sub(rf"\g<1>{_SAFE_GITEA}", text) if name == COMPOSE else text
+        name: _UNSAFE_GITEA.sub(rf"\g<1>{_SAFE_GITEA}\g<2>", text) if name == COMPOSE else text
         for name, text in files.items()
     }
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 from catalogue_samples import FileLab, write_template
 
-from cloudlet.operations.catalogue import source
+from cloudlet.operations.catalogue import corrections, source
 from cloudlet.operations.catalogue.search import search
 from cloudlet.operations.configuration.remove import remove
 from cloudlet.operations.errors import OperationError
@@ -160,3 +160,10 @@ def test_the_dev_lab_gets_the_images_of_miniflux_and_an_address_at_localhost(lab
     there = [each.reference for each in template_images.needed_by(dev.file, dev.root)]
     for service in dev.stacks().specs["miniflux"].services.values():
         assert any(each.endswith(f"/{service.image}") for each in there)
+
+
+@pytest.mark.parametrize("variant", ["", "-rootless"])
+def test_an_unsafe_gitea_loses_its_digest_with_its_version(variant):
+    old = OLD_GITEA.replace("1.24.4", f"1.24.4{variant}@sha256:{'0' * 64}")
+    (text,) = corrections.with_safe_images({corrections.COMPOSE: old}).values()
+    assert text == OLD_GITEA.replace("1.24.4", corrections._SAFE_GITEA + variant)
