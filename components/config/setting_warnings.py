@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 
 from components.members import quorum
 
+from .addresses import private_block
 from .fields import seconds
 from .lab import (
     PhoneConfig,
@@ -22,6 +23,7 @@ def warnings_for(written: Configuration, managers: Sequence[PhoneConfig]) -> tup
     """Returns the warnings about a lab's settings. Each one starts with its key."""
     return (
         *_manager_warnings(managers),
+        *_mixed_addresses(written),
         *_proxy_warnings(written),
         *_unused_passwords(written),
         *_unknown_lab_secrets(written),
@@ -42,6 +44,17 @@ def _manager_warnings(managers: Sequence[PhoneConfig]) -> Iterator[str]:
         yield (
             "phones: fewer than half of the managers have the same SSH user, so `up` may fail "
             "while one of them is off; give more managers the same user"
+        )
+
+
+def _mixed_addresses(written: Configuration) -> Iterator[str]:
+    public = [name for name, phone in written.phones.items() if not private_block(phone.address)]
+    if 0 < len(public) < len(written.phones):
+        yield (
+            f"phones: {' and '.join(public)} {'has' if len(public) == 1 else 'have'} no private "
+            "address, unlike the other phones. Each phone admits the swarm only from its own "
+            "network, and traffic between containers is not encrypted; to use a rented server, "
+            "remove it here, and set up an SSH tunnel (docs/guides/public-access.md)"
         )
 
 

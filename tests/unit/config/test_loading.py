@@ -336,3 +336,14 @@ def test_a_tilde_in_a_backup_address_is_the_home_folder(root, written, meant):
 )
 def test_a_backup_address_that_restic_would_refuse_gets_a_warning(root, address, words):
     assert words in " ".join(sound(root, backup={"to": [address]}, backupPassword="x").warnings)
+
+
+def test_a_rented_server_among_the_phones_is_a_warning(root: Path) -> None:
+    def warnings(**addresses: str) -> list[str]:
+        phones = {f"phones/phone-{key[-1]}/address": own for key, own in addresses.items()}
+        lab = load(handed(changed(phones)), root=root)
+        return [line for line in lab.warnings if "SSH tunnel" in line]
+
+    (line,) = warnings(phone_2="203.0.113.7")
+    assert line.startswith("phones: phone-2 ")
+    assert warnings() == warnings(phone_1="203.0.113.6", phone_2="203.0.113.7") == []
