@@ -4,12 +4,25 @@ import re
 from collections import deque
 from collections.abc import Iterator, Mapping
 
+from components.project.errors import CloudletError
+
 _BACKSLASH = "\\"
 _DIRECTIVE = re.compile(r"#\s*(?P<name>[a-z]+)\s*=\s*(?P<value>.+)")
 _KNOWN_DIRECTIVES = ("syntax", "escape", "check")
 _HERE_DOCUMENT = re.compile(r"\d*<<-?(?P<end>[^<]+)")
 _SPACED_HERE_DOCUMENT = re.compile(r"<<\s+")
 _VARIABLE = re.compile(r"\$(?:\{(\w+)\}|(\w+))")
+# Linux's limit for one environment variable. Variables that repeat each other grow fast.
+_MAX_LENGTH = 128 * 1024
+
+
+class VariableTooLongError(CloudletError):
+    """A Dockerfile's variables expand to more text than a container can have."""
+
+    def __init__(self) -> None:
+        super().__init__(
+            f"a variable is longer than {_MAX_LENGTH} characters; put its value into a file"
+        )
 
 
 def directives(text: str) -> dict[str, str]:
@@ -82,10 +95,20 @@ def words(text: str, escape: str) -> list[str]:
 
 
 def evaluate(word: str, variables: Mapping[str, str], escape: str) -> str:
-    """Removes quotes, and replaces ``${NAME}`` and ``$NAME``. An unknown variable stays."""
+    """Removes quotes, and replaces ``${NAME}`` and ``$NAME``. An unknown variable stays. Raises
+    VariableTooLongError."""
+    inserted = 0
+
+    def value_of(use: re.Match[str]) -> str:
+        nonlocal inserted
+        value = variables.get(use[1] or use[2], use[0])
+        inserted += len(value)
+        if inserted > _MAX_LENGTH:
+            raise VariableTooLongError
+        return value
 
     def expand(text: str) -> str:
-        return _VARIABLE.sub(lambda use: variables.get(use[1] or use[2], use[0]), text)
+        return _VARIABLE.sub(value_of, text)
 
     def evaluate_part(part: re.Match[str]) -> str:
         match part.lastgroup:

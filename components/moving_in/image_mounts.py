@@ -11,11 +11,12 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from components.compose import Service, StackSpec, image_volumes
+from components.compose import ComposeError, Service, StackSpec, image_volumes
 from components.compose.model import ImageVolumes
 from components.compose.report import one_line
 from components.compose.translation.filler import mark_of
 from components.images import build_context, dockerfile_volumes, image_lock, legacy_volumes
+from components.images.dockerfile_syntax import VariableTooLongError
 from components.remote.parallel import REGISTRY_LIMIT, map_all
 from components.services.fingerprints import content_name, spec_digest
 
@@ -158,5 +159,8 @@ def _origin(
     with suppress(OSError, RuntimeError, ValueError):
         file = folder / Path(build.context).expanduser() / build.dockerfile
         if file.is_file():
-            return read(build_context.read_text(file, "replace"), build.target, build.args)
+            try:
+                return read(build_context.read_text(file, "replace"), build.target, build.args)
+            except VariableTooLongError as error:
+                raise ComposeError((f"{file}: {error}",)) from None
     return "", []

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 from compose_app import ROLLOUT, ComposeApp
 
+from components.compose import ComposeError
 from components.compose.model import ImageVolumes
 from components.images import dockerfile_volumes, legacy_volumes
 from components.moving_in import last_deployment
@@ -219,3 +220,13 @@ def deploy_with_misread_path(app, definition):
     app.write({"Dockerfile": b'FROM store:1\nENV D="/my data"\nVOLUME $D\n'})
     stored = ImageVolumes(paths=("/my",), image="8cad0e92", definition=definition)
     app.last = replace(app.last, services={"app_web": stored})
+
+
+@pytest.mark.parametrize(
+    "lines", ["ENV A=$A$A\n" * 20, "ENV A=" + "$A" * 70_000], ids=["2", "many"]
+)
+def test_a_dockerfile_whose_variables_multiply_is_refused(app, lines):
+    app.describe(build=".")
+    app.write({"Dockerfile": f"FROM web:1\nENV A=ab\n{lines}".encode()})
+    with pytest.raises(ComposeError, match=r"Dockerfile: a variable is longer than"):
+        app.up()
