@@ -1,6 +1,7 @@
 """Suggests the intended word for a misspelt key or name. It imports no other cloudlet module."""
 
 import re
+from collections import Counter
 from collections.abc import Iterable
 from difflib import get_close_matches
 
@@ -25,6 +26,18 @@ def misspelt(name: str, known: Iterable[str]) -> str:
     only in a number, such as ``app1`` and ``app2``, are no typos."""
     others = [each for each in known if _NUMBER.sub("", each) != _NUMBER.sub("", name)]
     return nearest(name, others, alike=TYPING_MISTAKE)
+
+
+def misspelt_variable(name: str, variables: Iterable[str]) -> str:
+    """Returns the variable of which ``name`` is probably a typo, or "". Letters may be swapped,
+    and one may be added or missing. A different letter is no typo: USER_UID is not USER_GID."""
+    letters = Counter(name.upper())
+
+    def is_close(other: str) -> bool:
+        others = Counter(other.upper())
+        return (letters - others).total() + (others - letters).total() <= 1
+
+    return misspelt(name, filter(is_close, variables))
 
 
 def _plain(word: str) -> str:

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Mapping
 
 from . import origin
 from .interpolate import Missing, TemplateError
 from .report import VARIABLE_PLACES, Report, as_secret, join
-from .spelling import misspelt
+from .spelling import misspelt_variable
 from .yaml_text import Value
 
 
@@ -41,7 +40,7 @@ def fill(value: Value, variables: Mapping[str, str], path: str, report: Report) 
     places: dict[Missing, list[str]] = {}
     filled = _fill(value, variables, path, report, places)
     for missing, paths in places.items():
-        near = "" if missing.empty else _intended(missing.name, variables)
+        near = "" if missing.empty else misspelt_variable(missing.name, variables)
         report.problem(paths[0], _undefined(missing, len(paths) - 1, near))
     return filled
 
@@ -78,7 +77,7 @@ def _fill(
         used = result.used
         for variable in unset:
             report.without_value(variable.name, bare=variable.bare)
-            if near := _intended(variable.name, variables):
+            if near := misspelt_variable(variable.name, variables):
                 report.warn(path, f"variable {variable.name} is not defined; did you mean {near}?")
     text.keys = origin.keys(used, report.origins)
     text.shown = str(text) if used and origin.may_show(used, report.origins) else value
@@ -100,18 +99,6 @@ def variables_wanted(value: Value) -> frozenset[str]:
 def not_set(name: str) -> str:
     """Returns the error message for a value that is invalid because ``name`` is undefined."""
     return _undefined(Missing(name=name), 0)
-
-
-def _intended(name: str, variables: Mapping[str, str]) -> str:
-    """Returns the variable of which ``name`` is probably a typo, or "". Letters may be swapped,
-    and one may be added or missing. A different letter is no typo: USER_UID is not USER_GID."""
-    letters = Counter(name.upper())
-
-    def is_close(other: str) -> bool:
-        others = Counter(other.upper())
-        return (letters - others).total() + (others - letters).total() <= 1
-
-    return misspelt(name, filter(is_close, variables))
 
 
 def _undefined(missing: Missing, further: int, near: str = "") -> str:
