@@ -23,10 +23,9 @@ from .report import Report
 from .sections import (
     Part,
     appearances,
+    check_key_positions,
     check_versions,
     last_entries,
-    refuse_unindented_keys,
-    warn_of_ignored_extensions,
     without_extensions,
 )
 from .services import FileContext, service
@@ -268,8 +267,7 @@ def _top(file: ComposeFile, report: Report) -> dict[str, Value]:
     document = parse(file.text, source=file.source)
     root = YamlNode(value=document, path="", report=report)
     known = root.fields(TOP_KEYS, refused=top_refusals(), ignored=TOP_IGNORED)
-    refuse_unindented_keys(known)
-    warn_of_ignored_extensions(root, known)
+    check_key_positions(root, known)
     return {key: without_extensions(document[key]) for key in known}
 
 

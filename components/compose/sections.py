@@ -62,7 +62,14 @@ def without_extensions(value: Value) -> Value:
     }
 
 
-def refuse_unindented_keys(sections: Part) -> None:
+def check_key_positions(root: YamlNode, sections: Part) -> None:
+    """Reports a file's keys that are not indented far enough, or that Compose would silently
+    ignore. Raises ComposeError if later checks would mistake such a key for a service."""
+    _refuse_unindented_keys(sections)
+    _warn_of_ignored_extensions(root, sections)
+
+
+def _refuse_unindented_keys(sections: Part) -> None:
     """Raises ComposeError if a service's key stands beside the service's name. It raises at once,
     because each later check would take that key for a service, and give wrong advice."""
     above = ""
@@ -80,7 +87,7 @@ def refuse_unindented_keys(sections: Part) -> None:
         sections["services"].report.raise_problems()
 
 
-def warn_of_ignored_extensions(root: YamlNode, sections: Part) -> None:
+def _warn_of_ignored_extensions(root: YamlNode, sections: Part) -> None:
     """Warns of misspelt ``x-cloudlet-*`` keys, and of misplaced ones.
 
     Compose allows any ``x-`` key anywhere, so no other check finds them. A volume whose import key

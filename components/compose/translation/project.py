@@ -13,8 +13,7 @@ from components.compose.replacement import replacements, without_replaced
 from components.compose.report import Report
 from components.compose.sections import (
     Part,
-    refuse_unindented_keys,
-    warn_of_ignored_extensions,
+    check_key_positions,
     without_extensions,
 )
 from components.compose.substitution import fill
@@ -135,8 +134,7 @@ class Project:
         document = {} if content is None else parse(content, source=report.source, tagged=tagged)
         root = YamlNode(value=document, path="", report=report)
         sections = root.fields({*TOP_KEYS, "include", "name"}, refused=TOP_REFUSED)
-        refuse_unindented_keys(sections)
-        warn_of_ignored_extensions(root, sections)
+        check_key_positions(root, sections)
         part = {
             key: node_like(
                 node, fill(without_extensions(document[key]), scope.variables, key, report)
