@@ -40,7 +40,6 @@ SECRET = "hunter2-and-more"
 
 fuzzed = settings(
     max_examples=int(os.environ.get("CLOUDLET_FUZZ", "20")),
-    deadline=None,
     suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large],
 )
 

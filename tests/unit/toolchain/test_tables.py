@@ -61,7 +61,7 @@ def test_a_cell_is_neither_markup_nor_an_escape_sequence(narrow):
     assert table([("ä", "[red]:smile:[/]\x1b[2J\x1b]0;title\x07\r")]) == ["ä  [red]:smile:[/]"]
 
 
-@settings(derandomize=True, max_examples=40, deadline=None)
+@settings(derandomize=True, max_examples=40)
 @given(
     st.lists(st.tuples(*[st.text("ab 語", max_size=40)] * 3), min_size=1, max_size=3),
     st.integers(30, 90),

@@ -47,7 +47,7 @@ def test_a_message_is_dropped_where_print_would_drop_it(capsys):
     assert capsys.readouterr() == ("", "")
 
 
-@settings(derandomize=True, max_examples=60, deadline=None)
+@settings(derandomize=True, max_examples=60)
 @given(st.text("ab-/` \n", max_size=80), st.integers(5, 40))
 def test_no_word_is_broken_or_lost(text, width):
     result = wrapped(text, width)

@@ -60,7 +60,7 @@ PROTECT = "write create_live seal open write take_snapshot send"
 ANY = operations(*contract.OF_THE_STORE, *contract.OF_THE_VOLUME, "write", "take_snapshot")
 
 
-@settings(max_examples=12, deadline=None, derandomize=True, phases=[Phase.explicit, Phase.generate])
+@settings(max_examples=12, derandomize=True, phases=[Phase.explicit, Phase.generate])
 @given(
     st.lists(ANY, min_size=12, max_size=20).map(lambda more: numbered(PROTECT) + more),
     operations(*contract.OF_THE_STORE),

@@ -18,7 +18,7 @@ from cloudlet.operations.plan.model import Effect, Item, ItemKind, Plan, PlanAct
 from cloudlet.pulumi_run.events import parse
 from components.compose.report import one_line
 
-quick = settings(max_examples=60, deadline=None, derandomize=True, database=None)
+quick = settings(max_examples=60, derandomize=True, database=None)
 PIECES = ["`", "```", "\n", "\n\n# ", " ", "<img src=x>", "[a](b)", "@ada", "*", "\\", "|", "漢"]
 TEXT = st.lists(st.sampled_from([*PIECES, "\x1b[2J", "x" * 50, "→"]), min_size=1).map("".join)
 

@@ -27,7 +27,6 @@ each_key = pytest.mark.parametrize("key", KEYS)
 quick = settings(
     max_examples=3,
     phases=[Phase.generate],
-    deadline=None,
     derandomize=True,
     database=None,
     suppress_health_check=list(HealthCheck),
