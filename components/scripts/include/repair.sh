@@ -186,12 +186,9 @@ is_silent() {
 	return 1
 }
 
-# find_misses LINES PROBED: runs the full probe in the networks that begin these lines, and in those that had a miss.
-# Sets $misses, $scores and $restart_score. Fails if Docker cannot be asked.
+# find_misses LINES: runs the full probe in the networks that begin these lines, and in those that had a miss.
+# Sets $misses. Fails if Docker cannot be asked.
 find_misses() {
-	local earlier="$misses"
-	local others=''
-	local mark=''
 	local addresses networks
 	addresses=$(about_docker '{{println .Swarm.NodeAddr}}{{range .Swarm.RemoteManagers}}{{println .Addr}}{{end}}')
 	own_address=$(echo "$addresses" | head -n 1 | grep .) || return
@@ -215,11 +212,18 @@ find_misses() {
 			echo '2 the other phones'
 		fi
 	)
+}
+
+# score_misses EARLIER PROBED: compares $misses with those of the other phones, and sets $scores and $restart_score.
+# EARLIER has the misses of the check before, and PROBED what the cheap probe printed.
+score_misses() {
+	local others=''
+	local mark=''
 	if is_silent "$2"; then
 		mark=$SILENT
 	fi
 	# The other phones must also learn that earlier misses have ended.
-	if [ -n "$misses$earlier" ]; then
+	if [ -n "$misses$1" ]; then
 		others=$(share_misses "$mark")
 	fi
 	scores=$(next_scores "$others")
@@ -251,6 +255,7 @@ awaits_membership() {
 
 # check_networks NOW: runs the cheap probe, and the full one where something has changed or was missed
 check_networks() {
+	local earlier_misses="$misses"
 	local probed split state changed
 	# shellcheck disable=SC2046 # a list of networks
 	facts=$(describe $(overlays))
@@ -266,7 +271,7 @@ check_networks() {
 	fi
 	changed=$(printf '%s\n' "$known_state" "$state" | sort | uniq -u)
 	if [ -n "$scores$changed" ]; then
-		if find_misses "$changed" "$probed"; then
+		if find_misses "$changed" && score_misses "$earlier_misses" "$probed"; then
 			known_state=$state
 		else
 			forget_checks
