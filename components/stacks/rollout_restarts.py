@@ -50,13 +50,18 @@ def _deployed(services: Iterable[str]) -> dict[str, str]:
 
 
 def causes(olds: Props, news: Props) -> list[str]:
-    """Returns the dependencies that have changed since the rollout with the inputs ``olds``."""
+    """Returns the dependencies that change now, or have since the rollout with ``olds``."""
     if not (olds.get("replicas") and news["replicas"]):
         return []
-    # The old inputs lack a dependency if the same `up` brings its `restart: true`.
-    before = {**news.get(DEPLOYED_DIGESTS, {}), **olds.get(DIGESTS, {})}
+    # After a failed `up` the two records differ: the dependency's own shows that this `up` changes
+    # it, and the old inputs show a restart that is still due.
+    records: tuple[Props, Props] = (news.get(DEPLOYED_DIGESTS, {}), olds.get(DIGESTS, {}))
     digests: Props = news.get(DIGESTS, {})
-    return sorted(name for name, digest in digests.items() if before.get(name, digest) != digest)
+    return sorted(
+        name
+        for name, digest in digests.items()
+        if any(record.get(name, digest) != digest for record in records)
+    )
 
 
 def checked(olds: Props, news: Props) -> dict[str, Any]:

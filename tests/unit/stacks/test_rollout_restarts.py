@@ -89,6 +89,14 @@ def test_a_restart_that_a_failed_up_left_out_is_still_due():
     assert is_planned(RELEASED, checked(checked(RELEASED, "a"), "b", "b"))
 
 
+def test_each_up_that_changes_the_dependency_counts_after_a_failed_one():
+    # The dependency went to b in an `up` that ended before this service, and is now reverted.
+    assert is_planned(RELEASED, checked(checked(RELEASED, "a"), "a", "b"))
+    # This service restarted beside b, which was then rolled back, and is now tried again.
+    restarted = checked(checked(RELEASED, "a"), "b", "a")
+    assert is_planned(restarted, checked(restarted, "b", "a"))
+
+
 def test_each_change_replaces_the_tasks_once(manager, capsys):  # noqa: F811
     inputs, outputs = checked(RELEASED, "a"), RELEASED
     for count, digest in enumerate("bab", 1):
