@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from components.compose.data_folders import DataFolder, FolderRole, SharedFile
 from components.compose.report import one_line
 from components.project.hints import hint
-from components.remote.parallel import query_reachable
+from components.remote.parallel import query_all
 from components.remote.ssh import Host, PhoneError
 from components.volumes import in_swarm, on_phones
 
@@ -32,10 +32,7 @@ def refusals(
     files: Sequence[SharedFile], hosts: Mapping[str, Host], homes: Mapping[str, Sequence[str]]
 ) -> Iterator[str]:
     """Yields an error for each file whose own volume has data, or may have. Raises PhoneError."""
-    volumes = [volume for file in files for volume in file.own_volumes]
-    answers = query_reachable(
-        lambda host: on_phones.run(host, "folder_files.sh", "list", *volumes), hosts
-    )
+    answers = _list_own_volumes(files, hosts)
     for file in files:
         for volume in file.own_volumes:
             silent = [phone for phone in homes.get(volume, ()) if phone not in answers]
@@ -49,3 +46,16 @@ def refusals(
                     f"{file.separate_mount(role)}. To share the folder's file instead, run "
                     f"`{hint('delete-volume', volume=volume)}`"
                 )
+
+
+def _list_own_volumes(files: Sequence[SharedFile], hosts: Mapping[str, Host]) -> dict[str, str]:
+    """Returns the list of each phone that answers. Raises PhoneError if none does."""
+    volumes = [volume for file in files for volume in file.own_volumes]
+    answers = query_all(
+        lambda host: on_phones.run(host, "folder_files.sh", "list", *volumes), hosts
+    )
+    printed = {phone: text for phone, text in answers.items() if isinstance(text, str)}
+    if answers and not printed:
+        error = answers[min(answers)]
+        raise PhoneError(f"cannot tell whether {files[0].path} has its own volume: {error}")
+    return printed

@@ -10,6 +10,7 @@ import yaml
 from compose_app import ROLLOUT, SQLITE, ComposeApp, chosen
 
 from components.moving_in import last_deployment, separate_files
+from components.remote.ssh import PhoneError
 from components.services.fingerprints import content_name, spec_digest
 from components.volumes import on_phones
 from tests.unit.compose_goldens import CHECKOUT
@@ -205,3 +206,10 @@ def test_data_in_a_files_own_volume_is_not_left_behind_after_down(app, phone, mo
     assert f"delete-volume VOLUME={volume}" in line
     advised = yaml.safe_load(re.search(r"\{.*\}", line)[0])
     assert mounts(app.mount(file=advised)) == before
+
+
+def test_a_file_is_not_shared_while_no_phone_lists_its_own_volume(app, monkeypatch):
+    monkeypatch.setattr(on_phones, "run", Mock(side_effect=PhoneError("a: cannot read it")))
+    files = app.mount().data_folders[0].newly_shared
+    with pytest.raises(PhoneError, match=r"site\.pem has its own volume.*cannot read it"):
+        [*separate_files.refusals(files, {"a": Mock()}, {})]
