@@ -19,6 +19,7 @@ from components.compose.data_folders import (
     key_of,
 )
 from components.compose.system_paths import looks_like_file
+from components.project.hints import copy_hint
 
 from . import listing
 from .disk import Disk, is_local, normalize_path
@@ -101,7 +102,20 @@ class _FileSharing:
                 f"file, mount {shown(folder)} here instead"
             )
             return ""
+        if entry and not is_shared:
+            self._warn_if_imported(path, folder)
         return folder
+
+    def _warn_if_imported(self, path: str, folder: str) -> None:
+        """The file may be newer than the folder's one import, and Docker makes no missing file."""
+        known = self._known(self._volume(folder))
+        if known and known.role is FolderRole.IMPORT:
+            target = f"{self._volume(folder)}:/{_relative(path, folder)}"
+            self._uses[path][0].place.warn(
+                f"{shown(folder)} is already imported, so the service gets the phone's copy of "
+                f"{shown(path)}, and does not start without one; "
+                f"`{copy_hint(self._disk.absolute(path), target)}` sends this computer's"
+            )
 
     def _obstacle(self, path: str, folder: str, *, exists: bool, is_shared: bool) -> str:
         """Returns why the file cannot share the folder's volume; empty if it can."""

@@ -142,6 +142,15 @@ def test_a_config_is_shared_once_a_service_mounts_its_folder(app):
     assert mounts(app.mount()) == [(VOLUME, "site.pem")]
 
 
+def test_the_plan_says_that_an_imported_folder_may_lack_a_newly_mounted_file(app):
+    folder = chosen("import", "./certs")
+    assert "already imported" not in warnings(app.mount(folder))
+    app.remember(app.mount(folder, None))
+    spec = app.remember(app.mount(folder))
+    assert f"cp FROM={app.folder}/certs/site.pem TO={VOLUME}:/site.pem`" in warnings(spec)
+    assert "already imported" not in warnings(app.plan())
+
+
 def test_a_files_own_volume_stays_when_a_service_mounts_its_folder(app):
     before = mounts(app.remember(app.mount(None, f"{FILE}:rw")))
     spec = app.mount(file=f"{FILE}:rw")
