@@ -49,7 +49,7 @@ def load(
     if encrypted is None or "stacks" in encrypted:
         plain = plain_variables.find(written.stacks, root, name)
     else:
-        plain = {key: frozenset(it.variables) for key, it in written.stacks.items()}
+        plain = {key: frozenset(stack.variables) for key, stack in written.stacks.items()}
     lab = replace(
         resolve(written, root, plain=plain), name=name, hidden_texts=frozenset(secrets.spellings())
     )

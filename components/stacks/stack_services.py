@@ -181,7 +181,9 @@ class StackServices:
         ]
         resolved = pulumi.Output.all(filled, self._images.references[service.name], *contents)
         networks = [scope.spec.networks[item.network] for item in service.attachments]
-        digest = resolved.apply(lambda it: spec_digest(replace(it[0], image=it[1]), it[2:]))
+        digest = resolved.apply(
+            lambda values: spec_digest(replace(values[0], image=values[1]), values[2:])
+        )
         self._digests[service.name] = digest
         restarting = {
             f"{scope.spec.name}_{key}": self._digests[key]
