@@ -6,7 +6,6 @@ another stack's failure cannot keep it from starting.
 """
 
 import asyncio
-import os
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from contextvars import copy_context
 from dataclasses import dataclass
@@ -34,7 +33,7 @@ from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import manager_of
 from components.services.stack_order import StackOrder, in_dependency_order
 from components.volumes import writers
-from components.volumes.admission import DowngradeCheck, Policy, Ruling
+from components.volumes.admission import DowngradeCheck, Ruling, downgrade_policy, new_image_policy
 from components.volumes.version_model import PlannedService
 from components.volumes.volume_homes import Volumes
 from components.volumes.volume_labels import VolumeLabels
@@ -153,7 +152,9 @@ class Gates:
 
     async def _check_versions(self, stack: str, planned: Sequence[PlannedService]) -> Ruling:
         admission, update = await self._admission, self._lock.own(stack).update
-        ruling = await in_thread(admission.admit, stack, planned, self._policy(stack), update)
+        options = run_options.current()
+        policy, on_new_image = downgrade_policy(stack, options), new_image_policy(stack, options)
+        ruling = await in_thread(admission.admit, stack, planned, policy, update, on_new_image)
         for warning in ruling.warnings:
             pulumi.warn(warning)
         return ruling
@@ -261,13 +262,6 @@ class Gates:
             partial(manager_of, await _resolved(swarm.access.to_inputs())),
             known["homes"],
         )
-
-    def _policy(self, stack: str) -> Policy:
-        if stack in os.environ.get(run_options.FORCE, "").split():
-            return Policy.FORCE
-        # `update` prompts before it stops its stack, which must not stay down for a second prompt.
-        may_ask = bool(run_options.current().question_file) and stack != self._updating
-        return Policy.ASK if may_ask else Policy.WARN
 
     async def _wait_at_gate(
         self, stack: str, service: str, failure: Awaitable[None]

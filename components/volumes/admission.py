@@ -1,5 +1,6 @@
 """Checks a stack for image downgrades, and records on the phones which images use each volume."""
 
+import os
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
@@ -9,7 +10,10 @@ from threading import Lock
 from components.compose import StackSpec
 from components.images.image_facts import Registries
 from components.images.update_record import Stage, Update
+from components.project import run_options
+from components.project.hints import hint
 from components.project.polling import Deadline, clock
+from components.project.run_options import RunOptions
 from components.remote.engine_api import Engine
 from components.remote.ssh import Host, PhoneError
 from components.services.stopping import drain
@@ -24,11 +28,31 @@ _MOUNT_POLL_SECONDS = 3.0
 
 
 class Policy(Enum):
-    """How to handle an image downgrade. ``FORCE`` allows even those that are otherwise refused."""
+    """How to handle a risk to data. ``REFUSE`` answers each question with no. ``FORCE`` allows
+    even the downgrades that are otherwise refused."""
 
+    REFUSE = auto()
     ASK = auto()
     WARN = auto()
     FORCE = auto()
+
+
+def downgrade_policy(stack: str, options: RunOptions) -> Policy:
+    """Returns how this run treats an older image, or a volume that the stack would leave."""
+    if stack in os.environ.get(run_options.FORCE, "").split():
+        return Policy.FORCE
+    # `update` prompts before it stops its stack, which must not stay down for a second prompt.
+    if stack == options.updating:
+        return Policy.WARN
+    return Policy.ASK if options.question_file else Policy.WARN
+
+
+def new_image_policy(stack: str, options: RunOptions) -> Policy:
+    """Returns how this run treats a new image on the stack's data."""
+    if downgrade_policy(stack, options) is Policy.FORCE or stack == options.updating:
+        return Policy.FORCE
+    # An update has backed up only its own stack.
+    return Policy.REFUSE if options.updating else Policy.FORCE
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -64,6 +88,7 @@ class DowngradeCheck:
         planned: Sequence[PlannedService],
         policy: Policy,
         update: Update | None = None,
+        on_new_image: Policy = Policy.FORCE,
     ) -> Ruling:
         """Checks a stack's ``planned`` services for image downgrades, and records on the phones
         which images use each volume. ``update`` is the `cloudlet update` in progress, if any."""
@@ -71,7 +96,7 @@ class DowngradeCheck:
             return Ruling()
         with self._mutex:
             records, verdict = self._check(planned)
-            ruling = rule(stack, verdict, policy, update)
+            ruling = rule(stack, verdict, policy, update, on_new_image)
             is_held = ruling.refusal or ruling.question
             try:
                 records.store(verdict.observed if is_held else verdict.admitted)
@@ -132,9 +157,14 @@ class DowngradeCheck:
 
 
 def rule(
-    stack: str, verdict: VersionVerdict, policy: Policy, update: Update | None = None
+    stack: str,
+    verdict: VersionVerdict,
+    policy: Policy,
+    update: Update | None = None,
+    on_new_image: Policy = Policy.FORCE,
 ) -> Ruling:
-    """Turns downgrade findings into a refusal, question or warnings by ``policy``. Does no I/O."""
+    """Turns a verdict into a refusal, question or warnings. ``policy`` applies to its findings, and
+    ``on_new_image`` to its new images. Does no I/O."""
     findings = verdict.findings
     if update and update.stage is Stage.RESTARTING:
         # The user has accepted that volumes without a backup are not rolled back.
@@ -143,5 +173,16 @@ def rule(
         return Ruling(refusal=version_messages.refusal(stack, findings))
     lines = version_messages.describe(findings)
     # The same `up` may be about to give the other stack's service the new version, too.
-    asks = policy is Policy.ASK and not all(isinstance(it, Overtaken) for it in findings)
-    return Ruling(question="\n".join(lines)) if asks else Ruling(warnings=lines)
+    doubted = {finding.service for finding in findings if not isinstance(finding, Overtaken)}
+    if verdict.new_images and on_new_image in (Policy.REFUSE, Policy.ASK) and not update:
+        others = [image for image in verdict.new_images if image.service not in doubted]
+        lines += version_messages.describe_new_images(others)
+        if not doubted:
+            lines.append(version_messages.way_to_back_up(stack, others))
+        policy = on_new_image
+    elif not doubted:
+        return Ruling(warnings=lines)
+    if policy is Policy.REFUSE:
+        advice = f"- To deploy {stack} anyway: `{hint('up')}` at a terminal, which asks"
+        return Ruling(refusal="\n".join([*lines, advice]))
+    return Ruling(question="\n".join(lines)) if policy is Policy.ASK else Ruling(warnings=lines)

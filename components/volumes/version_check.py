@@ -32,6 +32,7 @@ from .version_model import (
     DeployedService,
     Downgrade,
     Finding,
+    NewImage,
     Overtaken,
     PlannedService,
     Unordered,
@@ -84,6 +85,7 @@ def check(
     ]
 
     findings: list[Finding] = []
+    new_images: list[NewImage] = []
     observed: dict[str, ImageRecord] = {}
     admitted: dict[str, ImageRecord] = {}
     for name in written:
@@ -93,13 +95,16 @@ def check(
         # No image has migrated an empty volume.
         if not volume.is_empty:
             findings += _version_conflicts(change)
+            new_images += _new_images(change, {service.service for service in deployed})
         if volume.is_reachable:
             observed[name] = change.before
             admitted[name] = change.after
         else:
             findings += _unverified(name, starting, record)
     findings += abandoned.find(starting, deployed, volumes, declared)
-    return VersionVerdict(findings=findings, observed=observed, admitted=admitted)
+    return VersionVerdict(
+        findings=findings, observed=observed, admitted=admitted, new_images=new_images
+    )
 
 
 def _change_of(
@@ -137,6 +142,25 @@ def _version_conflicts(change: _VolumeChange) -> Iterator[Finding]:
     yield from _unordered(volume, changing, before, change.former_names)
     staying = {service: change.after[service] for service in change.mounted_by}
     yield from _overtaken(volume, changing, before, staying)
+
+
+def _new_images(change: _VolumeChange, deployed: Collection[str]) -> Iterator[NewImage]:
+    for service in change.changing:
+        if service.is_built:
+            continue
+        # A new service continues from those that have run its application on this data.
+        names = change.former_names[service.service] or _peers(
+            service, change.volume, change.before, ()
+        )
+        histories = [change.before[name] for name in names if change.before[name].runs]
+        if histories and not any(history.ends_with(service.image) for history in histories):
+            yield NewImage(
+                service=service.service,
+                volume=change.volume,
+                image=service.image,
+                last=histories[-1].runs[-1].image,
+                is_deployed=service.service in deployed,
+            )
 
 
 def undecided(

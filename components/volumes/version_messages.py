@@ -1,12 +1,12 @@
 """Formats the findings of the downgrade check as messages with next steps. Does no I/O."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from components.project.hints import hint
 from components.project.own_program import is_in_code
 
 from .image_history import OTHER_DATA, ImageOrigin, ImageRun
-from .version_model import Abandoned, Downgrade, Finding, Overtaken, Unordered, Unverified
+from .version_model import Abandoned, Downgrade, Finding, NewImage, Overtaken, Unordered, Unverified
 
 _SHORT_DIGEST = len("sha256:") + 12
 _INSTALLED = {
@@ -53,6 +53,28 @@ def describe(findings: Sequence[Finding]) -> list[str]:
 def refusal(stack: str, findings: Sequence[Finding]) -> str:
     """Returns the error message for a stack that the downgrade check refuses."""
     return "\n".join([*describe(findings), *_next_steps(stack, findings)])
+
+
+def describe_new_images(images: Sequence[NewImage]) -> list[str]:
+    """Returns a line for each service whose new image would start without a backup."""
+    lines: list[str] = []
+    for service, found in {image.service: image for image in images}.items():
+        last, image = contrast(found.last, found.image)
+        data = _data_in(other.volume for other in images if other.service == service)
+        lines.append(f"{service}: {last} → {image} may migrate {data}, and `up` makes no backup")
+    return lines
+
+
+def way_to_back_up(stack: str, images: Sequence[NewImage]) -> str:
+    """Returns the advice on how to install new images so that their migration can be undone."""
+    if is_in_code(stack) or not all(image.is_deployed for image in images):
+        return f"- To back up the data first: `{hint('backup', volumes=stack)}`"
+    return update_offer(stack)
+
+
+def update_offer(stack: str) -> str:
+    """Returns the line of a question or refusal that says that `update` can install the images."""
+    return f"- To install it with a backup and a rollback: `{hint('update', app=stack)}`"
 
 
 def keep_volume(*candidates: Abandoned) -> str:
@@ -104,13 +126,17 @@ def _downgrade(findings: Sequence[Downgrade]) -> str:
     worst = max(findings, key=lambda it: it.blocks)
     last = worst.later[-1]
     newer, older = contrast(last.image, worst.image)
-    volumes = sorted({it.volume for it in findings if not it.volume.startswith(OTHER_DATA)})
     whose = f" of {worst.peer}" if worst.peer else ""
-    data = f"the data in {', '.join(volumes)}" if volumes else "the stack's data"
+    data = _data_in(finding.volume for finding in findings)
     return (
         f"{worst.service}: {newer} → {older} goes back to an older version. "
         f"{newer}{whose}{_INSTALLED[last.origin]} may have migrated {data}"
     )
+
+
+def _data_in(volumes: Iterable[str]) -> str:
+    names = sorted({volume for volume in volumes if not volume.startswith(OTHER_DATA)})
+    return f"the data in {', '.join(names)}" if names else "the stack's data"
 
 
 def _next_steps(stack: str, findings: Sequence[Finding]) -> Iterator[str]:

@@ -126,6 +126,18 @@ class Unverified:
     blocks = True
 
 
+@dataclass(frozen=True, kw_only=True)
+class NewImage:
+    """``image``, from a registry, would be the next after ``last`` on the data, and may migrate it.
+    `update` can install it only if Swarm has the service under this name: ``is_deployed``."""
+
+    service: str
+    volume: str
+    image: str
+    last: str
+    is_deployed: bool
+
+
 Finding = Downgrade | Unordered | Overtaken | Abandoned | Unverified
 
 
@@ -137,6 +149,7 @@ class VersionVerdict:
     findings: Sequence[Finding]
     observed: Mapping[str, ImageRecord]
     admitted: Mapping[str, ImageRecord]
+    new_images: Sequence[NewImage] = ()
 
     @property
     def blocks(self) -> bool:

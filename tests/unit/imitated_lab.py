@@ -35,12 +35,13 @@ from components.moving_in.mirroring import Mirror
 from components.moving_in.receipts import Receipts
 from components.placement.groups import volume_groups
 from components.placement.pipeline import Ingress, place
+from components.project.run_options import RunOptions
 from components.remote import engine_api, scripts, ssh, swarm_api
 from components.remote.ssh import Host, PhoneError, UnreachableError
 from components.services import holds
 from components.services.holds import Hold
 from components.volumes import writers
-from components.volumes.admission import DowngradeCheck, Policy
+from components.volumes.admission import DowngradeCheck, downgrade_policy, new_image_policy
 from components.volumes.folder_record import FolderRecord
 from components.volumes.volume_homes import VolumesProvider
 from tests.unit.compose_app import ROLLOUT
@@ -249,6 +250,7 @@ class ImitatedLab:
         self.swarm, self.labels, self.tasks, self.starts, self.said = {}, {}, {}, [], []
         self.lose_state()
         self.time, self.fault, self.planned, self.specs = 10**9, "", {}, {}
+        self.options = self._run = RunOptions()
         self._connect(monkeypatch)
 
     def _connect(self, monkeypatch):
@@ -410,7 +412,7 @@ class ImitatedLab:
             lab=self.deployed,
             spec=self.specs[stack],
             specs=self.specs,
-            deploy=lambda _: self.up(),
+            deploy=lambda name: self.up(replace(self.options, updating=name)),
             echo=self.said.append,
         )
 
@@ -419,9 +421,10 @@ class ImitatedLab:
         take_over.forget_state(self.deployed, self.said.append, yes=True)
         return self.up()
 
-    def up(self):
+    def up(self, options=None):
         """Returns the exit code. ``planned`` then has the image that each service was to get."""
         self.read_files()
+        self._run = options or self.options
         is_taken_over = not self.stored
         self._assign_volumes()
         declared = writers.declared(self.specs.values())
@@ -471,9 +474,11 @@ class ImitatedLab:
         if reasons := [doubts[name] for name in pinned if name in doubts]:
             self.said += reasons
             return False
-        ruling = check.admit(spec.name, planned, Policy.WARN, own.update)
-        self.said += [*ruling.warnings, ruling.refusal]
-        return not ruling.refusal and self._import(spec)
+        policy = downgrade_policy(spec.name, self._run)
+        on_new_image = new_image_policy(spec.name, self._run)
+        ruling = check.admit(spec.name, planned, policy, own.update, on_new_image)
+        self.said += [*ruling.warnings, ruling.refusal, ruling.question]
+        return not (ruling.refusal or ruling.question) and self._import(spec)
 
     def local_rows(self):
         return {it.name for it in self.folder.glob("data/*")}

@@ -13,9 +13,12 @@ from cloudlet.operations.prompts import confirm
 from components.images import image_lock
 from components.images.image_lock import Locked
 from components.images.update_record import Stage, Update
+from components.names import proxy
+from components.project.run_options import RunOptions
 from components.remote.ssh import PhoneError
+from components.services import stack_order
 from components.volumes import image_records, writers
-from components.volumes.admission import Policy, rule
+from components.volumes.admission import Policy, downgrade_policy, new_image_policy, rule
 from components.volumes.image_history import ImageRecord, is_same_image
 from components.volumes.version_model import VersionVerdict
 
@@ -62,6 +65,23 @@ def confirm_update(app: RunningLab, images: Mapping[str, str], *, yes: bool) -> 
     # Otherwise `up` warns.
     if (question := ruling.question or "\n".join(ruling.warnings)) and sys.stdin.isatty():
         confirm(question, yes=yes)
+
+
+def check_needed_stacks(app: RunningLab) -> None:
+    """Raises OperationError if `up` would refuse a stack that must be deployed before this one.
+    The update would stop its stack, and could not start the new version."""
+    options = RunOptions(updating=app.stack)
+    for name in stack_order.arrange(app.specs).with_needs(app.stack)[:-1]:
+        needed = replace(app, spec=app.specs[name])
+        if name in proxy.STACKS or not writers.has_data(needed.spec):
+            continue
+        policy, on_new_image = downgrade_policy(name, options), new_image_policy(name, options)
+        verdict = check(needed, in_files(needed))
+        if refusal := rule(name, verdict, policy, needed.own_lock().update, on_new_image).refusal:
+            raise OperationError(
+                f"{app.stack} needs {name}, which must be deployed first; nothing was done\n"
+                f"{refusal}"
+            )
 
 
 def forgotten_update(app: RunningLab) -> Update | None:

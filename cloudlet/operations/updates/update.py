@@ -229,6 +229,7 @@ def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
     if not any(offer.changes for offer in offers):
         app.echo(_nothing_to_update(app.stack, offers))
         return None
+    installed.check_needed_stacks(app)
 
     state = recorded.read(lab.stack)
     known = [*rebuilt.values(), *locks.values(), *state.versions.values()]

@@ -333,3 +333,31 @@ def test_no_command_stops_a_service_with_unnamed_data(updated, monkeypatch, comm
     with pytest.raises(PhoneError, match="x_web has data in /var/lib/store"):
         run(updated, command)
     assert (updated.lock_text, updated.data("x_data").rows) == (before, {"old", "new"})
+
+
+@pytest.fixture
+def two_edited(lab):
+    """The stacks x and z have data of release 0, and their files name a later release."""
+    web = {"image": f"{OTHER}:1.0.0", "volumes": ["data:/data"]}
+    lab.stacks["z"] = {"services": {"web": web}, "volumes": {"data": {}}}
+    lab.up()
+    lab.data("z_data").rows.add("old")
+    lab.releases.publish(OTHER)
+    web["image"] = f"{OTHER}:1.1.0"
+    return write(lab, "1.1.0")
+
+
+def test_an_update_leaves_the_edited_tag_of_a_second_stack_to_its_own_update(two_edited):
+    run(two_edited, update.update)
+    assert (runs(two_edited), two_edited.data("z_data").schema) == ({"x_web": 1, "z_web": 0}, 0)
+    assert "`make update APP=z`" in said(two_edited)
+    run(two_edited, update.update, "z")
+    assert (runs(two_edited), len(copies(two_edited))) == ({"x_web": 1, "z_web": 1}, 2)
+
+
+def test_an_update_stops_nothing_while_a_stack_that_it_needs_has_an_edited_tag(two_edited):
+    two_edited.stacks["x"]["services"]["web"]["depends_on"] = ["z_web"]
+    two_edited.starts = []
+    with pytest.raises(OperationError, match=r"(?s)x needs z.*`make update APP=z`"):
+        run(two_edited, update.update)
+    assert (two_edited.starts, copies(two_edited)) == ([], [])
