@@ -7,6 +7,7 @@
 #   secret   PULUMI_CONFIG_PASSPHRASE       the passphrase of all other labs
 #   secrets  AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY   for s3:// and KMS; others have other names
 #   secret   PULUMI_ACCESS_TOKEN            for Pulumi Cloud, whose URL is https://api.pulumi.com
+# A private submodule needs the input `token` or `ssh-key` of the second checkout.
 # If git ignores a stack's env files or secret files, add a step that writes them from secrets.
 #
 # A plan runs the code of the pull request. So this workflow uses `pull_request`, not
@@ -75,7 +76,9 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-          fetch-depth: 2 # GitHub checks out a merge, whose first parent is the base
+          submodules: recursive
+          # GitHub checks out a merge, whose first parent is the base. A submodule needs the base's commit, too.
+          fetch-depth: 0
       # Without a command it only installs Pulumi, which cloudlet then finds.
       - uses: pulumi/actions@8e5e406f4007fca908480587cb9893c07090f58d # v7.0.0
         with:

@@ -11,6 +11,8 @@ from typing import Self
 
 from cloudlet.operations.errors import OperationError
 
+_SUBMODULE_MODE = "160000"
+
 
 @dataclass(frozen=True)
 class Repository:
@@ -48,19 +50,31 @@ class Repository:
     def copy(self, target: Path, commit: str | None) -> None:
         """Fills the new folder ``target`` from a commit, or without one from the working tree.
 
-        Ignored files, such as ``.env``, and submodules always come from the working tree.
+        Ignored files, such as ``.env``, always come from the working tree. A submodule that is not
+        checked out stays empty.
         """
-        target.mkdir()
+        target.mkdir(parents=True, exist_ok=True)
+        submodules = self._submodules(commit or "HEAD")
         if commit:
             with tempfile.TemporaryDirectory() as folder:
                 index = {"GIT_INDEX_FILE": f"{folder}/index"}
                 _git(self.top, "read-tree", commit, **index)
                 _git(self.top, "checkout-index", "--all", f"--prefix={target}/", **index)
-        listed = self._files("--cached", "--others")
+        for name, revision in submodules.items():
+            if (self.top / name / ".git").exists():
+                submodule = Repository(self.top / name)
+                submodule.copy(target / name, commit and submodule.commit(revision))
+        listed = [name for name in self._files("--cached", "--others") if name not in submodules]
         names = [it for it in listed if not commit or (self.top / it / ".git").exists()]
         for name in (*names, *self._files("--others", "--ignored", "--directory")):
             if Path(name).name != "__pycache__":
                 _copy(self.top / name, target / name)
+
+    def _submodules(self, commit: str) -> dict[str, str]:
+        """Returns the commit of each submodule, by its path."""
+        entries = _git(self.top, "ls-tree", "-r", "-z", commit).split("\0")
+        links = (entry.partition("\t") for entry in entries if entry.startswith(_SUBMODULE_MODE))
+        return {name: details.split()[2] for details, _, name in links}
 
     def _files(self, *options: str) -> list[str]:
         return _git(self.top, "ls-files", "-z", "--exclude-standard", *options).split("\0")[:-1]
@@ -77,9 +91,6 @@ def _git(folder: Path, *words: str, **variables: str) -> str:
 
 
 def _copy(source: Path, target: Path) -> None:
-    if (source / ".git").exists() and target.resolve() == target and target.is_dir():
-        # git writes an empty folder for a submodule.
-        shutil.rmtree(target)
     # Behind a link, a write would leave the copy.
     if os.path.lexists(target) or not os.path.lexists(source) or target.resolve() != target:
         return

@@ -164,3 +164,19 @@ def test_scaling_shows_no_setting_that_cloudlet_derives_from_the_count():
     old, new = (f"deploy: {{replicas: {it}}}" for it in (2, 3))
     plan = comparison.plan("school", creation(old), creation(new))
     assert plan.of_kind(ItemKind.SERVICE) == [service_of(old, new)]
+
+
+@pytest.mark.integration
+def test_both_copies_have_their_own_version_of_a_submodule(tmp_path):
+    (shop := tmp_path / "top/apps/shop").mkdir(parents=True)
+    (shop / ".gitignore").write_text(".env")
+    (shop / ".env").touch()
+    for version in ("old", "new"):
+        (shop / "page").write_text(version)
+        commit(shop)
+        commit(tmp_path / "top")
+    repository = Repository.around(tmp_path / "top")
+    repository.copy(base := tmp_path / "base", repository.commit("HEAD^"))
+    repository.copy(head := tmp_path / "head", None)
+    assert [(side / "apps/shop/page").read_text() for side in (base, head)] == ["old", "new"]
+    assert all((side / "apps/shop/.env").exists() for side in (base, head))
