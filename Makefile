@@ -53,6 +53,8 @@ start: ready ## start APP=... again after `make stop`
 	$(FORWARD)
 update: ready ## list newer images, or update APP=...; UNDO=1 rolls it back
 	$(FORWARD)
+follow: ready ## pull from git, and deploy a new commit unattended; UPDATE=1
+	$(FORWARD)
 status: ready ## check the lab's health; HTML=FILE also writes a web page
 	$(FORWARD)
 # A failed installation of Pulumi must not prevent a report.

@@ -4,6 +4,7 @@ import os
 import shutil
 import sys
 import tempfile
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
@@ -32,6 +33,9 @@ _QUIET = ("--suppress-outputs", "--suppress-progress")
 _NO_PROMPT = ("--yes", "--skip-preview")
 _REFRESH_INCOMPLETE = "Some things could not be read; `up` continues with the others"
 
+# Gets the program's question. Returns whether it has updated a stack, which outdates the question.
+UpdateOffer = Callable[[str], bool]
+
 
 def up(
     stack: str,
@@ -40,6 +44,8 @@ def up(
     yes: bool = False,
     refresh_first: bool = False,
     verbose: bool = False,
+    unattended: bool = False,
+    offer: UpdateOffer | None = None,
 ) -> int:
     """Creates or updates the lab, and prints its web addresses. Returns the exit code."""
     lab = PulumiStack(name=stack, config_file=_lab_file(stack))
@@ -52,7 +58,9 @@ def up(
 
         unfinished_down.check(lab)
     backup_passwords.before_up(lab)
-    status = _deploy(PulumiRun(stack=stack, verbose=verbose, up_follows=refresh_first), yes=yes)
+    options = RunOptions(unattended=unattended)
+    watch = PulumiRun(stack=stack, verbose=verbose, up_follows=refresh_first, options=options)
+    status = _deploy(watch, yes=yes, offer=offer)
     if status is None or status < SIGNALLED:
         backup_passwords.after_up(lab)
     if status is None:
@@ -69,27 +77,37 @@ def up(
     return 0
 
 
-def deploy(stack: str, updating: str = "", *, yes: bool = False, verbose: bool = False) -> int:
+def deploy(
+    stack: str,
+    updating: str = "",
+    *,
+    yes: bool = False,
+    verbose: bool = False,
+    unattended: bool = False,
+    offer: UpdateOffer | None = None,
+) -> int:
     """Runs `pulumi up`, without the steps around it in :func:`up`. Returns the exit code.
     ``updating`` is the Docker stack whose `update` starts this run."""
-    options = RunOptions(updating=updating)
-    status = _deploy(PulumiRun(stack=stack, verbose=verbose, options=options), yes=yes)
+    options = RunOptions(updating=updating, unattended=unattended)
+    status = _deploy(PulumiRun(stack=stack, verbose=verbose, options=options), yes=yes, offer=offer)
     return 1 if status is None else status
 
 
-def _deploy(watch: PulumiRun, *, yes: bool) -> int | None:
+def _deploy(watch: PulumiRun, *, yes: bool, offer: UpdateOffer | None = None) -> int | None:
     """Runs `pulumi up`. Returns the exit code, or None if the user declined a confirmation.
 
     At a terminal, the Pulumi program skips a Docker stack that needs a confirmation. If the user
     agrees, a second `pulumi up` deploys that stack.
     """
-    if yes or not sys.stdin.isatty():
+    if yes or watch.options.unattended or not sys.stdin.isatty():
         return _pulumi_up(replace(watch, options=replace(watch.options, yes=yes)))
     with tempfile.NamedTemporaryFile() as file:
         asking = replace(watch, options=replace(watch.options, question_file=file.name))
         status, question = _pulumi_up(asking), asking.question()
     if not question or status >= SIGNALLED:
         return status
+    if offer and offer(question):
+        return _deploy(replace(watch, up_follows=False), yes=False)
     try:
         confirm(plain(question), yes=False)
     except OperationError:

@@ -17,6 +17,7 @@ PROMISES = {
     # Commands
     "preview": "A preview reaches no phone, and names each change with its old and new value",
     "pull-request": "The workflow from `init` shows a true diff, even without the lab's state",
+    "follow": "A pushed tag is installed with a backup, and one that crashes is rolled back",
     "no-change": "An `up` with nothing to change restarts no task",
     "repair": "`refresh up` repairs only what differs, or says why it cannot",
     "interrupted-run": "The next run continues an interrupted one",

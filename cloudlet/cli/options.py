@@ -114,3 +114,9 @@ seconds = click.option(
     "--seconds", type=whole_seconds, metavar="N", help="How long a reboot may take. Default: 180."
 )
 volumes = click.option("--volumes", default="", help="Only these volumes or stacks, or `none`.")
+trial_seconds = click.option(
+    "--seconds",
+    type=whole_seconds,
+    metavar="N",
+    help="How long the new version of an update must stay healthy. Default: 60.",
+)

@@ -25,17 +25,34 @@ def before_up(stack: PulumiStack, *, yes: bool) -> None:
     if the user declines."""
     if not _may_ask(stack, yes=yes):
         return
+    # A preview that fails removes nothing, and `up` then prints the same error.
+    question, _ = _removals(stack)
+    if question:
+        confirm(question, yes=False)
+
+
+def refuse_removals(stack: PulumiStack) -> None:
+    """Raises OperationError if `up` would remove a phone or a Docker stack, or may do so."""
+    question, errors = _removals(stack)
+    if errors:
+        raise OperationError("\n".join(errors))
+    if question:
+        raise OperationError(
+            f"{question}\nNothing was done. To decide that, run `{hint('up')}` at a terminal"
+        )
+
+
+def _removals(stack: PulumiStack) -> tuple[str, Sequence[str]]:
+    """Returns the question about what `up` would remove, and the errors of its preview."""
     # The files are read directly if possible, because each start of Pulumi takes half a second.
     saved = stack.resources()
     if not _may_remove(saved, plain_file.settings(stack.file) or _decrypted_settings(stack)):
-        return
+        return "", ()
     from cloudlet.operations.lifecycle import removals
     from cloudlet.operations.plan import preview
 
-    # A preview that fails removes nothing, and `up` then prints the same error.
     plan, _ = preview.run(stack.name)
-    if question := removals.removed_by_up({"deployment": {"resources": saved}}, plan):
-        confirm(question, yes=False)
+    return removals.removed_by_up({"deployment": {"resources": saved}}, plan), plan.errors
 
 
 def _may_remove(saved: Sequence[SavedResource], settings: Mapping[str, Any]) -> bool:

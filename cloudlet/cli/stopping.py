@@ -1,7 +1,9 @@
 """What the commands `stop` and `start` share."""
 
+from functools import partial
+
 from cloudlet import lifecycle
-from cloudlet.cli import prepare, questions
+from cloudlet.cli import prepare, questions, update_offer
 from cloudlet.cli.root import echo
 from cloudlet.toolchain.layout import current_layout
 
@@ -14,4 +16,5 @@ def set_and_deploy(stack: str, app: str, *, stopped: bool, yes: bool, verbose: b
     set_stopped(prepared, app, current_layout().root, echo, stopped=stopped)
     prepare.authority(prepared)
     questions.before_up(prepared, yes=yes)
-    return lifecycle.deploy(stack, yes=yes, verbose=verbose)
+    offer = partial(update_offer.offer, stack=stack, verbose=verbose)
+    return lifecycle.deploy(stack, yes=yes, verbose=verbose, offer=offer)

@@ -81,6 +81,8 @@ _YES: Final = _flag("YES")
 _VERBOSE: Final = _flag("VERBOSE", from_environment=False)
 _WIDE: Final = _flag("WIDE", from_environment=False)
 _SECONDS: Final = _option("TIME", "--seconds")
+_TYPED_SECONDS: Final = _option("TIME", "--seconds", from_environment=False)
+_UNATTENDED: Final = _flag("UNATTENDED", from_environment=False)
 _PHONE: Final = _argument("PHONE")
 _SERVICE: Final = _argument("SERVICE")
 
@@ -90,6 +92,8 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
         _option("FORCE", from_environment=False),
         _option("PRUNE", from_environment=False),
         _option("RENEW", from_environment=False),
+        _UNATTENDED,
+        _TYPED_SECONDS,
         _YES,
         _VERBOSE,
     ],
@@ -116,7 +120,20 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
     "remove": [_argument("APP")],
     "stop": [_argument("APP"), _YES, _VERBOSE],
     "start": [_argument("APP"), _YES, _VERBOSE],
-    "update": [_argument("APP"), _flag("UNDO"), _flag("KEEP"), _SECONDS, _YES, _VERBOSE],
+    "update": [
+        _argument("APP"),
+        _flag("UNDO"),
+        _flag("KEEP"),
+        _UNATTENDED,
+        _SECONDS,
+        _YES,
+        _VERBOSE,
+    ],
+    "follow": [
+        _flag("UPDATE", from_environment=False),
+        _flag("RETRY", from_environment=False),
+        _TYPED_SECONDS,
+    ],
     "status": [_flag("CHECK"), _flag("JSON"), _WIDE, _option("HTML")],
     "report": [_flag("SELF_TEST"), _option("FILE")],
     "ps": [_argument("SERVICE", optional=True), _flag("JSON"), _WIDE],

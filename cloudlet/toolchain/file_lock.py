@@ -9,8 +9,9 @@ from components.project import ignored_folders
 
 
 @contextmanager
-def exclusive(path: Path, waiting: Callable[[], object] = lambda: None) -> Iterator[None]:
-    """Locks `path` exclusively during the block. Calls `waiting` if the lock is already taken."""
+def exclusive(path: Path, waiting: Callable[[], object] = lambda: None) -> Iterator[int]:
+    """Locks `path` exclusively during the block. Calls `waiting` if the lock is already taken.
+    Yields the file descriptor: a child process that inherits it keeps the lock after a kill."""
     ignored_folders.make_generated(path.parent)
     with path.open("w", encoding="utf-8") as lock:
         try:
@@ -18,4 +19,4 @@ def exclusive(path: Path, waiting: Callable[[], object] = lambda: None) -> Itera
         except BlockingIOError:
             waiting()
             fcntl.flock(lock, fcntl.LOCK_EX)
-        yield
+        yield lock.fileno()

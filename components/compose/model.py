@@ -393,6 +393,8 @@ class StackSpec:
     secret_values: frozenset[str] = field(default=frozenset(), repr=False)
     # The env files and the files of secrets, relative to the first compose file.
     secret_files: frozenset[str] = field(default=frozenset(), repr=False, compare=False)
+    # The variables that the files use, but that have no value.
+    unset_variables: tuple[str, ...] = field(default=(), repr=False, compare=False)
     secret_places: SecretPlaces = field(default_factory=SecretPlaces, repr=False, compare=False)
 
 

@@ -102,6 +102,8 @@ class Report:
     ignored: dict[Diagnostic, None] = field(default_factory=dict[Diagnostic, None])
     # For each undefined variable, whether a file uses it without braces.
     unset: dict[str, bool] = field(default_factory=dict[str, bool])
+    # The entries of `environment` that a .env could fill, in a project that has none.
+    unfilled: set[str] = field(default_factory=set[str])
     # The total length of the interpolated strings of each file.
     expanded: Counter[str] = field(default_factory=Counter[str])
     # The secrets in each value, by its file and path.

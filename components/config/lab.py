@@ -98,6 +98,7 @@ class StackConfig:
     failover_mb: int = 0
     limits: Resources | None = None
     hold: tuple[str, ...] = ()
+    auto_update: bool = False
     imports: tuple[str, ...] = ()
     stopped: bool = False
 

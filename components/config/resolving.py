@@ -74,6 +74,7 @@ def resolve(written: Configuration, root: Path, *, plain: dict[str, frozenset[st
                     failover_mb=megabytes(stack.failover_size),
                     limits=_limits(stack.limits),
                     hold=tuple(stack.hold),
+                    auto_update=stack.auto_update,
                     imports=tuple(stack.imports),
                     stopped=stack.stopped,
                 )

@@ -40,6 +40,10 @@ REPLY_TIMEOUT_SECONDS = 15.0
 _BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
 
 
+class LabBusyError(PhoneError):
+    """A different run has the lab's lock."""
+
+
 @dataclass(frozen=True, kw_only=True)
 class _LockReply:
     """A phone's reply to a lock request. ``holder`` is set if a different run has the lock."""
@@ -73,7 +77,7 @@ def acquire(hosts: Sequence[Host], backend: str = "") -> list[Stamp]:
     Pulumi backend's URL, which identifies the run's state. It defaults to ``PULUMI_BACKEND_URL``.
 
     Raises:
-        PhoneError: a different run has the lock.
+        LabBusyError: a different run has the lock.
         OtherLabError: most of the phones that answer belong to a different lab.
     """
     hosts = hosts[:MAX_LOCK_HOSTS]
@@ -96,7 +100,7 @@ def acquire(hosts: Sequence[Host], backend: str = "") -> list[Stamp]:
     if len(taken) > len(answers):
         raise taken[0]
     if holder := next((answer.holder for answer in answers if answer.holder), ""):
-        raise PhoneError(
+        raise LabBusyError(
             f"{holder} is changing this lab right now, so this run stops. Wait until that command "
             f"ends, then run yours again. If that computer is off, its lock ends within "
             f"{EXPIRY_SECONDS} s"

@@ -21,13 +21,29 @@ class StackLock:
     """One stack's section of the image lock file. ``images`` override the lab-wide entries.
     ``update`` is an unfinished `cloudlet update`, and ``last_update`` is kept for a rollback.
     ``undone`` is the start time of the last update that was undone at the user's request.
-    ``rebuilt`` has, by service, the start time of the update that last rebuilt its image."""
+    ``rebuilt`` has, by service, the start time of the update that last rebuilt its image.
+    ``failed`` has, by service, the version that was last rolled back, which no unattended run tries
+    again. ``is_held_back`` is set while such a run would otherwise install it."""
 
     images: Lock = field(default_factory=dict[str, Locked])
     update: Update | None = None
     last_update: Update | None = None
     undone: int = 0
     rebuilt: Mapping[str, int] = field(default_factory=dict[str, int])
+    failed: Versions = field(default_factory=dict[str, Locked])
+    is_held_back: bool = False
+
+    def with_result(self, update: Update) -> Self:
+        """Returns a copy whose ``failed`` versions reflect an update that has ended."""
+        tried = {name: update.new[name] for name in update.changed}
+        if update.stage is Stage.DONE:
+            failed = {name: version for name, version in self.failed.items() if name not in tried}
+            return replace(self, failed=failed, is_held_back=self.is_held_back and bool(failed))
+        # If only the backup has failed, the new version has not had its trial.
+        if update.stage is not Stage.RESTARTING or not update.undone:
+            return self
+        is_held_back = self.is_held_back or (update.is_unattended and not update.is_undo)
+        return replace(self, failed={**self.failed, **tried}, is_held_back=is_held_back)
 
     def at_stage(self, spec: StackSpec, update: Update) -> Self:
         """Returns a copy with the images and builds that may run at the update's stage."""
@@ -89,6 +105,8 @@ def write(file: LockFile) -> str:
             lastUpdate=own.last_update and _update_document(own.last_update),
             undone=own.undone,
             rebuilt={**own.rebuilt},
+            failed=image_lock.document(own.failed),
+            heldBack=own.is_held_back,
         )
         for name, own in sorted(file.stacks.items())
     }
@@ -99,6 +117,15 @@ def unfinished(stack: str, update: Update) -> str:
     """Returns the message about a stack's unfinished update."""
     stopped = ", so its services stay stopped" if update.holds_services else ""
     return f"the update of {stack} has not ended{stopped}; `{hint('update', app=stack)}` ends it"
+
+
+def held_back(stack: str, own: StackLock) -> str:
+    """Returns the message about the failed versions that unattended runs skip."""
+    names = ", ".join(sorted({version.name() for version in own.failed.values()}))
+    return (
+        f"{stack} was rolled back from {names}, which is not tried again automatically; "
+        f"`{hint('update', app=stack)}` tries it"
+    )
 
 
 def warnings(file: LockFile, specs: Mapping[str, StackSpec], *, source: str) -> Iterator[str]:
@@ -133,6 +160,8 @@ def _stack_lock(written: dict[str, Any], source: str) -> StackLock:
         last_update=_update(last, source) if last else None,
         undone=int(written.get("undone", 0)),
         rebuilt=_rebuilt(written),
+        failed=image_lock.entries(written.get("failed") or {}, source=source),
+        is_held_back=bool(written.get("heldBack")),
     )
 
 
@@ -157,6 +186,7 @@ def _update(written: dict[str, Any], source: str) -> Update:
         undone=int(written.get("undone", 0)),
         set_aside=phones("setAside"),
         is_undo=bool(written.get("isUndo")),
+        is_unattended=bool(written.get("unattended")),
         intact=names("intact"),
         serving=names("serving"),
         pages=names("pages"),
@@ -174,6 +204,7 @@ def _update_document(update: Update) -> dict[str, Any]:
         undone=update.undone,
         setAside={**update.set_aside},
         isUndo=update.is_undo,
+        unattended=update.is_unattended,
         intact=[*update.intact],
         serving=[*update.serving],
         pages=[*update.pages],

@@ -39,6 +39,8 @@ class Update:
     """Maps each volume to the phone that keeps the new version's data after a rollback."""
     is_undo: bool = False
     """Whether the user has asked for the rollback."""
+    is_unattended: bool = False
+    """Whether nobody watched. The next such update then deletes this one's copies."""
     intact: Sequence[str] = ()
     """The volumes whose copy of the old data shares no files with them after a rollback."""
     serving: Sequence[str] = ()

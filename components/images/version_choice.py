@@ -9,6 +9,8 @@ import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from functools import partial
+from itertools import takewhile
 from typing import Protocol
 
 from components.compose.image_references import familiar, untagged
@@ -65,17 +67,31 @@ class _Limit:
     digest: str
 
 
-def choose(image: str, repository: TagSource) -> VersionChoice:
+def choose(
+    image: str, repository: TagSource, built_before: datetime | None = None
+) -> VersionChoice:
     """Chooses the update for the running ``image``. If that reference has no digest, the digest to
-    which its tag now points counts as the running one."""
+    which its tag now points counts as the running one. With ``built_before``, it chooses only among
+    images whose build date is known, and earlier."""
     tag = tag_of(image)
     current = VersionChoice(tag=tag, digest=image.partition("@")[2] or repository.digest(tag))
     if own := parse(tag):
-        return _Chooser(untagged(familiar(image)), own, current, repository).choose()
-    moved = _follow_tag(current, repository)
-    if moved == current and re.search(r"[0-9]{3}|(?:[0-9][a-f]+){2}|^sha-", tag):
-        return replace(current, doubt=f"cloudlet finds no version in the tag {tag}")
-    return moved
+        chooser = _Chooser(untagged(familiar(image)), own, current, repository)
+        choice = chooser.choose(built_before)
+    else:
+        choice = _follow_tag(current, repository)
+        if choice == current and re.search(r"[0-9]{3}|(?:[0-9][a-f]+){2}|^sha-", tag):
+            return replace(current, doubt=f"cloudlet finds no version in the tag {tag}")
+    if built_before is None or choice.digest == current.digest:
+        return choice
+    built = repository.created(choice.digest)
+    if built is None:
+        return replace(current, remark=f"{choice.tag} has no build date, so its age is unknown")
+    return choice if built <= built_before else replace(current, remark=_too_new(choice.tag))
+
+
+def _too_new(tag: str) -> str:
+    return f"the image of {tag} is too new for an automatic update"
 
 
 def version_of(digest: str, repository: TagSource) -> tuple[int, ...]:
@@ -119,10 +135,15 @@ class _Chooser:
         self._higher = [it for it in self._versions if self._is_higher(it)]
         self._limit = self._stable() if self._higher else None
 
-    def choose(self) -> VersionChoice:
+    def choose(self, built_before: datetime | None) -> VersionChoice:
         stable = [version for version in self._higher if not self._is_ahead(version)]
-        update, search_doubt = self._first_recent(self._updates_in_series(stable))
+        updates = self._updates_in_series(stable)
+        # Otherwise an application with a release every day would never be updated.
+        too_new = [*takewhile(partial(self._is_built_after, built_before), updates)]
+        update, search_doubt = self._first_recent(updates[len(too_new) :])
         choice = self._choice_of(update) if update else self._same_tag()
+        if too_new:
+            choice = replace(choice, remark=_too_new(too_new[0].tag))
 
         upgrades = self._larger_upgrades(stable, update or self._own)
         upgrade, why_no_upgrade = self._first_recent(upgrades, _SERIES_TOLERANCE)
@@ -141,6 +162,12 @@ class _Chooser:
         if why_no_upgrade:
             return replace(choice, remark=f"cloudlet finds no next series: {why_no_upgrade}")
         return replace(choice, remark=self._left_out())
+
+    def _is_built_after(self, moment: datetime | None, version: Version) -> bool:
+        if moment is None or not (digest := self._repository.digest(version.tag)):
+            return False
+        built = self._repository.created(digest)
+        return built is not None and built > moment
 
     def _updates_in_series(self, stable: Sequence[Version]) -> list[Version]:
         """Returns the versions that need no approval by the user, the best first."""

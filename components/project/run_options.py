@@ -37,6 +37,8 @@ class RunOptions:
     """Set if the user can answer. The program has no terminal, so it writes its question here."""
     yes: bool = False
     """Whether the user has answered every question in advance."""
+    unattended: bool = False
+    """Whether every question is answered with no."""
     agreed: str = ""
     """The questions of the run before this one, to which the user has said yes."""
     state_file: str = ""

@@ -1,6 +1,6 @@
 """Loads, places and checks stacks: those of a lab's file, and each ``Stack`` of a program."""
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -16,7 +16,8 @@ from components.names import login, one_machine
 from components.names.hostnames import Hostnames, Routed, Specs, adapted
 from components.names.proxy import Route
 from components.placement import diagnostics, dns_port, host_network, protection
-from components.project import repeats
+from components.project import repeats, run_options
+from components.project.hints import hint
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -92,6 +93,7 @@ def load_stacks(
         *(dns_port.problems(placed) if around.shares_dns_port else ()),
         *imports.problems,
         *lab_keys.problems(loaded, around.key_files),
+        *(variables_without_value(loaded.values()) if run_options.current().unattended else ()),
     ]
     if errors:
         # A variable may have no value because its name is misspelt.
@@ -121,6 +123,17 @@ def load_stacks(
         warnings=repeats.merged(secret_places.masked(warnings, loaded.values()), owners),
         unprotected=login.unprotected(names, own, loaded),
     )
+
+
+def variables_without_value(specs: Iterable[StackSpec]) -> list[str]:
+    """Returns the errors of an unattended run, whose computer may lack a git-ignored ``.env``."""
+    return [
+        f"stacks.{spec.name}: {', '.join(spec.unset_variables)} would be deployed without a value, "
+        "so nothing was done. Copy the stack's .env to this computer, or give each variable a "
+        f'value, "" for an empty one; `{hint("preview")}` says where'
+        for spec in specs
+        if spec.unset_variables
+    ]
 
 
 def _load(

@@ -44,15 +44,18 @@ def downgrade_policy(stack: str, options: RunOptions) -> Policy:
     # `update` prompts before it stops its stack, which must not stay down for a second prompt.
     if stack == options.updating:
         return Policy.WARN
+    if options.unattended:
+        return Policy.REFUSE
     return Policy.ASK if options.question_file else Policy.WARN
 
 
 def new_image_policy(stack: str, options: RunOptions) -> Policy:
     """Returns how this run treats a new image on the stack's data."""
-    if downgrade_policy(stack, options) is Policy.FORCE or stack == options.updating:
-        return Policy.FORCE
+    policy = downgrade_policy(stack, options)
     # An update has backed up only its own stack.
-    return Policy.REFUSE if options.updating else Policy.FORCE
+    if options.updating not in ("", stack) and policy is not Policy.FORCE:
+        return Policy.REFUSE
+    return policy
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -88,7 +91,7 @@ class DowngradeCheck:
         planned: Sequence[PlannedService],
         policy: Policy,
         update: Update | None = None,
-        on_new_image: Policy = Policy.FORCE,
+        on_new_image: Policy = Policy.WARN,
     ) -> Ruling:
         """Checks a stack's ``planned`` services for image downgrades, and records on the phones
         which images use each volume. ``update`` is the `cloudlet update` in progress, if any."""
@@ -161,10 +164,10 @@ def rule(
     verdict: VersionVerdict,
     policy: Policy,
     update: Update | None = None,
-    on_new_image: Policy = Policy.FORCE,
+    on_new_image: Policy = Policy.WARN,
 ) -> Ruling:
     """Turns a verdict into a refusal, question or warnings. ``policy`` applies to its findings, and
-    ``on_new_image`` to its new images. Does no I/O."""
+    ``on_new_image`` to its new images, which get no warning. Does no I/O."""
     findings = verdict.findings
     if update and update.stage is Stage.RESTARTING:
         # The user has accepted that volumes without a backup are not rolled back.

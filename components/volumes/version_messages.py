@@ -9,6 +9,7 @@ from .image_history import OTHER_DATA, ImageOrigin, ImageRun
 from .version_model import Abandoned, Downgrade, Finding, NewImage, Overtaken, Unordered, Unverified
 
 _SHORT_DIGEST = len("sha256:") + 12
+_UPDATE_OFFER = "- To update"
 _INSTALLED = {
     ImageOrigin.FILES: "",
     ImageOrigin.UPDATE: ", which `update` installed,",
@@ -69,12 +70,12 @@ def way_to_back_up(stack: str, images: Sequence[NewImage]) -> str:
     """Returns the advice on how to install new images so that their migration can be undone."""
     if is_in_code(stack) or not all(image.is_deployed for image in images):
         return f"- To back up the data first: `{hint('backup', volumes=stack)}`"
-    return update_offer(stack)
+    return f"{_UPDATE_OFFER} {stack} with a backup and a rollback: `{hint('update', app=stack)}`"
 
 
-def update_offer(stack: str) -> str:
-    """Returns the line of a question or refusal that says that `update` can install the images."""
-    return f"- To install it with a backup and a rollback: `{hint('update', app=stack)}`"
+def is_update_offered(question: str, stack: str = "") -> bool:
+    """Returns whether the text advises `update` for this stack, or without one for any stack."""
+    return f"{_UPDATE_OFFER} {stack}".rstrip() + " " in question
 
 
 def keep_volume(*candidates: Abandoned) -> str:

@@ -5,6 +5,7 @@ import http.client
 import json
 from collections.abc import Mapping, Sequence
 from contextlib import closing
+from datetime import datetime
 from typing import Any
 
 from cloudlet.simulator.errors import LabError
@@ -19,6 +20,7 @@ def publish(
     environment: Mapping[str, object],
     entrypoint: Sequence[str],
     volumes: Sequence[str] = (),
+    built: datetime | None = None,
 ) -> None:
     """Publishes ``image`` as a copy of ``base`` with more environment variables and a new
     entrypoint. Both images are in the lab's registry, with names such as ``library/busybox:1``."""
@@ -30,6 +32,8 @@ def publish(
     whole["config"] |= {"Env": variables, "Entrypoint": [*entrypoint], "Cmd": None}
     if volumes:
         whole["config"]["Volumes"] = {path: {} for path in volumes}
+    if built:
+        whole["created"] = built.strftime("%Y-%m-%dT%H:%M:%SZ")
     config = json.dumps(whole).encode()
     digest = f"sha256:{hashlib.sha256(config).hexdigest()}"
     uploads = f"/v2/{target}/blobs/uploads/"

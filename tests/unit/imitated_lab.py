@@ -240,7 +240,8 @@ class Machine:
 
 class ImitatedLab:
     """The phones a and b; b has more room, and so gets the volumes. ``stacks`` has the compose
-    files, which share one folder. ``starts`` has each task's start, with the schema that it met."""
+    files, which share one folder. ``starts`` has each task's start, with the schema that it met.
+    ``settings`` has each stack's settings, and ``options`` are those of each `up`."""
 
     def __init__(self, folder, monkeypatch, evidence="date"):
         self.folder, self.releases = folder, Releases(evidence)
@@ -251,6 +252,7 @@ class ImitatedLab:
         self.lose_state()
         self.time, self.fault, self.planned, self.specs = 10**9, "", {}, {}
         self.options = self._run = RunOptions()
+        self.settings = {}
         self._connect(monkeypatch)
 
     def _connect(self, monkeypatch):
@@ -344,10 +346,14 @@ class ImitatedLab:
     def deployed(self):
         phone = {"address": "", "role": "manager", "labels": {}, "availability": "active"}
         phones = {name: SimpleNamespace(name=name, **phone) for name in self.hosts}
+        usual = {"hold": (), "stopped": False, "auto_update": False}
         configured = SimpleNamespace(
             phones=phones,
             managers=[phones["a"]],
-            stacks=dict.fromkeys(self.stacks, SimpleNamespace(hold=(), stopped=False)),
+            stacks={
+                name: SimpleNamespace(**usual | self.settings.get(name, {})) for name in self.stacks
+            },
+            names=None,
             engine=SimpleNamespace(registry_mirror=None),
             lock=self.folder / "lock.yml",
             logins={},

@@ -1,7 +1,9 @@
+from functools import partial
+
 import click
 
 from cloudlet import lifecycle
-from cloudlet.cli import daily_options, options, prepare, questions
+from cloudlet.cli import daily_options, options, prepare, questions, update_offer
 from cloudlet.cli.root import Section, command
 from cloudlet.simulator.topology import SimulatedLab
 from cloudlet.toolchain import lab_files
@@ -24,13 +26,35 @@ from components.project.selection import is_simulated
     shell_complete=daily_options.services_and_stacks,
     help="Fill the anonymous volumes of these stacks or services from their images again.",
 )
+@click.option(
+    "--unattended",
+    is_flag=True,
+    help="Answer no to every question, and install new tags of stacks with data as updates.",
+)
+@options.trial_seconds
 @options.yes
 @options.verbose
 @options.stack
-def run(
-    refresh: bool, force: str, prune: str, renew: str, yes: bool, verbose: bool, stack: str
+def run(  # noqa: PLR0913  one for each option
+    *,
+    refresh: bool,
+    force: str,
+    prune: str,
+    renew: str,
+    unattended: bool,
+    seconds: float | None,
+    yes: bool,
+    verbose: bool,
+    stack: str,
 ) -> int:
     """Create or update the lab from its file."""
+    if unattended:
+        from cloudlet.cli import unattended as unattended_run
+
+        unattended_run.refuse_options(
+            yes=yes, force=force, prune=prune, renew=renew, refresh=refresh
+        )
+        return unattended_run.run(stack, releases=False, seconds=seconds, verbose=verbose)
     prepared = prepare.stack(stack, create=stack == DEFAULT_STACK, install=False)
     is_first = not current_layout().report.is_file()
     # Simulated phones may start during the installation, unless the lab still needs its certificate
@@ -51,4 +75,7 @@ def run(
     questions.prune(prepared, prune)
     questions.renew(prepared, renew, yes=yes)
     questions.before_up(prepared, yes=yes)
-    return lifecycle.up(stack, phones_run=early, yes=yes, refresh_first=refresh, verbose=verbose)
+    offer = partial(update_offer.offer, stack=stack, seconds=seconds, verbose=verbose)
+    return lifecycle.up(
+        stack, phones_run=early, yes=yes, refresh_first=refresh, verbose=verbose, offer=offer
+    )

@@ -1,4 +1,3 @@
-from dataclasses import replace
 from functools import partial
 
 import click
@@ -15,21 +14,31 @@ from components.project.hints import hint, option_hint
 @click.option("--undo", is_flag=True, help="Roll back APP's last update, including its data.")
 @click.option("--keep", is_flag=True, help="Write APP's installed versions into the lock file.")
 @click.option(
-    "--seconds",
-    type=options.whole_seconds,
-    metavar="N",
-    help="How long the new version must stay healthy. Default: 60.",
+    "--unattended", is_flag=True, help="Install new releases of the stacks that have autoUpdate."
 )
+@options.trial_seconds
 @options.yes
 @options.verbose
 @options.stack
 def run(
-    app: str, undo: bool, keep: bool, seconds: float | None, yes: bool, verbose: bool, stack: str
+    app: str,
+    undo: bool,
+    keep: bool,
+    unattended: bool,
+    seconds: float | None,
+    yes: bool,
+    verbose: bool,
+    stack: str,
 ) -> int:
     """List newer images, or update APP. A failed update is rolled back, with its data."""
     from cloudlet.operations.updates import running_lab, update
     from cloudlet.operations.updates.keep import keep as keep_installed
 
+    if unattended:
+        from cloudlet.cli import unattended as unattended_run
+
+        unattended_run.refuse_options(yes=yes, undo=undo, keep=keep)
+        return unattended_run.run(stack, releases=True, app=app, seconds=seconds, verbose=verbose)
     if undo and keep:
         raise OperationError(f"write either {option_hint('undo')} or {option_hint('keep')}")
     if not app:
@@ -42,10 +51,10 @@ def run(
     prepare.authority(lab.stack)
     questions.before_up(lab.stack, yes=yes)
     deploy = partial(lifecycle.deploy, stack, yes=yes, verbose=verbose)
-    with running_lab.locked(lab, app, deploy, echo) as opened:
+    with running_lab.locked(lab, app, deploy, echo, seconds) as opened:
         if keep:
             keep_installed(opened)
         else:
             act = update.undo if undo else update.update
-            act(replace(opened, seconds=seconds or opened.seconds), yes=yes)
+            act(opened, yes=yes)
     return 0

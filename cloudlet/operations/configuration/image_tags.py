@@ -57,7 +57,10 @@ def digest_of(image: str, mirror: str | None, login: tuple[str, str] | None) -> 
 
 
 def newer(
-    image: str, mirror: str | None, login: tuple[str, str] | None
+    image: str,
+    mirror: str | None,
+    login: tuple[str, str] | None,
+    built_before: datetime | None = None,
 ) -> version_choice.VersionChoice:
     """Chooses the tag to update ``image`` to. Raises OperationError if no registry has the image.
 
@@ -66,7 +69,7 @@ def newer(
 
     def choose(upstream: Upstream) -> version_choice.VersionChoice:
         repository = _CachedRepository(upstream)
-        choice = version_choice.choose(image, repository)
+        choice = version_choice.choose(image, repository, built_before)
         # A mirror may lack the tag, and then the registry behind it is asked.
         if choice.tag == tag_of(image) and not repository.digest(choice.tag):
             raise NotFoundError("does not have this image")

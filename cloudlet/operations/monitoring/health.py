@@ -14,7 +14,7 @@ from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.operations.recorded import RecordedState, not_up
 from cloudlet.operations.services import failed_tasks, foreign, running
 from cloudlet.operations.services.running import SwarmSnapshot
-from cloudlet.operations.updates.problems import unfinished
+from cloudlet.operations.updates.problems import failed, unfinished
 from cloudlet.operations.volumes import copies, doubts, standbys
 from components.project.hints import hint
 from components.project.identities import phone_name
@@ -244,6 +244,7 @@ CHECKS: Sequence[Callable[[HealthReport], Iterable[Problem]]] = (
     _phones,
     lambda seen: seen.in_doubt,
     lambda seen: unfinished(seen.lab.configured),
+    lambda seen: failed(seen.lab.configured),
     lambda seen: seen.service_faults,
     lambda seen: job_problems.of_jobs(seen.running or running.NOTHING, time.time()),
     lambda seen: seen.name_faults,

@@ -9,8 +9,7 @@ from itertools import pairwise
 from cloudlet.operations import recorded
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.prompts import confirm
-from components.images import image_lock
+from components.images import image_lock, lock_file
 from components.images.image_lock import Locked
 from components.images.update_record import Stage, Update
 from components.names import proxy
@@ -62,22 +61,26 @@ def confirm_update(app: RunningLab, images: Mapping[str, str], *, yes: bool) -> 
     ruling = rule(app.stack, check(app, images), Policy.ASK)
     if ruling.refusal:
         raise OperationError(ruling.refusal)
-    # Otherwise `up` warns.
-    if (question := ruling.question or "\n".join(ruling.warnings)) and sys.stdin.isatty():
-        confirm(question, yes=yes)
+    question = ruling.question or "\n".join(ruling.warnings)
+    # In a script, `up` warns instead.
+    if question and (app.is_unattended or sys.stdin.isatty()):
+        app.confirm(question, yes=yes)
 
 
 def check_needed_stacks(app: RunningLab) -> None:
     """Raises OperationError if `up` would refuse a stack that must be deployed before this one.
     The update would stop its stack, and could not start the new version."""
-    options = RunOptions(updating=app.stack)
+    options = RunOptions(updating=app.stack, unattended=app.is_unattended)
     for name in stack_order.arrange(app.specs).with_needs(app.stack)[:-1]:
         needed = replace(app, spec=app.specs[name])
         if name in proxy.STACKS or not writers.has_data(needed.spec):
             continue
         policy, on_new_image = downgrade_policy(name, options), new_image_policy(name, options)
-        verdict = check(needed, in_files(needed))
-        if refusal := rule(name, verdict, policy, needed.own_lock().update, on_new_image).refusal:
+        pending = needed.own_lock().update
+        refusal = rule(name, check(needed, in_files(needed)), policy, pending, on_new_image).refusal
+        if pending and app.is_unattended:
+            refusal = lock_file.unfinished(name, pending)
+        if refusal:
             raise OperationError(
                 f"{app.stack} needs {name}, which must be deployed first; nothing was done\n"
                 f"{refusal}"

@@ -1,4 +1,4 @@
-"""Finds the updates that have not ended, for `status`."""
+"""Finds the updates that have not ended or have failed, for `status`."""
 
 from collections.abc import Iterator
 from contextlib import suppress
@@ -7,15 +7,32 @@ from cloudlet.operations.problems import Problem
 from components.config.lab import LabConfig
 from components.images import lock_file
 from components.images.image_lock import LockError
+from components.images.lock_file import StackLock
 from components.names import proxy
 from components.project import user_files
 
 
 def unfinished(lab: LabConfig) -> Iterator[Problem]:
-    """Yields a problem for each unfinished update. Ignores lock file errors, which `up` reports."""
+    """Yields a problem for each unfinished update."""
+    for stack, own in _stack_locks(lab).items():
+        if own.update:
+            message = lock_file.unfinished(stack, own.update)
+            yield Problem(kind="update-unfinished", subject=stack, message=message)
+
+
+def failed(lab: LabConfig) -> Iterator[Problem]:
+    """Yields a problem for each stack that unattended runs keep from a version that has failed."""
+    for stack, own in _stack_locks(lab).items():
+        if own.is_held_back and not own.update:
+            message = lock_file.held_back(stack, own)
+            yield Problem(kind="update-failed", subject=stack, message=message)
+
+
+def _stack_locks(lab: LabConfig) -> dict[str, StackLock]:
+    """Ignores lock file errors, which `up` reports."""
     with suppress(OSError, LockError):
         locks = lock_file.read(user_files.read_text(lab.lock) if lab.lock else "", source="")
-        for stack in (*lab.stacks, *(proxy.STACKS if lab.names else ())):
-            if update := locks.own(stack).update:
-                message = lock_file.unfinished(stack, update)
-                yield Problem(kind="update-unfinished", subject=stack, message=message)
+        return {
+            name: locks.own(name) for name in (*lab.stacks, *(proxy.STACKS if lab.names else ()))
+        }
+    return {}

@@ -5,7 +5,6 @@ from datetime import datetime
 from itertools import product
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.prompts import confirm
 from cloudlet.operations.volumes import downtime, homes
 from components.compose import StackSpec, storage
 from components.images import image_facts, image_lock
@@ -33,7 +32,7 @@ def confirm_resumed(app: RunningLab, update: Update, *, yes: bool) -> None:
         check_users(app, update)
         keep = hint("update", app=app.stack, keep=True)
         lines.append(f"To keep the new version and its data instead, run `{keep}`.")
-    confirm("\n".join(lines), yes=yes)
+    app.confirm("\n".join(lines), yes=yes)
 
 
 def with_present_names(app: RunningLab, update: Update) -> Update:

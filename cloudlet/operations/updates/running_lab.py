@@ -11,6 +11,7 @@ from cloudlet.operations.configuration.stopped import set_stopped
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import take_over
+from cloudlet.operations.prompts import confirm
 from cloudlet.operations.recorded import not_up
 from cloudlet.operations.volumes import downtime, homes
 from cloudlet.operations.volumes.mounted import MountedVolume
@@ -45,7 +46,8 @@ WATCH_SECONDS = 60.0
 @dataclass(frozen=True, kw_only=True)
 class RunningLab:
     """Performs the steps of an update (:class:`steps.Lab`) on the stack ``spec``. The function
-    ``deploy`` runs `up`, and returns its exit code. ``specs`` are all stacks of the lab."""
+    ``deploy`` runs `up`, and returns its exit code. ``specs`` are all stacks of the lab.
+    If ``is_unattended``, nobody can answer a question."""
 
     lab: DeployedLab
     spec: StackSpec
@@ -53,6 +55,7 @@ class RunningLab:
     deploy: Callable[[str], int]
     echo: Callable[[str], None]
     seconds: float = WATCH_SECONDS
+    is_unattended: bool = False
 
     @property
     def stack(self) -> str:
@@ -71,6 +74,13 @@ class RunningLab:
     def own_lock(self) -> StackLock:
         return lock.load(self.lab.stack, self.lab.configured).own(self.stack)
 
+    def confirm(self, question: str, *, yes: bool) -> None:
+        """Raises OperationError unless the user agrees."""
+        if self.is_unattended:
+            command = hint("update", app=self.stack)
+            raise OperationError(f"{question}\nTo decide that, run `{command}` at a terminal")
+        confirm(question, yes=yes)
+
     def run(
         self, update: Update, confirm_rollback: Callable[[Update], None] = lambda _: None
     ) -> steps.UpdateResult:
@@ -78,6 +88,7 @@ class RunningLab:
         again = (
             f"The update of {self.stack} has not ended; `{hint('update', app=self.stack)}` ends it"
         )
+        previous = self.own_lock().last_update
         try:
             result = steps.run(update, self, confirm_rollback)
         except CloudletError as error:
@@ -89,6 +100,8 @@ class RunningLab:
         except KeyboardInterrupt:
             self.echo(f"{again}, and `{hint('update', app=self.stack, undo=True)}` rolls it back")
             raise
+        if result.outcome is steps.UpdateOutcome.UPDATED and previous:
+            steps.drop_superseded(previous, result.update, self)
         if result.outcome is steps.UpdateOutcome.UPDATED and update.health_checked:
             self.echo("giving the health checks their own start period again")
             if not self.up():
@@ -110,7 +123,7 @@ class RunningLab:
             set_stopped(self.lab.stack, self.stack, current_layout().root, self.echo, stopped=False)
 
     def close(self, update: Update) -> None:
-        own = self.own_lock().at_stage(self.spec, update)
+        own = self.own_lock().at_stage(self.spec, update).with_result(update)
         last = update if update.stage is Stage.DONE else own.last_update
         undone = update.began if update.is_undo and update.undone else own.undone
         self.save(replace(own, update=None, last_update=last, undone=undone))
@@ -255,7 +268,11 @@ class RunningLab:
 
 @contextmanager
 def locked(
-    lab: DeployedLab, stack: str, deploy: Callable[[str], int], echo: Callable[[str], None]
+    lab: DeployedLab,
+    stack: str,
+    deploy: Callable[[str], int],
+    echo: Callable[[str], None],
+    seconds: float | None = None,
 ) -> Generator[RunningLab]:
     """Yields the stack to update, while holding the locks against concurrent changes.
 
@@ -279,4 +296,11 @@ def locked(
         exports.forget()
         lab.stack.refuse_running()
         take_over.refuse_old(lab.stack.read_state())
-        yield RunningLab(lab=lab, spec=specs[stack], specs=specs, deploy=deploy, echo=echo)
+        yield RunningLab(
+            lab=lab,
+            spec=specs[stack],
+            specs=specs,
+            deploy=deploy,
+            echo=echo,
+            seconds=seconds or WATCH_SECONDS,
+        )

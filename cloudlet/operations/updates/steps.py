@@ -272,6 +272,13 @@ def _restart(update: Update, lab: Lab) -> UpdateResult:
     return UpdateResult(outcome=UpdateOutcome.ROLLED_BACK, update=update, fault=mismatch or fault)
 
 
+def drop_superseded(previous: Update, latest: Update, lab: Lab) -> None:
+    """Deletes the pre-update backups of ``previous``, which can no longer be undone, if both
+    updates were unattended. A volume that ``latest`` has not copied keeps its backup."""
+    if previous.is_unattended and latest.is_unattended and previous.began != latest.began:
+        _drop_copies(previous, previous.copies.keys() & latest.copies.keys(), lab)
+
+
 def _drop_copies(update: Update, volumes: Collection[str], lab: Lab) -> None:
     for volume in sorted(volumes):
         # If this fails, the copy stays, and `volumes` lists it.

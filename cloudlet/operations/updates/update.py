@@ -25,7 +25,7 @@ from . import data, installed, rebuilding, rollback, services, steps, versions, 
 from .running_lab import RunningLab
 from .services import RunningService
 from .steps import UpdateOutcome, UpdateResult
-from .versions import Offer
+from .versions import AutomaticLimits, Offer
 
 COLUMNS = ("stack", "service", "runs", "newer", "next series")
 
@@ -110,6 +110,10 @@ def update(app: RunningLab, *, yes: bool) -> None:
         pending = rollback.with_present_names(app, pending)
         # The new version may have served for weeks since the interruption.
         ask = partial(rollback.confirm_resumed, app, yes=yes)
+        if app.is_unattended and pending.stage is Stage.COPYING:
+            # At this stage it has not started yet.
+            report(app, app.run(pending), wanted=UpdateOutcome.UPDATED)
+            return
         if pending.stage is Stage.RESTORING:
             ask(pending)
         wanted = UpdateOutcome.ROLLED_BACK if pending.is_undo else UpdateOutcome.UPDATED
@@ -214,14 +218,18 @@ def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
     if not running:
         raise OperationError(f"{app.stack} does not run yet; `{hint('up')}` starts it")
     locks = lock.load(lab.stack, lab.configured).of(app.stack)
-    offers = versions.offers(lab.configured, app.spec, locks, running)
+    limits = AutomaticLimits.at(app.now(), app.own_lock()) if app.is_unattended else None
+    offers = versions.offers(lab.configured, app.spec, locks, running, limits)
     _check_lookups(app.stack, offers)
+    if app.is_unattended:
+        _record_held_back(app, offers)
     installed.confirm_update(app, {offer.service: offer.target for offer in offers}, yes=yes)
 
     stack_lock = app.own_lock()
     began = _start_time(app.now(), stack_lock.last_update)
     rebuilt: Versions = {}
-    if not any(offer.is_asked for offer in offers):
+    # Nothing tells the age of a fresh base image.
+    if not app.is_unattended and not any(offer.is_asked for offer in offers):
         rebuilt = rebuilding.rebuild(app, running, began)
         offers += _rebuilt_offers(rebuilt, running)
     for line in _offer_lines(app, offers):
@@ -245,13 +253,14 @@ def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
     written, uncopied = data.written_data(app.stack, app.specs)
     volumes = _volumes_to_back_up(app, written)
     if cautions := _cautions(offers, uncopied):
-        confirm("\n".join(cautions), yes=yes)
+        app.confirm("\n".join(cautions), yes=yes)
 
     with_image_check = _pull(app, changing, running)
     lock.name_in_lab(lab.stack, lab.configured, app.echo)
     return Update(
         stage=Stage.COPYING,
         began=began,
+        is_unattended=app.is_unattended,
         rebuilt={name: stack_lock.rebuilt.get(name, 0) for name in rebuilt},
         old=old,
         new=old | changing,
@@ -260,6 +269,15 @@ def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
         pages=watching.answering_pages(lab, state, app.spec),
         health_checked=_health_checked(app, changing, with_image_check) if volumes else [],
     )
+
+
+def _record_held_back(app: RunningLab, offers: Sequence[Offer]) -> None:
+    """Names a failed version that this run skips, and lets `status` name it, too."""
+    own, is_held_back = app.own_lock(), any(offer.has_failed for offer in offers)
+    if is_held_back:
+        app.echo(f"warning: {lock_file.held_back(app.stack, own)}")
+    if is_held_back != own.is_held_back:
+        app.save(replace(own, is_held_back=is_held_back))
 
 
 def _has_digest(offer: Offer) -> bool:

@@ -2,6 +2,8 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from datetime import UTC, datetime, timedelta
+from typing import Self
 
 from cloudlet.operations.configuration import image_tags
 from cloudlet.operations.errors import OperationError
@@ -11,12 +13,16 @@ from components.compose.image_references import familiar, untagged
 from components.config.lab import LabConfig
 from components.images import image_lock, released_together, tag_versions
 from components.images.image_lock import Lock, Locked
+from components.images.lock_file import StackLock
 from components.images.registry_login import login_for
 from components.images.tag_versions import tag_of
 from components.remote.parallel import REGISTRY_LIMIT, map_all
 from components.volumes.version_messages import contrast
 
 from .services import RunningService
+
+# Publishers withdraw or mend most broken releases within this time.
+MIN_IMAGE_AGE = timedelta(days=3)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -26,7 +32,8 @@ class Offer:
     Both have a digest. ``is_asked`` is set if the compose or lock file names ``target``, and
     ``is_held`` if the setting ``hold`` lists the service. ``next_series`` is an image of a later
     release series, which the user must write into the compose file to get it. ``problem`` is a
-    registry's error; ``doubt`` and ``remark`` are notes on the chosen tag.
+    registry's error; ``doubt`` and ``remark`` are notes on the chosen tag. ``has_failed`` is set if
+    an unattended update leaves the service alone, because its next version was rolled back before.
     """
 
     service: str
@@ -38,6 +45,7 @@ class Offer:
     problem: str = ""
     doubt: str = ""
     remark: str = ""
+    has_failed: bool = False
 
     @property
     def changes(self) -> bool:
@@ -61,6 +69,36 @@ class Offer:
         return old, new
 
 
+@dataclass(frozen=True, kw_only=True)
+class AutomaticLimits:
+    """What an unattended update may install: no version that has ``failed``, and of new releases
+    only those with a version number that were built before ``built_before``."""
+
+    built_before: datetime
+    failed: Mapping[str, Locked]
+
+    @classmethod
+    def at(cls, now: int, own: StackLock) -> Self:
+        return cls(built_before=datetime.fromtimestamp(now, UTC) - MIN_IMAGE_AGE, failed=own.failed)
+
+    def applied(self, offers: Sequence[Offer]) -> Iterator[Offer]:
+        """Yields the offers, with the running image in place of each one that is not allowed."""
+        changing = [offer for offer in offers if offer.changes]
+        digests = {version.digest for version in self.failed.values()}
+        failed = [offer for offer in changing if offer.target.partition("@")[2] in digests]
+        # The tags in the files belong together, so one new tag gives all of them a new trial.
+        if failed != changing:
+            failed = [offer for offer in failed if not offer.is_asked]
+        for offer in offers:
+            if offer in failed:
+                yield replace(offer, target=offer.runs, has_failed=True)
+            elif offer.may_cross_major:
+                remark = "its tag has no version number, so it gets no automatic update"
+                yield replace(offer, target=offer.runs, remark=remark)
+            else:
+                yield offer
+
+
 def asked_for(written: str, lock: Lock, runs: str) -> str:
     """Returns the image that the compose or lock file requests, possibly without a digest, or "" if
     that is the running image ``runs``. ``written`` is the compose file's image. Does no I/O."""
@@ -73,8 +111,28 @@ def asked_for(written: str, lock: Lock, runs: str) -> str:
     return "" if wanted in (runs, runs.partition("@")[0]) else wanted
 
 
+def asked_images(
+    spec: StackSpec, lock: Lock, running: Mapping[str, RunningService]
+) -> dict[str, str]:
+    """Returns :func:`asked_for` of each running service whose image comes from a registry."""
+    written = _written_images(spec, running)
+    return {name: asked_for(image, lock, running[name].image) for name, image in written.items()}
+
+
+def _written_images(spec: StackSpec, running: Mapping[str, RunningService]) -> dict[str, str]:
+    return {
+        name: service.image
+        for key, service in spec.services.items()
+        if service.build is None and (name := f"{spec.name}_{key}") in running
+    }
+
+
 def offers(
-    lab: LabConfig, spec: StackSpec, lock: Lock, running: Mapping[str, RunningService]
+    lab: LabConfig,
+    spec: StackSpec,
+    lock: Lock,
+    running: Mapping[str, RunningService],
+    limits: AutomaticLimits | None = None,
 ) -> list[Offer]:
     """Returns the image to update to, for each running service whose image comes from a registry.
 
@@ -82,12 +140,8 @@ def offers(
     gets the newest stable version of its release series, unless the setting ``hold`` lists it.
     Images that are released together get the newest version that all of them have.
     """
-    written = {
-        name: service.image
-        for key, service in spec.services.items()
-        if service.build is None and (name := f"{spec.name}_{key}") in running
-    }
-    asked = {name: asked_for(image, lock, running[name].image) for name, image in written.items()}
+    written, asked = _written_images(spec, running), asked_images(spec, lock, running)
+    built_before = limits.built_before if limits else None
     is_asked = any(asked.values())
     held = held_services(lab, spec)
 
@@ -103,14 +157,15 @@ def offers(
             if name in held:
                 return replace(stays, is_held=True)
             # A digest in the compose file is the user's decision.
-            return stays if is_asked or "@" in written[name] else _newest(stays, lab)
+            return stays if is_asked or "@" in written[name] else _newest(stays, lab, built_before)
         except OperationError as error:
             if asked[name]:
                 return replace(stays, problem=f"{name}: {error}", is_asked=True)
             # Without the service's name, the same error of several services is listed once.
             return replace(stays, problem=str(error))
 
-    found = {it.service: it for it in map_all(offer, sorted(written), REGISTRY_LIMIT)}
+    alone = [*map_all(offer, sorted(written), REGISTRY_LIMIT)]
+    found = {each.service: each for each in (limits.applied(alone) if limits else alone)}
     keys = [name.removeprefix(f"{spec.name}_") for name in held]
     for group in released_together.groups(spec, keys):
         members = [found[name] for key in group if (name := f"{spec.name}_{key}") in found]
@@ -161,9 +216,9 @@ def held_services(lab: LabConfig, spec: StackSpec) -> set[str]:
     return {f"{spec.name}_{key}" for key in spec.services if {key, f"{spec.name}_{key}"} & {*hold}}
 
 
-def _newest(offer: Offer, lab: LabConfig) -> Offer:
+def _newest(offer: Offer, lab: LabConfig, built_before: datetime | None) -> Offer:
     name, login = untagged(offer.runs.partition("@")[0]), login_for(offer.runs, lab.logins)
-    choice = image_tags.newer(offer.runs, lab.engine.registry_mirror, login)
+    choice = image_tags.newer(offer.runs, lab.engine.registry_mirror, login, built_before)
     return replace(
         offer,
         target=f"{name}:{choice.tag}@{choice.digest}"

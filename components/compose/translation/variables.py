@@ -42,6 +42,8 @@ def read_env_files(service: Keys, place: YamlNode, scope: Scope, project: Projec
         # The loader warns of a list item with a colon in place of =.
         if each.value is not None or ":" in name
     }
+    if not any(origin.in_env_file for origin in scope.report.origins.values()):
+        scope.report.unfilled.update(written.keys() - environment.keys())
     service["environment"] = node_like(service.get("environment", place), environment)
     if labels := _from_files(items(service, "label_file"), {}, scope, project):
         service["labels"] = node_like(service["label_file"], labels | entries(service, "labels"))

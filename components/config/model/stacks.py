@@ -77,6 +77,10 @@ class WrittenStack(Written):
         default_factory=list[str],
         description="the services that the command `update` leaves at their version, as in [db]",
     )
+    auto_update: bool = Field(
+        default=False,
+        description="whether `update --unattended` installs the stack's new releases",
+    )
     imports: list[str] = Field(
         default_factory=list[str],
         description="the data folders without which the stack does not start, as in [./data]",

@@ -316,6 +316,11 @@ def _of_guide(name: str) -> dict[str, list[Step]]:
     return recipes((DOCS / "guides" / f"{name}.md").read_text(encoding="utf-8"))
 
 
+def following() -> dict[str, list[Step]]:
+    """From a lab in a git repository to a computer that deploys each push."""
+    return _of_guide("deploy-from-git")
+
+
 def quick() -> list[Any]:
     """The title and the quick steps of each recipe on any page, for a test of each."""
     pages = [page for folder in FOLDERS for page in sorted((DOCS / folder).glob("*.md"))]

@@ -174,6 +174,7 @@ CHANGES = {
     "stacks.a.imports": Change(["./data"], ""),
     # Only commands read these.
     "stacks.a.hold": Change(["web"], ""),
+    "stacks.a.autoUpdate": Change(True, ""),
     "previousSecrets.a": Change("first-password", ""),
     "removedStacks.a": Change("{}", ""),
     "catalogue": Change("templates", ""),

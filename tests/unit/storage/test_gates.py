@@ -65,7 +65,7 @@ def seen(monkeypatch):
         found.names.append(args.name)
         return register(recorder, args)
 
-    def admit(_self, stack, planned, policy, _update):
+    def admit(_self, stack, planned, policy, _update, _on_new_image):
         found.starting[stack] = [it.service for it in planned if it.image]
         found.policies[stack] = policy
         return found.rulings.get(stack, Ruling())

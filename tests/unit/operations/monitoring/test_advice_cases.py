@@ -17,6 +17,7 @@ ELSEWHERE = {
     "overlay": "monitoring/shared_monitoring/test_advice_for_phones.py",
     "phone-silent": "monitoring/shared_monitoring/test_outage_alerts.py",
     "service-image-changed": "stacks/old_versions/test_old_versions.py",
+    "update-failed": "lifecycle/following/test_following.py",
     "update-unfinished": "catalogue/shared_apps/test_interrupted_updates.py",
 }
 # A module makes a Problem itself, or yields or returns its kind in front of the message.

@@ -1,0 +1,77 @@
+"""What `up --unattended` and `update --unattended` share: their checks, and their exit code."""
+
+import os
+import sys
+from functools import partial
+
+from cloudlet import lifecycle
+from cloudlet.cli import prepare, questions
+from cloudlet.cli.root import echo
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.lifecycle import obstacles, unfinished_down
+from cloudlet.operations.recorded import not_up
+from cloudlet.operations.updates import running_lab, unattended
+from cloudlet.pulumi_run.process import SIGNALLED
+from cloudlet.toolchain.terminal import say
+from components.dynamic.lab_lock import LabBusyError
+from components.project.hints import hint, option_hint
+from components.project.saved_state import UnreadableStateError
+from components.remote.swarm_api import NoManagerError
+
+
+def refuse_options(**given: object) -> None:
+    """Raises OperationError if the user has given one of these options, which overrule a check."""
+    if names := [name for name, value in given.items() if value]:
+        raise OperationError(
+            f"{option_hint('unattended')} leaves each decision to a person, so it does not go with "
+            f"{option_hint(names[0]).removesuffix('=1')}; remove one of the two"
+        )
+
+
+def run(stack: str, *, releases: bool, app: str = "", seconds: float | None, verbose: bool) -> int:
+    """Deploys the files, or with the flag ``releases`` installs new releases. Returns the exit
+    code, which is 75 if the same command may succeed later."""
+    try:
+        lab = prepare.lab(stack)
+    except UnreadableStateError as error:
+        return _try_later(str(error))
+    if not lab.swarm_id:
+        raise OperationError(not_up(stack))
+    if obstacle := obstacles.other_run(lab):
+        return _try_later(obstacle)
+    unfinished_down.check(lab.stack)
+    prepare.authority(lab.stack)
+    questions.refuse_removals(lab.stack)
+    if obstacle := obstacles.no_manager(lab):
+        return _try_later(obstacle)
+
+    deploy = partial(lifecycle.deploy, stack, unattended=True, verbose=verbose)
+    open_stack = partial(running_lab.locked, lab, deploy=deploy, echo=echo, seconds=seconds)
+    try:
+        if releases:
+            failed, status = unattended.install_releases(lab, open_stack, echo, app), 0
+        else:
+            failed = unattended.install_edited_tags(lab, open_stack, echo)
+            status = lifecycle.up(stack, unattended=True, verbose=verbose)
+    except (LabBusyError, NoManagerError, UnreadableStateError) as error:
+        return _try_later(str(error))
+    return _exit_code(lab, failed, status)
+
+
+def _exit_code(lab: DeployedLab, failed: list[str], status: int) -> int:
+    if status >= SIGNALLED or not (failed or status):
+        return status
+    for name in failed:
+        say(
+            f"{name} was not updated, for the reason above. `{hint('update', app=name)}` at a "
+            "terminal tries it again",
+            file=sys.stderr,
+        )
+    obstacle = obstacles.after_failure(lab)
+    return _try_later(obstacle) if obstacle else 1
+
+
+def _try_later(obstacle: str) -> int:
+    say(f"{obstacle}\nThe same command may succeed later.", file=sys.stderr)
+    return os.EX_TEMPFAIL

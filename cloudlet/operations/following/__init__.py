@@ -1,0 +1,1 @@
+"""The command `follow`, which deploys the commits of a git branch."""

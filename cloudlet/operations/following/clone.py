@@ -1,0 +1,151 @@
+"""The git clone from which `follow` deploys. No step here discards an edit or a commit."""
+
+import os
+import shlex
+import subprocess
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final, Self
+
+from cloudlet.operations.errors import OperationError
+
+# Begins the subject of each commit that `follow` makes, and so tells them from those of people.
+OWN_SUBJECT: Final = "cloudlet follow:"
+GIT_TIMEOUT_SECONDS: Final = 600
+_IDENTITY: Final = ("-c", "user.name=cloudlet", "-c", "user.email=cloudlet@localhost")
+
+
+@dataclass(frozen=True, kw_only=True)
+class Clone:
+    """The clone around ``folder``. Its branch follows the branch ``branch`` of ``remote``."""
+
+    folder: Path
+    remote: str
+    branch: str
+
+    @classmethod
+    def around(cls, folder: Path) -> Self:
+        """Raises OperationError if ``folder`` is in no clone, or its branch follows none."""
+        head = _git(folder, "rev-parse", "--symbolic-full-name", "HEAD")
+        fields = "--format=%(upstream:remotename) %(upstream:remoteref)"
+        match _git(folder, "for-each-ref", fields, head).split():
+            case [remote, branch]:
+                return cls(folder=folder, remote=remote, branch=branch)
+            case _:
+                raise OperationError(
+                    f"{folder} is on no branch that has a remote branch; run `git switch BRANCH` "
+                    "there, or `git push --set-upstream origin BRANCH` for a new one"
+                )
+
+    def head(self) -> str:
+        return self._git("rev-parse", "HEAD")
+
+    def commit(self, files: Sequence[Path]) -> None:
+        """Commits those of the files that have changed, and nothing else."""
+        top = Path(self._git("rev-parse", "--show-toplevel"))
+        inside = [str(file) for file in map(Path.resolve, files) if file.is_relative_to(top)]
+        # A missing lock file is somebody's edit, and its conflict markers are no result.
+        changed = [
+            str(top / path)
+            for state, path in (
+                self._status("--untracked-files=all", "--", *inside) if inside else ()
+            )
+            if not {"D", "U"} & {*state} and state != "AA"
+        ]
+        if changed:
+            self._git("add", "--", *changed)
+            subject = f"{OWN_SUBJECT} record the deployed versions"
+            self._as_author("commit", "--no-verify", "--message", subject, "--", *changed)
+
+    def pull(self, lock: Path) -> None:
+        """Merges the remote branch. Raises OperationError if the result would differ from that
+        branch in more than the commits of `follow`."""
+        self._refuse_edits("--ignore-submodules=all")
+        self._git("fetch", "--quiet", "--prune", "--no-recurse-submodules", self.remote)
+        commits = self._git("log", "--format=%h %s", "@{upstream}..HEAD").splitlines()
+        if foreign := [
+            line for line in commits if not line.partition(" ")[2].startswith(OWN_SUBJECT)
+        ]:
+            raise OperationError(
+                f"{self.remote} lacks the commit {foreign[0]!r} of {self.folder}, so nothing was "
+                "deployed. If somebody made it there, push it. If the history was rewritten, "
+                f"{self._how_to_reset(lock)}"
+            )
+        try:
+            # Unlike a rebase, a merge never checks out an older lock file on its way.
+            message = f"--message={OWN_SUBJECT} merge {self.remote}"
+            self._as_author(
+                "merge", "--ff", "--no-overwrite-ignore", "--no-verify", message, "@{upstream}"
+            )
+        except OperationError as error:
+            with suppress(OperationError):
+                self._git("merge", "--abort")
+            raise OperationError(
+                f"{error}\nNothing was deployed. Run `git pull --no-rebase` in {self.folder}, "
+                "resolve what it reports, and push the result"
+            ) from None
+
+    def check_out_submodules(self) -> None:
+        self._git("submodule", "--quiet", "sync", "--recursive")
+        self._git("submodule", "--quiet", "update", "--init", "--recursive", "--checkout")
+        self._refuse_edits("--ignore-submodules=untracked")
+
+    def push(self) -> None:
+        """Pushes the commits that the remote branch lacks, if there are any."""
+        if self._git("rev-list", "@{upstream}..HEAD"):
+            try:
+                self._git("push", "--quiet", self.remote, f"HEAD:{self.branch}")
+            except OperationError as error:
+                raise OperationError(
+                    f"{error}\nThe lock file is committed in {self.folder}, and the next round "
+                    "pushes it again. If this repeats, allow that computer to push to the branch"
+                ) from None
+
+    def _how_to_reset(self, lock: Path) -> str:
+        kept = f"before-{self.head()[:8]}"
+        commands = f"git branch {kept} && git reset --hard @{{upstream}}"
+        if lock.exists():
+            commands += (
+                f" && git checkout {kept} -- {shlex.quote(os.path.relpath(lock, self.folder))}"
+            )
+        return f"follow the new one, and keep the deployed versions: `{commands}`"
+
+    def _refuse_edits(self, submodules: str) -> None:
+        if edited := [path for _, path in self._status("--untracked-files=no", submodules)]:
+            raise OperationError(
+                f"{self.folder} has uncommitted edits in {', '.join(edited)}, so nothing was "
+                "deployed; commit and push them, or discard them with `git restore`"
+            )
+
+    def _status(self, *options: str) -> list[tuple[str, str]]:
+        entries = self._git("status", "--porcelain", "-z", "--no-renames", *options).split("\0")
+        return [(entry[:2], entry[3:]) for entry in entries if entry]
+
+    def _as_author(self, *words: str) -> None:
+        has_identity = self._git("config", "--default=", "user.email")
+        self._git(*(() if has_identity else _IDENTITY), *words)
+
+    def _git(self, *words: str) -> str:
+        return _git(self.folder, *words)
+
+
+def _git(folder: Path, *words: str) -> str:
+    try:
+        done = subprocess.run(
+            ["git", "-C", str(folder), *words],
+            env=os.environ | {"GIT_TERMINAL_PROMPT": "0"},
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            timeout=GIT_TIMEOUT_SECONDS,
+            check=False,
+        )
+    except FileNotFoundError:
+        raise OperationError("cloudlet needs git to follow a branch; install it") from None
+    except subprocess.TimeoutExpired:
+        raise OperationError(f"git has not ended within {GIT_TIMEOUT_SECONDS} s") from None
+    if done.returncode:
+        reason = os.fsdecode(done.stderr or done.stdout).strip().removeprefix("fatal: ")
+        raise OperationError(f"git: {reason}")
+    return os.fsdecode(done.stdout).removesuffix("\n")

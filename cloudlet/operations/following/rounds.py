@@ -1,0 +1,176 @@
+"""One round of `follow`: pulls, deploys a new commit, and pushes the lock file.
+
+The pull may replace cloudlet's own source. So each deployment runs in a new process, and this one
+must import nothing after the pull.
+"""
+
+import json
+import os
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import asdict, dataclass, replace
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Final
+from urllib.parse import quote
+
+from cloudlet import requirement
+from cloudlet.operations import plain_file
+from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.pulumi_run.process import SIGNALLED
+from cloudlet.toolchain.file_lock import exclusive
+from cloudlet.toolchain.layout import Layout
+from components.project import atomic_file
+from components.project.dial_file import DIAL
+from components.project.folder import is_checkout
+from components.project.hints import hint
+from components.project.own_program import SCHEMA
+
+from .clone import Clone
+
+# A phone may stay off for weeks, and each attempt may restart a service whose edit is at fault.
+QUICK_ATTEMPTS: Final = 6
+SLOW_RETRY_SECONDS: Final = 3600
+
+
+@dataclass(frozen=True, kw_only=True)
+class LastRun:
+    """The last deployment of ``commit``. Its exit code ``status`` is None if it has not ended."""
+
+    commit: str = ""
+    status: int | None = 0
+    attempts: int = 0
+    began: float = 0
+    requirements: str | None = None
+    """The text of requirements.txt whose packages are installed."""
+
+    @property
+    def is_open(self) -> bool:
+        """Whether a further attempt may succeed without a new commit."""
+        return self.status in (None, os.EX_TEMPFAIL)
+
+    def is_due(self, commit: str, now: float) -> bool:
+        """Returns whether a round that has pulled ``commit`` must deploy it."""
+        may_retry = self.attempts < QUICK_ATTEMPTS or abs(now - self.began) >= SLOW_RETRY_SECONDS
+        return commit != self.commit or (self.is_open and may_retry)
+
+    def started(self, commit: str, now: float) -> "LastRun":
+        attempts = self.attempts + 1 if self.is_open and commit == self.commit else 1
+        return replace(self, commit=commit, status=None, attempts=attempts, began=now)
+
+
+@dataclass(frozen=True, kw_only=True)
+class RoundResult:
+    """A round's exit code, and one line about it that has no secret."""
+
+    status: int
+    summary: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class Follower:
+    """Follows the branch for the lab ``stack``. ``options`` go to `up` and `update`."""
+
+    layout: Layout
+    stack: PulumiStack
+    options: Sequence[str] = ()
+    echo: Callable[[str], None]
+
+    def run(self, *, update: bool, retry: bool) -> RoundResult:
+        """Does one round. Raises OperationError if git refuses a step."""
+        clone = Clone.around(self.layout.root)
+        # All labs of the folder share the clone.
+        file = self.layout.generated / "follow.lock"
+        with exclusive(file, lambda: self.echo("waiting until the last round has ended")) as mutex:
+            last = self._load()
+            # Only a killed round has left more than a lock file that somebody's `update` wrote.
+            clone.commit(self._own_files() if last.status is None else [self._lock_file()])
+            clone.pull(self._lock_file())
+            commit, update_status = clone.head(), 0
+            is_due = retry or last.is_due(commit, time.time())
+            if is_due or update:
+                clone.check_out_submodules()
+                running = last.started(commit, time.time())
+                self._save(running)
+                if is_due:
+                    last = self._up(running, mutex)
+                if update and not last.is_open:
+                    update_status = self._cloudlet("update", mutex)
+                if update_status == os.EX_TEMPFAIL:
+                    # The next round's `up` then ends an update that was interrupted.
+                    last = replace(last, status=update_status, attempts=0)
+                clone.commit(self._own_files())
+                self._save(replace(last, commit=clone.head()))
+            clone.push()
+        return self._result(commit, last, update_status)
+
+    def _up(self, running: LastRun, mutex: int) -> LastRun:
+        file = self.layout.root / requirement.FILE
+        wanted = file.read_text("utf-8", "replace") if file.exists() else ""
+        if self._install(is_changed=running.requirements not in (None, wanted), mutex=mutex):
+            return replace(running, status=os.EX_TEMPFAIL)
+        return replace(running, status=self._cloudlet("up", mutex), requirements=wanted)
+
+    def _install(self, *, is_changed: bool, mutex: int) -> int:
+        """Installs the packages of the pulled commit, and returns the installer's exit code."""
+        if is_checkout(self.layout.root):
+            return self._call(["make", "--silent", "ready"], mutex)
+        if not is_changed:
+            return 0
+        if find_spec("pip") is None:
+            self.echo(
+                f"warning: {requirement.FILE} has changed; install it, because there is no pip"
+            )
+            return 0
+        pip = [sys.executable, "-m", "pip", "install", "--quiet", "--requirement", requirement.FILE]
+        return self._call(pip, mutex)
+
+    def _cloudlet(self, command: str, mutex: int) -> int:
+        words = [command, "--unattended", "--stack", self.stack.name, *self.options]
+        status = self._call([sys.executable, "-m", "cloudlet", *words], mutex)
+        # A signal is no fault of the commit.
+        return status if 0 <= status < SIGNALLED else os.EX_TEMPFAIL
+
+    def _call(self, command: Sequence[str], mutex: int) -> int:
+        # If only this process is killed, the next round must still wait for the command.
+        return subprocess.run(
+            command, cwd=self.layout.root, stdin=subprocess.DEVNULL, pass_fds=[mutex], check=False
+        ).returncode
+
+    def _result(self, commit: str, last: LastRun, update_status: int) -> RoundResult:
+        start = f"{self.stack.name}: commit {commit[:8]}"
+        if last.is_open:
+            summary = f"{start} could not be completed; a later round tries again"
+            return RoundResult(status=os.EX_TEMPFAIL, summary=summary)
+        if last.status:
+            retry = hint("follow", retry=True)
+            summary = f"{start} has failed; push a new commit, or run `{retry}`"
+            return RoundResult(status=1, summary=summary)
+        if update_status:
+            return RoundResult(status=1, summary=f"{start} is deployed, but an update has failed")
+        return RoundResult(status=0, summary=f"{start} is deployed")
+
+    def _lock_file(self) -> Path:
+        written = (plain_file.settings(self.stack.file) or {}).get("lock")
+        path = written if isinstance(written, str) else f"stacks/{self.stack.name}.lock.yml"
+        return self.layout.root / Path(path).expanduser()
+
+    def _own_files(self) -> list[Path]:
+        """Returns the files that `up` and `update` may write."""
+        root = self.layout.root
+        return [self._lock_file(), self.stack.file, root / DIAL, root / SCHEMA]
+
+    def _record(self) -> Path:
+        return self.layout.generated / f"follow-{quote(self.stack.name, safe='')}.json"
+
+    def _load(self) -> LastRun:
+        try:
+            return LastRun(**json.loads(self._record().read_bytes()))
+        except (FileNotFoundError, TypeError, ValueError):
+            # The commit is then deployed again, which changes nothing if it runs.
+            return LastRun()
+
+    def _save(self, last: LastRun) -> None:
+        atomic_file.write(self._record(), json.dumps(asdict(last)))

@@ -1,0 +1,94 @@
+"""The checks before an unattended run, and its exit code."""
+
+from contextlib import nullcontext
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+
+from cloudlet import cli, lifecycle
+from cloudlet.cli import prepare, questions
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.lifecycle import obstacles, take_over, unfinished_down
+from cloudlet.operations.updates import unattended
+from components.dynamic.lab_lock import LabBusyError
+from components.project.saved_state import UnreadableStateError
+from components.remote.ssh import PhoneError, UnreachableError
+from components.remote.swarm_api import NoManagerError
+
+
+@pytest.fixture
+def world(monkeypatch):
+    """A lab in which each step succeeds, until a test gives that step an error."""
+    made = Mock()
+    made.lab.return_value = SimpleNamespace(
+        stack=made.stack, swarm_id="swarm", managers=[], hosts={"a": Mock()}
+    )
+    made._removals.return_value, made.up.return_value = ("", ()), 0
+    made.install_edited_tags.return_value = made.install_releases.return_value = []
+    made.any_manager.return_value = made.connect.return_value = nullcontext()
+    for owner, names in [
+        (prepare, "lab authority"),
+        (questions, "_removals"),
+        (take_over, "refuse_old"),
+        (unfinished_down, "check"),
+        (obstacles, "any_manager connect"),
+        (unattended, "install_edited_tags install_releases"),
+        (lifecycle, "up"),
+    ]:
+        for name in names.split():
+            monkeypatch.setattr(owner, name, getattr(made, name))
+    return made
+
+
+def has_acted(world):
+    return world.install_edited_tags.called or world.install_releases.called or world.up.called
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        *(f"up {option}" for option in ("--yes", "--force=a", "--prune=a", "--renew=a")),
+        *(f"update wiki {option}" for option in ("--yes", "--undo", "--keep")),
+    ],
+)
+def test_no_option_overrules_an_unattended_run(world, capsys, line):
+    assert (cli.main([*line.split(), "--unattended"]), has_acted(world)) == (1, False)
+    assert "remove one of the two" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("command", ["up", "update"])
+@pytest.mark.parametrize(
+    ("step", "effect", "status"),
+    [
+        ("lab", UnreadableStateError("school", "the backend does not answer"), 75),
+        ("refuse_old", LabBusyError("anna is changing this lab"), 75),
+        ("any_manager", NoManagerError("no manager answers"), 75),
+        ("refuse_old", PhoneError("your state does not know that change"), 1),
+        ("check", OperationError("`down` has not finished"), 1),
+        ("lab", [SimpleNamespace(swarm_id="")], 1),
+        ("_removals", [("This removes the stack wiki", ())], 1),
+        ("_removals", [("", ["the preview has failed"])], 1),
+    ],
+)
+def test_only_an_obstacle_that_may_pass_gives_75(world, command, step, effect, status):
+    getattr(world, step).side_effect = effect
+    assert (cli.main([command, "--unattended"]), has_acted(world)) == (status, False)
+
+
+@pytest.mark.parametrize(
+    ("failed", "up", "is_phone_off", "status"),
+    [
+        ([], 0, True, 0),
+        (["wiki"], 0, False, 1),
+        ([], 130, False, 130),
+        ([], 1, False, 1),
+        (["wiki"], 0, True, 75),
+        ([], 1, True, 75),
+    ],
+)
+def test_a_failed_update_does_not_stop_the_other_edits(world, failed, up, is_phone_off, status):
+    world.install_edited_tags.return_value, world.up.return_value = failed, up
+    world.connect.side_effect = UnreachableError("a does not answer") if is_phone_off else None
+    assert cli.main(["up", "--unattended"]) == status
+    assert world.up.call_args.kwargs["unattended"]

@@ -1,0 +1,282 @@
+"""`follow` with real git repositories. A small program stands for `up` and `update`."""
+
+import http.server
+import os
+import re
+import signal
+import subprocess
+import sys
+import threading
+from pathlib import Path
+
+import pytest
+
+from cloudlet import cli
+from cloudlet.operations import pulumi_cli
+from cloudlet.operations.following import rounds
+
+pytestmark = pytest.mark.integration
+
+LOCK = "stacks/school.lock.yml"
+# As a package of the repository, it hides the real cloudlet, and so shows which commit's code runs.
+PROGRAM = """
+import os, pathlib, sys
+home = pathlib.Path.home()
+with open(home / "calls", "a") as calls:
+    print(VERSION, *sys.argv[1:], file=calls)
+sys.exit(os.waitstatus_to_exitcode(os.system((home / sys.argv[1]).read_text())))
+"""
+
+
+def shell(folder, lines):
+    done = subprocess.run(
+        ["sh", "-ec", lines], cwd=folder, capture_output=True, text=True, check=False
+    )
+    assert done.returncode == 0, done.stderr
+    return done.stdout.strip()
+
+
+class Site:
+    def __init__(self, home, capfd):
+        self.home, self.admin, self.clone, self._capfd = home, home / "admin", home / "lab", capfd
+        shell(
+            home,
+            "git config --global init.defaultBranch main\n"
+            "git config --global protocol.file.allow always\n"
+            "git config --global user.useConfigOnly true\n"
+            "git init -q --bare remote; git clone -q remote admin; cd admin\n"
+            "git config user.name Anna; git config user.email anna@example.org\n"
+            "mkdir cloudlet stacks; touch cloudlet/__init__.py stacks/.keep\n"
+            "printf '.cloudlet\\n__pycache__\\n.env\\n' >.gitignore\n"
+            "echo 'name: cloudlet' >Pulumi.yaml\n"
+            "echo 'config: {cloudlet:ssh: {}}' >Pulumi.school.yaml",
+        )
+        self.version = 0
+        self.does()
+        self.push(pull=False)
+        shell(home, "git clone -q remote lab")
+
+    def does(self, up="", update=""):
+        """Sets the shell lines that the two commands run."""
+        (self.home / "up").write_text(up)
+        (self.home / "update").write_text(update)
+
+    def push(self, lines="", *, pull=True):
+        self.version += 1
+        shell(self.admin, "git pull -q" * pull)
+        (self.admin / "cloudlet/__main__.py").write_text(f"VERSION = {self.version}{PROGRAM}")
+        shell(self.admin, f"{lines}\ngit add -A; git commit -qm Edit; git push -qu origin main")
+
+    def round(self, *options):
+        """Returns the exit code, and the version and the name of each command that has run."""
+        (calls := self.home / "calls").write_text("")
+        status = cli.main(["follow", "--stack", "school", *options])
+        self.printed = "".join(self._capfd.readouterr())
+        self.calls = calls.read_text().splitlines()
+        return status, [" ".join(call.split()[:2]) for call in self.calls]
+
+    def pushed(self, path=LOCK):
+        return shell(self.home / "remote", f"git show main:{path}")
+
+
+@pytest.fixture
+def site(tmp_path, monkeypatch, capfd):
+    for name in [name for name in os.environ if name.startswith("GIT_")]:
+        monkeypatch.delenv(name)
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setenv("GIT_CONFIG_GLOBAL", str(tmp_path / "gitconfig"))
+    made, mask = Site(tmp_path, capfd), os.umask(0o077)
+    monkeypatch.chdir(made.clone)
+    monkeypatch.setattr(pulumi_cli, "ROOT", made.clone)
+    # Python would take two versions of one size and one second for the same.
+    monkeypatch.setenv("PYTHONDONTWRITEBYTECODE", "1")
+    assert made.round() == (0, ["1 up"])
+    yield made
+    os.umask(mask)
+
+
+def test_a_new_commit_is_deployed_once_with_its_own_code_and_its_lock_file_is_pushed(site):
+    assert site.round() == (0, [])
+    site.does(up=f"echo new >{LOCK}; echo '# edit' >>Pulumi.school.yaml; touch stray")
+    site.push("touch added")
+    assert site.round("--seconds", "5") == (0, ["2 up"])
+    assert site.calls == ["2 up --unattended --stack school --seconds 5"]
+    assert (site.pushed(), "# edit" in site.pushed("Pulumi.school.yaml")) == ("new", True)
+    assert shell(site.clone, "git status --short; stat -c %a added") == "?? stray\n644"
+    assert site.round() == (0, [])
+
+
+def test_a_failed_commit_is_repeated_only_on_request(site):
+    site.does(up=f"echo failed >{LOCK}; exit 1")
+    site.push()
+    assert [site.round(), site.round(), site.round("--retry")] == [
+        (1, ["2 up"]),
+        (1, []),
+        (1, ["2 up"]),
+    ]
+    assert site.pushed() == "failed"
+    site.does()
+    site.push()
+    assert site.round() == (0, ["3 up"])
+
+
+@pytest.mark.parametrize("ending", ["exit 75", "kill -9 $PPID"])
+def test_a_locked_lab_or_a_killed_run_is_tried_again_and_later_once_an_hour(
+    site, monkeypatch, ending
+):
+    site.does(up=ending)
+    site.push()
+    assert [site.round() for _ in range(7)] == [(75, ["2 up"])] * 6 + [(75, [])]
+    site.does()
+    monkeypatch.setattr(rounds, "SLOW_RETRY_SECONDS", 0)
+    assert [site.round(), site.round()] == [(0, ["2 up"]), (0, [])]
+
+
+@pytest.mark.parametrize(
+    ("update", "status", "next_round"), [("", 0, []), ("exit 1", 1, []), ("exit 75", 75, ["2 up"])]
+)
+def test_the_flag_adds_the_updates_and_an_interrupted_one_is_ended_soon(
+    site, update, status, next_round
+):
+    assert site.round("--update") == (0, ["1 update"])
+    site.does(update=f"echo updated >{LOCK}; {update}")
+    site.push()
+    assert (site.round("--update"), site.pushed()) == ((status, ["2 up", "2 update"]), "updated")
+    assert site.round() == (0, next_round)
+
+
+def test_the_round_after_a_kill_waits_for_the_command_and_keeps_what_it_wrote(site):
+    site.does(
+        update=f"kill -9 $(cat ~/pid); sleep 1; echo trying >{LOCK}; echo >>Pulumi.school.yaml"
+    )
+    real = Path(cli.__file__).parents[2]
+    line = f"echo $$ >~/pid; exec {sys.executable} -P -m cloudlet follow --stack school --update"
+    done = subprocess.run(["sh", "-c", f"export PYTHONPATH={real}; {line}"], check=False)
+    assert done.returncode == -signal.SIGKILL
+    site.does(up=f"grep -q trying {LOCK}")
+    assert (site.round(), site.pushed()) == ((0, ["1 up"]), "trying")
+
+
+def test_a_push_during_the_deployment_is_merged_by_the_next_round(site):
+    site.does(up=f"echo new >{LOCK}; cd ../admin; git commit -qm Later --allow-empty; git push -q")
+    site.push()
+    assert (site.round(), "the next round pushes it again" in site.printed) == ((1, ["2 up"]), True)
+    site.does()
+    assert (site.round(), site.pushed(), site.round()) == ((0, ["2 up"]), "new", (0, []))
+
+
+def test_a_branch_that_rejects_each_push_is_still_deployed(site):
+    (hook := site.home / "remote/hooks/update").write_text("#!/bin/sh\n! grep -q . ~/closed")
+    hook.chmod(0o755)
+    site.does(up=f"echo run >>{LOCK}; echo yes >~/closed")
+    for version in (2, 3):
+        (site.home / "closed").write_text("")
+        site.push()
+        assert [site.round(), site.round()] == [(1, [f"{version} up"]), (1, [])]
+    (site.home / "closed").write_text("")
+    assert (site.round(), site.pushed()) == ((0, []), "run\nrun")
+
+
+@pytest.mark.parametrize(
+    ("edit", "message"),
+    [
+        ("echo mine >>Pulumi.school.yaml", "uncommitted edits in Pulumi.school.yaml"),
+        ("echo mine >new; git add new", "uncommitted edits in new"),
+        (
+            "echo mine >new; git add new; git -c user.name=B -c user.email=b@c commit -qm Mine",
+            "push it",
+        ),
+        ("echo mine >added", "would be overwritten"),
+        ("echo mine >.env", "would be overwritten"),
+        (f"echo mine >{LOCK}", "resolve what it reports"),
+    ],
+)
+def test_local_work_is_kept_and_nothing_is_deployed(site, edit, message):
+    shell(site.clone, edit)
+    site.push(f"echo theirs | tee added .env >{LOCK}; git add -f .env")
+    for _ in range(2):
+        assert (site.round(), message in site.printed) == ((1, []), True), site.printed
+    assert shell(site.clone, "grep -rhx -e mine -e theirs --exclude-dir=.git .") == "mine"
+
+
+@pytest.mark.parametrize("is_lock_pushed", [True, False])
+def test_a_rewritten_history_is_refused_and_the_advice_keeps_the_lock_file(site, is_lock_pushed):
+    site.does(up=f"echo deployed >{LOCK}" * is_lock_pushed)
+    site.push("touch dropped")
+    site.round()
+    (site.clone / LOCK).write_text("deployed\n")
+    shell(site.admin, "git reset -q --hard HEAD^; git commit -qm Other --allow-empty; git push -qf")
+    assert site.round() == (1, [])
+    shell(site.clone, re.search(r"`(git branch .*)`", site.printed)[1])
+    assert (site.round(), site.pushed()) == ((0, ["1 up"]), "deployed")
+    assert not (site.clone / "dropped").exists()
+
+
+def test_a_submodule_is_deployed_at_its_recorded_commit_and_keeps_local_edits(site):
+    commit = "git -c user.name=B -c user.email=b@c commit -qam Release"
+    shell(site.home, f"git init -q shop; cd shop; echo 1 >page; git add page; {commit}")
+    site.does(up="cat apps/shop/page >>~/served")
+    site.push("git submodule -q add ../shop apps/shop")
+    shell(site.home / "shop", f"echo 2 >page; {commit}")
+    assert site.round() == (0, ["2 up"])
+    site.push("git submodule -q update --remote")
+    (site.clone / "apps/shop/page").write_text("mine")
+    assert (site.round(), (site.clone / "apps/shop/page").read_text()) == ((1, []), "mine")
+    shell(site.clone / "apps/shop", "git restore page")
+    assert (site.round(), (site.home / "served").read_text()) == ((0, ["3 up"]), "1\n2\n")
+
+
+def test_new_requirements_are_installed_before_the_deployment(site):
+    pip = "import pathlib, sys; sys.exit(pathlib.Path.home().joinpath('offline').exists())"
+    (site.home / "offline").touch()
+    site.push(f'echo newer >requirements.txt; echo "{pip}" >pip.py')
+    assert site.round() == (75, [])
+    (site.home / "offline").unlink()
+    assert site.round() == (0, ["2 up"])
+    (site.home / "offline").touch()
+    site.push()
+    assert site.round() == (0, ["3 up"])
+
+
+@pytest.mark.parametrize(
+    ("fault", "message"),
+    [
+        ("git checkout -q --detach", "is on no branch"),
+        ("git switch -qc other", "is on no branch"),
+        ("mv ../remote ../gone", "does not appear to be a git repository"),
+        ("mv .git ../git", "not a git repository"),
+    ],
+)
+def test_a_clone_that_cannot_pull_says_why(site, fault, message):
+    shell(site.clone, fault)
+    assert (site.round(), message in site.printed) == ((1, []), True), site.printed
+
+
+def test_each_result_is_reported_without_output_and_the_url_is_never_shown(site, monkeypatch):
+    reports = []
+
+    class Monitor(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            reports.append((self.path, self.rfile.read(int(self.headers["Content-Length"]))))
+            self.send_response_only(200)
+            self.end_headers()
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Monitor) as server:
+        threading.Thread(target=server.serve_forever).start()
+        url = f"http://127.0.0.1:{server.server_port}/token/{{status}}"
+        monkeypatch.setenv("CLOUDLET_REPORT_URL", url)
+        try:
+            site.round()
+            site.does(up="echo password; exit 1")
+            site.push()
+            site.round()
+            site.round()
+        finally:
+            server.shutdown()
+    assert [path for path, _ in reports] == ["/token/0", "/token/1", "/token/1"]
+    assert re.fullmatch(rb"school: commit \w{8} has failed; [^\n]*", reports[1][1])
+    site.does()
+    assert site.round("--retry") == (0, ["2 up"])
+    assert ("has not reached" in site.printed, "token" in site.printed) == (True, False)
+    monkeypatch.setenv("CLOUDLET_REPORT_URL", "example.org/token")
+    assert (site.round("--retry"), "is no URL" in site.printed) == ((1, []), True)

@@ -1,0 +1,346 @@
+"""`up --unattended`, `update --unattended` and the question of `up`, in an imitated lab."""
+
+from contextlib import nullcontext, suppress
+from datetime import UTC, datetime
+from itertools import product
+from types import SimpleNamespace
+
+import pytest
+
+from cloudlet.cli import update_offer
+from cloudlet.operations.configuration import stopped
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.updates import problems, running_lab, unattended, update, watching
+from components.images.update_record import Stage
+from components.project.run_options import RunOptions
+from tests.unit.imitated_lab import ImitatedLab
+
+STACKS = ("base", "shop", "wiki")
+DAY = 24 * 3600
+# The imitated registry builds release N so many minutes after this.
+FIRST_BUILD = int(datetime(2026, 1, 1, tzinfo=UTC).timestamp())
+ASKING = RunOptions(question_file="at a terminal")
+
+
+class Site(ImitatedLab):
+    """Three stacks with a row each; shop depends on base. The releases in ``broken`` crash."""
+
+    def __init__(self, folder, monkeypatch, evidence="date", tag="1.0.0"):
+        super().__init__(folder, monkeypatch, evidence)
+        self.broken, self.time = set(), FIRST_BUILD + 30 * DAY
+        monkeypatch.setattr(watching, "watch", self._watch)
+        for name in STACKS:
+            self.releases.publish(f"acme/{name}")
+            self.write(name, tag)
+        assert self.up() == 0
+        for name in STACKS:
+            self.data(f"{name}_data").rows.add("row")
+        self.options, self.starts = RunOptions(unattended=True), []
+
+    def _watch(self, _lab, services, *_):
+        crashes = any(
+            (name, self.runs[name]) in self.broken for name in STACKS if f"{name}_web" in services
+        )
+        return "it crashes" * crashes
+
+    def write(self, name, tag, volume="data", **keys):
+        web = {"image": f"acme/{name}:{tag}", "volumes": [f"{volume}:/data"], **keys}
+        web |= {"depends_on": ["base_web"]} if name == "shop" else {}
+        self.stacks[name] = {"services": {"web": web}, "volumes": {volume: {}}}
+
+    def release(self, name, *, crashes=False):
+        self.releases.publish(f"acme/{name}")
+        number = self.releases.newest[f"acme/{name}"]
+        self.broken |= {(name, number)} if crashes else set()
+        return f"1.{number}.0"
+
+    def open(self, name):
+        return nullcontext(self.application(name))
+
+    def deploy(self):
+        """Returns the stacks whose update has failed, and the exit code of the last `up`."""
+        self.read_files()
+        self.said = []
+        return unattended.install_edited_tags(self.deployed, self.open, self.said.append), self.up()
+
+    def night(self):
+        self.read_files()
+        self.said = []
+        return unattended.install_releases(self.deployed, self.open, self.said.append)
+
+    @property
+    def runs(self):
+        tasks = self.tasks.items()
+        return {
+            name.removesuffix("_web"): self.releases.number(image) for name, (image, _) in tasks
+        }
+
+    @property
+    def text(self):
+        return "\n".join(filter(None, self.said))
+
+    def copies(self, name):
+        volumes = self.machines["b"].volumes
+        return [volume for volume in volumes if volume.startswith(f"{name}_data.moved-")]
+
+    def in_status(self):
+        self.deployed.configured.lock.write_text(self.lock_text)
+        return [problem.subject for problem in problems.failed(self.deployed.configured)]
+
+    def assert_safe(self):
+        """Checks that each stack has its row and its own schema, and never met a later one."""
+        assert all(number >= schema for _, number, schema in self.starts)
+        for name, number in self.runs.items():
+            data = self.data(f"{name}_data")
+            assert (data.rows, data.schema) == ({"row"}, number)
+
+
+@pytest.fixture
+def site(tmp_path, monkeypatch):
+    return Site(tmp_path, monkeypatch)
+
+
+@pytest.fixture
+def automatic(site):
+    site.settings["wiki"] = {"auto_update": True}
+    return site
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("edits", [*product(("none", "good", "bad"), repeat=3)], ids="-".join)
+def test_a_merge_keeps_each_good_tag_and_every_row_and_is_tried_once(site, edits):
+    edits = dict(zip(STACKS, edits, strict=True))
+    for name in (name for name in STACKS if edits[name] != "none"):
+        site.write(name, site.release(name, crashes=edits[name] == "bad"))
+    bad = [name for name in STACKS if edits[name] == "bad"]
+    assert site.deploy() == (bad, 0)
+    assert site.runs == {name: int(edit == "good") for name, edit in edits.items()}
+    assert [len(site.copies(name)) for name in STACKS] == [
+        edit != "none" for edit in edits.values()
+    ]
+    site.assert_safe()
+    site.starts = []
+    assert (site.deploy(), site.starts, site.in_status()) == (([], 0), [], bad)
+
+
+@pytest.mark.parametrize("mend", ["revert", "next tag", "by hand"])
+def test_status_forgets_a_failed_tag_once_it_is_dealt_with(site, mend):
+    site.write("wiki", site.release("wiki", crashes=True))
+    site.deploy()
+    if mend == "by hand":
+        site.broken = set()
+        update.update(site.application("wiki"), yes=False)
+    else:
+        site.write("wiki", "1.0.0" if mend == "revert" else site.release("wiki"))
+    assert (site.deploy(), site.in_status()) == (([], 0), [])
+    assert site.runs["wiki"] == {"revert": 0, "by hand": 1, "next tag": 2}[mend]
+
+
+@pytest.mark.parametrize("installed_by", ["update", "update, lock file reverted", "up"])
+def test_a_reverted_tag_is_refused_and_the_other_stacks_deploy(site, installed_by):
+    site.write("wiki", site.release("wiki"))
+    site.up(RunOptions()) if installed_by == "up" else site.deploy()
+    if installed_by.endswith("reverted"):
+        site.lock_text = ""
+    site.write("wiki", "1.0.0")
+    site.write("base", site.release("base"))
+    assert site.deploy() == (["wiki"], 1)
+    assert (site.runs, "goes back to an older version" in site.text) == (
+        {"base": 1, "shop": 0, "wiki": 1},
+        True,
+    )
+    site.assert_safe()
+
+
+@pytest.mark.parametrize("has_new_tag", [False, True])
+def test_a_renamed_volume_is_refused_and_stops_nothing(site, has_new_tag):
+    site.write("wiki", site.release("wiki") if has_new_tag else "1.0.0", volume="renamed")
+    assert site.deploy()[1] == 1
+    assert "leaves its data in wiki_data" in site.text
+    assert "`make up` at a terminal" in site.text
+    assert (site.starts, site.tasks["wiki_web"][1]) == ([], "wiki_data")
+
+
+@pytest.mark.parametrize("edit", ["renamed", "second service", "stopped"])
+def test_a_new_tag_that_no_update_can_install_is_refused(site, edit):
+    site.write("wiki", site.release("wiki"))
+    services = site.stacks["wiki"]["services"]
+    if edit == "stopped":
+        site.settings["wiki"] = {"stopped": True}
+    else:
+        services["app"] = services.pop("web")
+    if edit == "second service":
+        services["web"] = services["app"] | {"image": "acme/wiki:1.0.0"}
+    assert (site.deploy(), site.starts) == (([], 1), [])
+    assert (
+        "make update APP=wiki" if edit == "stopped" else "make backup VOLUMES=wiki"
+    ) in site.text
+
+
+def test_a_stack_waits_for_a_refused_one_that_it_needs_and_is_not_blamed(site):
+    site.write("base", "1.0.0", volume="renamed")
+    site.write("shop", site.release("shop"))
+    assert (site.deploy(), site.starts) == ((["shop"], 1), [])
+    site.write("base", "1.0.0")
+    assert (site.deploy(), site.runs["shop"]) == (([], 0), 1)
+
+
+def test_new_stacks_and_those_without_data_need_no_update(site):
+    site.stacks["page"] = {"services": {"web": {"image": "acme/wiki:1.0.0"}}}
+    site.stacks["new"] = site.stacks["wiki"]
+    assert site.deploy() == ([], 0)
+    site.stacks["page"]["services"]["web"]["image"] = f"acme/wiki:{site.release('wiki')}"
+    assert (site.deploy(), site.runs["page"], site.lock_text) == (([], 0), 1, "")
+
+
+@pytest.mark.parametrize("entry", ["PASSWORD=$PASSWORD", "PASSWORD"])
+def test_a_variable_without_a_value_stops_the_run_before_any_update(automatic, entry):
+    automatic.write("wiki", automatic.release("wiki"))
+    automatic.write("base", "1.0.0", environment=[entry])
+    for command in (automatic.deploy, automatic.night):
+        with pytest.raises(OperationError, match=r"stacks\.base: PASSWORD would be deployed"):
+            command()
+    assert automatic.starts == []
+    (automatic.folder / ".env").write_text("PASSWORD=secret")
+    assert automatic.deploy() == ([], 0)
+
+
+def test_a_stack_with_data_that_gets_no_backup_is_left_to_a_person(site):
+    site.write("wiki", site.release("wiki"), volumes=["data:/data", "shared:/shared"])
+    site.stacks["wiki"]["volumes"]["shared"] = {"external": True, "name": "base_data"}
+    site.read_files()
+    assert unattended.install_edited_tags(site.deployed, site.open, site.said.append) == ["wiki"]
+    assert (site.starts, "run `make update APP=wiki` at a terminal" in site.text) == ([], True)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("crashes", [False, True])
+@pytest.mark.parametrize("is_recorded", [False, True])
+@pytest.mark.parametrize("step", range(5))
+def test_the_run_after_a_kill_ends_the_update_or_names_the_command(
+    site, step, is_recorded, crashes
+):
+    record, steps = running_lab.RunningLab.save, iter(range(9))
+
+    def die(app, own):
+        is_due = next(steps) == step
+        if is_recorded or not is_due:
+            record(app, own)
+        if is_due:
+            raise SystemExit
+
+    site.write("wiki", site.release("wiki", crashes=crashes))
+    with pytest.MonkeyPatch.context() as patch, suppress(SystemExit):
+        patch.setattr(running_lab.RunningLab, "save", die)
+        site.deploy()
+    pending = site.locks.own("wiki").update
+    site.deploy()
+    needs_person = crashes and pending and pending.stage in (Stage.TRYING, Stage.RESTORING)
+    assert bool(site.locks.own("wiki").update) == bool(needs_person)
+    if needs_person:
+        assert "run `make update APP=wiki` at a terminal" in site.text
+        with pytest.raises(OperationError, match="with its old data"):
+            update.update(site.application("wiki"), yes=False)
+    assert site.runs["wiki"] == (not crashes)
+    site.assert_safe()
+
+
+def test_five_good_releases_leave_one_automatic_copy_and_that_of_a_person(automatic):
+    automatic.release("wiki")
+    update.update(automatic.application("wiki"), yes=False)
+    (manual,) = automatic.copies("wiki")
+    for number in range(2, 7):
+        automatic.release("wiki")
+        automatic.release("base")
+        assert (automatic.night(), automatic.runs) == ([], {"base": 0, "shop": 0, "wiki": number})
+    assert (len(automatic.copies("wiki")), manual in automatic.copies("wiki")) == (2, True)
+    update.undo(automatic.application("wiki"), yes=True)
+    automatic.starts = []
+    assert (automatic.night(), automatic.starts, automatic.runs["wiki"]) == ([], [], 5)
+    automatic.assert_safe()
+
+
+def test_a_bad_release_is_tried_once_and_the_next_one_keeps_its_data(automatic):
+    automatic.release("wiki", crashes=True)
+    assert [automatic.night() for _ in range(5)] == [["wiki"], [], [], [], []]
+    assert "rolled back from acme/wiki:1.1.0" in automatic.text
+    (set_aside,) = automatic.copies("wiki")
+    assert (automatic.deploy(), automatic.in_status()) == (([], 0), ["wiki"])
+    for _ in range(2):
+        automatic.release("wiki")
+        automatic.night()
+    assert (automatic.runs["wiki"], automatic.in_status()) == (3, [])
+    assert (len(automatic.copies("wiki")), set_aside in automatic.copies("wiki")) == (2, True)
+
+
+def test_a_version_whose_backup_has_failed_gets_its_trial_later(automatic):
+    def fail(*_, **__):
+        raise OperationError("the disk is full")
+
+    automatic.release("wiki")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(running_lab.RunningLab, "keep", fail)
+        assert automatic.night() == ["wiki"]
+    assert (automatic.night(), automatic.runs["wiki"]) == ([], 1)
+
+
+@pytest.mark.parametrize(
+    ("tag", "old_enough", "installed"),
+    [("1.0.0", 0, 0), ("1.0.0", 1, 1), ("1.0.0", 6, 6), ("1", 5, 0), ("1", 6, 6)],
+)
+def test_the_newest_release_that_is_three_days_old_is_installed(
+    tmp_path, monkeypatch, tag, old_enough, installed
+):
+    site = Site(tmp_path, monkeypatch, tag=tag)
+    site.settings["wiki"] = {"auto_update": True}
+    for _ in range(6):
+        site.release("wiki")
+    # Opening a stack takes a minute.
+    site.time = FIRST_BUILD + 3 * DAY + 60 * (old_enough - 1)
+    assert (site.night(), site.runs["wiki"]) == ([], installed)
+    assert ("too new" in site.text) == (installed < 6)
+
+
+@pytest.mark.parametrize(
+    ("made", "settings", "reason"),
+    [
+        ({"tag": "latest"}, {}, "has no version number"),
+        ({"evidence": "nothing"}, {}, "has no build date"),
+        ({}, {"hold": ["web"]}, "hold keeps its version"),
+        ({}, {"stopped": True}, "does not run"),
+        ({}, {"auto_update": False}, "No stack"),
+    ],
+)
+def test_a_release_is_skipped_with_its_reason(tmp_path, monkeypatch, made, settings, reason):
+    site = Site(tmp_path, monkeypatch, **made)
+    site.settings["wiki"] = {"auto_update": True, **settings}
+    site.release("wiki")
+    assert (site.night(), site.starts, reason in site.text) == ([], [], True)
+
+
+@pytest.mark.parametrize("options", [RunOptions(), RunOptions(yes=True), RunOptions(agreed="yes")])
+def test_a_script_and_a_yes_still_deploy_a_new_tag_without_a_word(site, options):
+    site.write("wiki", site.release("wiki"))
+    assert (site.up(options), site.text, site.runs["wiki"]) == (0, "", 1)
+
+
+@pytest.mark.parametrize("agrees", [True, False])
+def test_up_at_a_terminal_holds_new_tags_and_offers_their_updates(site, monkeypatch, agrees):
+    for name in ("base", "shop"):
+        site.write(name, site.release(name))
+    site.write("wiki", site.release("wiki"), volume="renamed")
+    site.settings["shop"], stopped_again = {"stopped": True}, []
+    assert (site.up(ASKING), site.starts) == (1, [])
+    assert "acme/shop:1.0.0 → acme/shop:1.1.0 may migrate the data in shop_data" in site.text
+    monkeypatch.setattr(update_offer, "prepare", SimpleNamespace(lab=lambda _: site.deployed))
+    monkeypatch.setattr(update_offer, "agrees", lambda offer: agrees and "base, shop now" in offer)
+    monkeypatch.setattr(running_lab, "locked", lambda _, name, *__: site.open(name))
+    monkeypatch.setattr(running_lab, "set_stopped", lambda *_, **__: None)
+    monkeypatch.setattr(
+        stopped, "set_stopped", lambda _, name, *__, **___: stopped_again.append(name)
+    )
+    assert update_offer.offer(site.text, stack="lab", verbose=False) == agrees
+    assert (site.runs, stopped_again) == (
+        {"base": agrees, "shop": agrees, "wiki": 0},
+        ["shop"] * agrees,
+    )
