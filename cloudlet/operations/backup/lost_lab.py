@@ -8,6 +8,7 @@ from functools import partial
 from itertools import chain
 from pathlib import Path
 
+from cloudlet.operations.configuration import backup_passwords
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import (
     DeployedLab,
@@ -132,6 +133,7 @@ def _restore_state(
     echo: Callable[[str], None],
     sealed: Collection[str] = (),
 ) -> None:
+    backup_passwords.keep_deployed(lab.stack)
     state = state_edits.as_restored(state_edits.with_images_to_check(backup.state))
     # The phones may have changed since the backup, so `up` must treat each as a new phone.
     for name, key in found.shown.items():

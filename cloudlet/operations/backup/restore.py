@@ -5,7 +5,6 @@ from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path
 
-from cloudlet.operations.configuration import backup_passwords
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import (
     DeployedLab,
@@ -76,8 +75,6 @@ def restore(
     """
     backup = opened.backup
     if backup.stack == stack.name:
-        # The backup's state may replace the present one.
-        backup_passwords.keep_deployed(stack)
         lab = of_lost_program(stack, backup.state) or open_lab(stack)
         # Use the backup's host keys, because a newer key may belong to another phone.
         lab = replace(lab, hosts=with_host_keys(lab.hosts, state_edits.host_keys(backup.state)))

@@ -1,14 +1,16 @@
 """Keeps replaced values of ``backupPassword`` in the lab's config file, which outlives both the
 phones and Pulumi's state."""
 
+import sys
 from collections.abc import Iterable, Sequence
 from itertools import chain
 
 from cloudlet.operations import plain_file
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.toolchain.terminal import say
+from components.project.hints import hint
 from components.project.own_program import is_own_program
-from components.project.saved_state import SavedResource, of_type, plain
+from components.project.saved_state import SavedResource, UnreadableStateError, of_type, plain
 
 SETTING = "backupPassword"
 
@@ -38,7 +40,20 @@ def keep_deployed(stack: PulumiStack) -> None:
     or `git revert`, the file lacks it."""
     if not of_type(stack.resources(), "Copies") or not _is_set(stack, SETTING):
         return
-    for key in keep(stack, _recorded(stack.decrypted_resources())):
+    try:
+        saved = stack.decrypted_resources()
+    except UnreadableStateError as error:
+        # A backup from before a change of the passphrase must still replace the state.
+        if "incorrect passphrase" not in str(error):
+            raise
+        say(
+            "warning: this passphrase does not open Pulumi's state. If the state has a different "
+            f"{SETTING} than {stack.file.name}, enter that one with "
+            f"`{hint('secret', set=f'previousSecrets.{SETTING}')}`",
+            file=sys.stderr,
+        )
+        return
+    for key in keep(stack, _recorded(saved)):
         say(
             f"{stack.file.name}: added previousSecrets.{key}, because some backups may still have "
             "that password; commit the file"

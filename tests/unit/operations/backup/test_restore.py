@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -13,10 +13,12 @@ import pytest
 from cloudlet.operations import prompts
 from cloudlet.operations.backup import inspection, lost_lab, restore
 from cloudlet.operations.backup.archive import Backup
+from cloudlet.operations.configuration import backup_passwords
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.moving_in.kept_files import Receipt
 from components.moving_in.receipts import Receipts
+from components.project.saved_state import UnreadableStateError
 from components.remote.ssh import (
     AuthenticationError,
     Host,
@@ -118,6 +120,47 @@ def test_file_state_and_swarm_come_back_where_all_is_lost(
         "- the swarm, on phone-1",
         "- Pulumi's state, which is empty now",
     ]
+
+
+@pytest.fixture
+def with_backups(world: World, monkeypatch: pytest.MonkeyPatch) -> World:
+    """The present state has a newer backupPassword than the backup's file."""
+    settings = "config:\n  cloudlet:backupPassword: {secure: older}\n"
+    world.backup = a_backup(configuration=settings)
+    copies = "pulumi-python:dynamic/cloudlet:Copies"
+    world.resources = [{"type": copies, "urn": "urn::copies", "outputs": {"password": "newer"}}]
+    monkeypatch.setattr(PulumiStack, "decrypted_resources", lambda _: world.resources)
+    return world
+
+
+def test_the_file_gets_the_backup_password_of_the_state_that_is_replaced(
+    with_backups: World, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    kept: list[tuple[list[str], bool]] = []
+
+    def keep(_: PulumiStack, passwords: list[str]) -> list[str]:
+        kept.append((passwords, bool(with_backups.state)))
+        return []
+
+    monkeypatch.setattr(backup_passwords, "keep", keep)
+    with pytest.raises(OperationError):
+        with_backups.restore(yes=False)
+    assert not kept
+    with_backups.restore()
+    assert kept == [(["newer"], False)]
+
+
+@pytest.mark.parametrize("cause", ["failed to decrypt: incorrect passphrase", "timeout"])
+def test_a_backup_from_before_a_change_of_the_passphrase_replaces_the_state(
+    with_backups: World, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture, cause: str
+) -> None:
+    unreadable = Mock(side_effect=UnreadableStateError("lab", cause))
+    monkeypatch.setattr(PulumiStack, "decrypted_resources", unreadable)
+    with suppress(UnreadableStateError):
+        with_backups.restore()
+    is_restored = bool(with_backups.state)
+    assert is_restored == ("passphrase" in cause)
+    assert is_restored == ("SET=previousSecrets.backupPassword" in capsys.readouterr().err)
 
 
 def test_phones_that_are_the_same_are_looked_at_anew_by_up_too(world: World) -> None:
