@@ -14,7 +14,11 @@ from backup_phone import NAS, PLACE, BackupPhone
 from catalogue_samples import FileLab, encrypted
 from file_trees import write
 
+from cloudlet import lifecycle
+from cloudlet.cli import prepare, questions
+from cloudlet.cli.commands import down
 from cloudlet.operations.configuration import backup_passwords, lab_secrets
+from cloudlet.operations.lifecycle import protection, real_phones, unfinished_down
 from cloudlet.operations.volumes import copies
 from cloudlet.program.inputs import backup_args
 from components.phones import installed
@@ -216,6 +220,24 @@ def test_the_file_gets_the_password_before_a_command_discards_the_state(owner, c
     assert "added previousSecrets.backupPassword.1" in capsys.readouterr().out
     owner.laptop.state.clear()
     owner.loses_phone()
+    owner.assert_recovers("second")
+
+
+def test_down_writes_the_password_into_the_file_before_it_removes_anything(owner, monkeypatch):
+    def destroy(*_, **__):
+        owner.laptop.state.clear()
+        owner.loses_phone()
+        return 0
+
+    monkeypatch.setattr(prepare, "stack", lambda *_, **__: owner.laptop)
+    monkeypatch.setattr(protection, "refuse_removal", lambda _: None)
+    monkeypatch.setattr(questions, "before_down", lambda *_, **__: None)
+    monkeypatch.setattr(unfinished_down, "begin", lambda _: None)
+    monkeypatch.setattr(real_phones, "is_disposable", lambda _: True)
+    monkeypatch.setattr(lifecycle, "has_state", lambda _: True)
+    monkeypatch.setattr(lifecycle, "down", destroy)
+    owner.sets_with_pulumi("second")
+    assert down.run.callback(yes=True, verbose=False, stack="school") == 0
     owner.assert_recovers("second")
 
 
