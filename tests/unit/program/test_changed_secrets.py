@@ -22,11 +22,13 @@ from fake_swarm import Node, Swarm
 from cloudlet.operations.configuration import lab_secrets, stack_secrets
 from components.compose.units import whole_numbers
 from components.config import schema
+from components.phones import access
 from components.project.folder import SOURCE
 from components.project.hints import SECRET_SETTINGS
-from components.remote import ssh
+from components.remote import shell, ssh
 from components.remote.ssh import CommandResult, PhoneError
 from components.stacks import rollout_wait
+from components.volumes import copies
 from tests.unit.program.test_each_setting import (
     BACKUP,
     CHANGES,
@@ -75,6 +77,17 @@ def sent_to_running_swarm(provider, inputs, monkeypatch):
     swarm.patch(monkeypatch)
     provider.create(inputs)
     return str(swarm.queries)
+
+
+def sent_with_new_key(provider, inputs, monkeypatch):
+    """Only the new laptop has the key's file."""
+    file = Path(inputs["phone"]["key_file"])
+    file.write_text(copies.private_key(NEW, "laptop"))
+    file.chmod(0o600)
+    # These two steps need a real phone's answers.
+    monkeypatch.setattr(access, "install_root_rule", lambda *_: None)
+    monkeypatch.setattr(shell, "parse_facts", MagicMock(side_effect=PhoneError))
+    return sent_over_ssh(provider, inputs, monkeypatch)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -131,6 +144,11 @@ CASES = {
     "dnsToken": Case(carrier="a-acme", key="token"),
     "tokenEpoch": Case(
         carrier="swarm-init", text="'rotateManagerToken': True", taking_over=sent_to_running_swarm
+    ),
+    "ssh.privateKeyFile": Case(
+        carrier="a-contact",
+        text=copies.public_keys(NEW, ["laptop"]).split()[1],
+        taking_over=sent_with_new_key,
     ),
     "ssh.admins.a": Case(
         carrier="a-condition",
@@ -200,6 +218,8 @@ def test_a_phone_that_is_lost_during_the_change_leaves_it_for_the_next_up(change
 
     monkeypatch.setattr(ssh, "dial", dial)
     provider, olds, news = change
+    # A phone's contact also has these outputs.
+    olds |= {"host_key": "ssh-ed25519 AAAA", "found": {}}
     with suppress(PhoneError):
         olds = provider.update("id", olds, news).outs
     assert provider.diff("id", olds, news).changes
