@@ -366,6 +366,7 @@ class ImitatedLab:
         stack = SimpleNamespace(
             name="lab",
             file=self.folder / "Pulumi.lab.yaml",
+            resources=lambda: self._export()["deployment"].get("resources") or [],
             read_state=self._export,
             replace_state=lambda _: self.lose_state(),
             refuse_running=lambda: None,
