@@ -6,7 +6,7 @@ deletes a service to change other fields, and restarts all tasks to scale a serv
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable, Mapping
+from collections.abc import Generator, Iterable
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
@@ -31,17 +31,16 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service, manager_of
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.services import allocation, filled_folders, stopping
-from components.services.adoption import keep_equivalent_parts, keep_unchanged_parts
+from components.services.adoption import keep_equivalent_parts
 from components.services.convergence import is_kept_ended, without_recovered_failures
 from components.services.drift import (
     changed_keys,
     changed_since_first_release,
-    moved_proxy,
     touches,
 )
 from components.services.early_start import EARLY_LABEL
 from components.services.explanation import explain
-from components.services.fingerprints import digest_at, is_digest
+from components.services.fingerprints import is_digest
 from components.services.sending import create_service, replicas_of, update_service
 from components.services.spec_changes import (
     KNOWN_SECRETS,
@@ -54,7 +53,7 @@ from components.services.waiting import (
 )
 from components.volumes import image_records, renewal, unnamed, version_messages
 
-from . import rollout_drift, rollout_plan, rollout_restarts, rollout_wait
+from . import rollout_changes, rollout_drift, rollout_plan, rollout_restarts, rollout_wait
 from .drain import Drain
 from .external import look_up
 from .rollout_args import RolloutArgs, inputs_of
@@ -85,7 +84,7 @@ class RolloutProvider(Provider):
                 "stacks: resources of the type Scale are no longer needed; deleting them changes "
                 "nothing in the swarm"
             )
-        new_digest = _new_digest(_olds, news)
+        new_digest = rollout_changes.new_digest(_olds, news)
         inputs = rollout_restarts.checked(_olds, news)
         inputs["spec_digest"] = _olds["spec_digest"] if new_digest is None else new_digest
 
@@ -94,7 +93,7 @@ class RolloutProvider(Provider):
         before = _olds or rollout_plan.replaced_inputs(news["service"], dict)
         if plan_words.is_for_plan() and new_digest is not None:
             inputs[SERVICE_PLAN] = rollout_plan.describe(before, news)
-        elif not _olds and _has_other_definition(before, news):
+        elif not _olds and rollout_changes.has_other_definition(before, news):
             echo_once(f"{news['service']}: {rollout_plan.in_words(before, news)}")
         if changed := rollout_restarts.causes(_olds, news):
             if plan_words.is_for_plan():
@@ -116,7 +115,7 @@ class RolloutProvider(Provider):
         """Compares a service's old and new inputs. Each new run of `cloudlet update` counts as a
         change, because that command stops services without recording it in Pulumi's state."""
         found = super().diff(_id, _olds, _news)
-        found.changes = found.changes or _is_new_attempt(_olds, _news)
+        found.changes = found.changes or rollout_changes.is_new_attempt(_olds, _news)
         if has_spec(_news) and (volumes := renewal.wanted(_news["spec"])):
             echo_once(f"{_news['service']}: renewing {', '.join(volumes)}")
             found.changes = True
@@ -129,7 +128,7 @@ class RolloutProvider(Provider):
         return without_names(self._reasons(olds, with_stand_ins(news)), names)
 
     def _reasons(self, olds: RolloutOutputs, news: RolloutInputs) -> Iterable[str]:
-        if _is_new_attempt(olds, news):
+        if rollout_changes.is_new_attempt(olds, news):
             return
         name, old, new = news["service"], olds["replicas"], news["replicas"]
         if old != new and min(old, new) >= 0 and not plan_words.is_for_plan():
@@ -175,7 +174,7 @@ class RolloutProvider(Provider):
                 ports = rollout_wait.choose_ports(manager, props, rolls_back=rolls_back)
                 if changed or renewal.wanted(spec):
                     rolls_back &= _send(manager, props, spec, running, handover)
-                elif "spec" in outs and _needs_login(props, running):
+                elif "spec" in outs and rollout_changes.needs_login(props, running):
                     same = keep_equivalent_parts(spec, running["Spec"])
                     update_service(manager, props["service"], same, props.get("login", ""))
                 else:
@@ -221,19 +220,21 @@ class RolloutProvider(Provider):
         sent: ServiceSpec | None = _olds.get("spec")
         with _deploying(_news) as (manager, handover):
             with handover.own_turn() as running:
-                rolls_back = _is_new_version(_olds, _news) and rollout_wait.should_roll_back(
-                    manager, _news, running
-                )
+                rolls_back = rollout_changes.is_new_version(
+                    _olds, _news
+                ) and rollout_wait.should_roll_back(manager, _news, running)
                 may_end = bool(_news.get("may_end"))
                 was_running = may_end and rollout_wait.was_healthy(manager, running)
                 ports = rollout_wait.choose_ports(manager, _news, _olds, rolls_back=rolls_back)
                 spec = whole_numbers(_news["spec"])
                 if sent is None:
-                    spec = _keep_legacy_form(spec, running["Spec"], _olds, _news)
+                    spec = rollout_changes.keep_legacy_form(spec, running["Spec"], _olds, _news)
 
                 renews = bool(renewal.wanted(spec))
                 applies_spec = (
-                    renews or handover.was_stopped or _applies_spec(_olds, _news, running)
+                    renews
+                    or handover.was_stopped
+                    or rollout_changes.applies_spec(_olds, _news, running)
                 )
                 has_new_login = _news.get("login", "") != _olds.get("login", "")
                 restarts = rollout_restarts.is_due(_olds, _news)
@@ -302,50 +303,6 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
         self.running_id = self.docker_id if args.job else self.service_id
 
 
-def _new_digest(olds: Mapping[str, Any], news: RolloutInputs) -> str | None:
-    """Returns the ``spec_digest`` of a new or changed service; ``None`` if it is unchanged."""
-    if _is_edited(olds, news):
-        return news["file_digest"]
-    if has_spec(olds) and has_spec(news) and (address := moved_proxy(olds["spec"], news["spec"])):
-        return digest_at(news["file_digest"], address)
-    return None
-
-
-def _is_edited(olds: Mapping[str, Any], news: RolloutInputs) -> bool:
-    if olds.get("file_digest"):
-        return olds["file_digest"] != news["file_digest"]
-    # The first release read fewer compose keys. A service that it created counts as unchanged until
-    # somebody edits the service, so that an upgrade restarts nothing.
-    return olds.get("spec_digest") != news["first_digest"]
-
-
-def _has_other_definition(replaced: Mapping[str, Any], news: RolloutInputs) -> bool:
-    return "file_digest" in replaced and replaced["file_digest"] != news["file_digest"]
-
-
-def _needs_login(props: RolloutInputs, running: ServiceObject) -> bool:
-    """Returns whether a service that is taken over gets the registry login again. Swarm does not
-    show the one that it has, which may be revoked. A job or a completed task must not run again."""
-    is_job = not props["service_id"]
-    return bool(props.get("login")) and not is_job and not is_kept_ended(running)
-
-
-def _is_new_version(olds: RolloutOutputs, news: RolloutInputs) -> bool:
-    # A new `depends_on` alone changes the digest, and leaves nothing to roll back.
-    return olds["spec_digest"] != news["spec_digest"] and olds.get("spec") != news["spec"]
-
-
-def _applies_spec(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObject) -> bool:
-    """Returns whether an update makes the service match its spec. Otherwise it only waits for the
-    tasks, as after a restore or a change of the managers."""
-    if any(olds.get(key) != news.get(key) for key in ("spec_digest", "replicas", "login", DRIFT)):
-        return True
-    if rollout_restarts.is_due(olds, news) or news.get(HANDOVER, {}).get("is_forced"):
-        return True
-    # `cloudlet update` stops services behind Pulumi's back. A completed one must not run again.
-    return "updating" in news and not is_kept_ended(running)
-
-
 @contextmanager
 def _deploying(props: RolloutInputs) -> Generator[tuple[Engine, ServiceHandover]]:
     """Waits for the service's image and files, and only then stops its predecessors."""
@@ -387,12 +344,6 @@ def _send(
     return not handover.is_final
 
 
-def _is_new_attempt(olds: RolloutOutputs, news: RolloutInputs) -> bool:
-    """Returns whether a new run of `cloudlet update`, or a handover, may have stopped the service.
-    This is false in a Pulumi refresh, which passes the inputs from its state as ``news``."""
-    return "attempt" in news and news["attempt"] != olds.get("attempt")
-
-
 def _await_image(props: RolloutInputs) -> None:
     """Waits for any upload of the service's image to the phones, so that they need not pull it."""
     arrivals.wait_for(image_of(props["spec"]))
@@ -420,18 +371,3 @@ def _record_changed_image(manager: Engine, props: RolloutOutputs) -> None:
         running = inspect_service(manager, props["service_id"])["Spec"]
         if image_of(running) != image_of(props["spec"]):
             image_records.record_or_warn(manager, host_cache.all_hosts(manager), echo_once)
-
-
-def _keep_legacy_form(
-    spec: ServiceSpec, running: ServiceSpec, olds: RolloutOutputs, news: RolloutInputs
-) -> ServiceSpec:
-    """Returns ``spec`` adapted to a service that the first release created.
-
-    That release wrote the same settings in a different form, and the new form alone would restart
-    all tasks. So unchanged parts keep their old form.
-    """
-    before: dict[str, str] = olds.get("parts", {})
-    after: dict[str, str] = news["parts"]
-    edited = {key for key in {*before, *after} if before.get(key) != after.get(key)}
-    changed = {*edited, *changed_since_first_release(spec, running)} - {"depends_on"}
-    return keep_unchanged_parts(spec, running, changed)

@@ -1,0 +1,89 @@
+"""Decides from a rollout's old and new inputs what it must send. Does no I/O."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from components.dynamic.props import DRIFT
+from components.remote.swarm_objects import ServiceObject, ServiceSpec
+from components.services.adoption import keep_unchanged_parts
+from components.services.convergence import is_kept_ended
+from components.services.drift import (
+    changed_since_first_release,
+    moved_proxy,
+)
+from components.services.fingerprints import digest_at
+
+from . import rollout_restarts
+from .rollout_props import (
+    HANDOVER,
+    RolloutInputs,
+    RolloutOutputs,
+    has_spec,
+)
+
+
+def new_digest(olds: Mapping[str, Any], news: RolloutInputs) -> str | None:
+    """Returns the ``spec_digest`` of a new or changed service; ``None`` if it is unchanged."""
+    if _is_edited(olds, news):
+        return news["file_digest"]
+    if has_spec(olds) and has_spec(news) and (address := moved_proxy(olds["spec"], news["spec"])):
+        return digest_at(news["file_digest"], address)
+    return None
+
+
+def _is_edited(olds: Mapping[str, Any], news: RolloutInputs) -> bool:
+    if olds.get("file_digest"):
+        return olds["file_digest"] != news["file_digest"]
+    # The first release read fewer compose keys. A service that it created counts as unchanged until
+    # somebody edits the service, so that an upgrade restarts nothing.
+    return olds.get("spec_digest") != news["first_digest"]
+
+
+def has_other_definition(replaced: Mapping[str, Any], news: RolloutInputs) -> bool:
+    """Returns whether the rollout that this one replaces had a different compose definition."""
+    return "file_digest" in replaced and replaced["file_digest"] != news["file_digest"]
+
+
+def needs_login(props: RolloutInputs, running: ServiceObject) -> bool:
+    """Returns whether a service that is taken over gets the registry login again. Swarm does not
+    show the one that it has, which may be revoked. A job or a completed task must not run again."""
+    is_job = not props["service_id"]
+    return bool(props.get("login")) and not is_job and not is_kept_ended(running)
+
+
+def is_new_version(olds: RolloutOutputs, news: RolloutInputs) -> bool:
+    """Returns whether there is something to roll back. A new ``depends_on`` alone changes the
+    digest, but not the spec."""
+    return olds["spec_digest"] != news["spec_digest"] and olds.get("spec") != news["spec"]
+
+
+def applies_spec(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObject) -> bool:
+    """Returns whether an update makes the service match its spec. Otherwise it only waits for the
+    tasks, as after a restore or a change of the managers."""
+    if any(olds.get(key) != news.get(key) for key in ("spec_digest", "replicas", "login", DRIFT)):
+        return True
+    if rollout_restarts.is_due(olds, news) or news.get(HANDOVER, {}).get("is_forced"):
+        return True
+    # `cloudlet update` stops services behind Pulumi's back. A completed one must not run again.
+    return "updating" in news and not is_kept_ended(running)
+
+
+def is_new_attempt(olds: RolloutOutputs, news: RolloutInputs) -> bool:
+    """Returns whether a new run of `cloudlet update`, or a handover, may have stopped the service.
+    This is false in a Pulumi refresh, which passes the inputs from its state as ``news``."""
+    return "attempt" in news and news["attempt"] != olds.get("attempt")
+
+
+def keep_legacy_form(
+    spec: ServiceSpec, running: ServiceSpec, olds: RolloutOutputs, news: RolloutInputs
+) -> ServiceSpec:
+    """Returns ``spec`` adapted to a service that the first release created.
+
+    That release wrote the same settings in a different form, and the new form alone would restart
+    all tasks. So unchanged parts keep their old form.
+    """
+    before: dict[str, str] = olds.get("parts", {})
+    after: dict[str, str] = news["parts"]
+    edited = {key for key in {*before, *after} if before.get(key) != after.get(key)}
+    changed = {*edited, *changed_since_first_release(spec, running)} - {"depends_on"}
+    return keep_unchanged_parts(spec, running, changed)
