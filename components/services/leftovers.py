@@ -52,7 +52,8 @@ def remove_leftover(
         if known is None:
             return
         old = next((it for it in await in_thread(read_state) if it["urn"] == args.urn), None)
-        if old and kind != "services":
+        # A new `name:` alone replaces a secret or config under its old URN.
+        if old and kind != "services" and old["inputs"].get("name") == name:
             await in_thread(_refuse_replacement, kind, name, old["id"], known)
         if not is_preview:
             if first is not None:

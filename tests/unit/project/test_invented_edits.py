@@ -14,7 +14,6 @@ from cloudlet.program import inputs
 from components.compose.model import services_by_name
 from components.names import certificates
 from components.services.stack_order import arrange
-from components.stacks.existing import changed_network
 from components.stacks.fixed_names import problems
 from tests.lab.support.any_edit import comparison, files, remedies
 from tests.lab.support.any_edit.changes import CHANGES
@@ -172,13 +171,10 @@ def test_the_remedies_follow_cloudlets_own_messages_and_no_others():
             "contents": {"configs/site1-x": {"key": "configs.page", "fingerprint": fingerprint}}
         }
 
-    lines = [
-        changed_network("site1a", "back", "site1a_back"),
-        *problems(contents("old"), {"stack": "site1a"} | contents("new")),
-    ]
+    lines = problems(contents("old"), {"stack": "site1a"} | contents("new"))
     site = small_site()
     assert remedies.apply("stacks.site1a: networks.back: is wrong", [site]) == []
     assert site == small_site()
-    assert len(remedies.apply("\n".join(lines * 2), [site])) == 2
+    assert len(remedies.apply("\n".join(lines * 2), [site])) == 1
     assert is_valid(site)
-    assert not {*map(site.docker_name, site.resources.values())} & {"site1a_back", "site1-x"}
+    assert "site1-x" not in map(site.docker_name, site.resources.values())

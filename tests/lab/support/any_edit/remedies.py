@@ -20,14 +20,6 @@ REMEDIES: dict[str, tuple[str, Callable[[Site, Resource], None]]] = {
         _KEY + "has new content.*different `?name:",
         _write_different_name,
     ),
-    "new settings or a new key under the same name": (
-        _KEY + "has changed.*different `?name:",
-        _write_different_name,
-    ),
-    "a replacement under the same name": (
-        "the {kind} {name} cannot be replaced.*different `?name:",
-        _write_different_name,
-    ),
 }
 
 
