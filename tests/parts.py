@@ -88,7 +88,7 @@ MOVED = {
     "volumes/guard": "shared_volumes",
 }
 # The schema is among the docs, but the product copies it into each project.
-_DOC = re.compile(r"docs(/(?!Pulumi\.schema\.json).*)?|(.*/)?(README|CONTRIBUTING)\.md")
+_DOC = re.compile(r"docs(/(?!Pulumi\.schema\.json).*)?|(.*/)?(README|CONTRIBUTING|campaign)\.md")
 
 
 def folders() -> dict[str, Path]:

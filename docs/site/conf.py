@@ -19,6 +19,10 @@ SOURCE_PAGES = [
     "cloudlet/simulator/README.md",
     "cloudlet/simulator/virtual/README.md",
     "tests/README.md",
+    "tests/simulation/README.md",
+    "tests/lab/simulator/online/README.md",
+    "load_test/README.md",
+    "load_test/campaign.md",
 ]
 # What the front page does not list, under its parent in the navigation.
 SUBPAGES = {

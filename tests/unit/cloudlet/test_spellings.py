@@ -179,6 +179,7 @@ def advised_by(page):
 @pytest.mark.integration
 def test_each_command_in_the_manual_is_understood():
     pages = {*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), *ROOT.glob("cloudlet/**/*.md")}
+    pages |= {*ROOT.glob("load_test/*.md")}
     lines = {line for page in pages - {PAGE} for line in advised_by(page)}
     assert len(lines) > 50
     wrong = []

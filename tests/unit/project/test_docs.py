@@ -17,6 +17,8 @@ PAGES = [
     ROOT / "README.md",
     ROOT / "CONTRIBUTING.md",
     *(ROOT / folder / "README.md" for folder in ("cloudlet", "components", "tests")),
+    *(ROOT / "tests" / folder / "README.md" for folder in ("simulation", "lab/simulator/online")),
+    *sorted((ROOT / "load_test").glob("*.md")),
     *sorted((ROOT / "docs").rglob("*.md")),
 ]
 MAKEFILE = (ROOT / "Makefile").read_text() + (ROOT / "tests/rules.mk").read_text()
