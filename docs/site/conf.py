@@ -30,9 +30,12 @@ SUBPAGES = {
     "docs/internals/decisions/README": DECISIONS,
     "CONTRIBUTING": [":hidden:", *SOURCE_PAGES],
 }
+# Search ranks these pages below those for users, whose text has the weight 1.
+BACKGROUND_PAGES = ("docs/site/api", "docs/internals/", "CONTRIBUTING", *SOURCE_PAGES)
+BACKGROUND_WEIGHT = 0.1
 
 project = html_title = "cloudlet"
-extensions = ["myst_parser", "sphinx.ext.autodoc"]
+extensions = ["myst_parser", "sphinx.ext.autodoc", "sphinx_copybutton"]
 root_doc = "docs/README"
 include_patterns = ["README.md", "CONTRIBUTING.md", "docs/README.md", "docs/*/**", *SOURCE_PAGES]
 exclude_patterns = [".*"]
@@ -90,7 +93,17 @@ def _move_ids_to_headings(
         )
 
 
+def _lower_search_weight(
+    _app: Sphinx, page: str, _template: str, context: dict[str, str], _doctree: object
+) -> None:
+    """Sets Pagefind's weight on the outermost section, from which all text inherits it."""
+    if "body" in context and f"{page}.md".startswith(BACKGROUND_PAGES):
+        weighted = f'<section data-pagefind-weight="{BACKGROUND_WEIGHT}"'
+        context["body"] = context["body"].replace("<section", weighted, 1)
+
+
 def setup(app: Sphinx) -> None:
     """Registers this file as an extension of Sphinx."""
     app.connect("source-read", _add_navigation)
     app.connect("html-page-context", _move_ids_to_headings)
+    app.connect("html-page-context", _lower_search_weight)
