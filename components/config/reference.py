@@ -14,8 +14,9 @@ from .schema import schema
 
 PAGE: Final = Path(__file__).parents[2] / "docs" / "reference" / "settings.md"
 BEGIN: Final = "<!-- made by `python -m components.config.reference` -->\n"
-_HEAD: Final = "| key | value | default | meaning |\n|---|---|---|---|\n"
-# An editor shows a description alone. The page has an example of each key, and a column of types.
+# Only two columns fit on a phone's screen.
+_HEAD: Final = "| key | meaning |\n|---|---|\n"
+# An editor shows a description alone. The page has an example of each key, and names its type.
 _REPEATED: Final = re.compile(
     r", (as in|for example) (\{.*?\}|\[.*?\]|\S+?)(?=\. |;|$)|(?<!:) \(secret\)"
 )
@@ -58,16 +59,16 @@ def _items(node: Mapping[str, Any]) -> Iterator[tuple[str, Mapping[str, Any], bo
 
 
 def _row(key: str, value: Mapping[str, Any], required: bool) -> str:
-    default = "**required**" if required else _default(value)
+    default = ". **Required**" if required else _default(value)
     meaning = _REPEATED.sub("", value["description"]).replace("|", "\\|")
-    return f"| `{key}` | {_kind(value)} | {default} | {meaning} |\n"
+    return f"| `{key}` | {meaning}.<br>Value: {_kind(value)}{default}. |\n"
 
 
 def _default(value: Mapping[str, Any]) -> str:
     if "default" not in value:
         return ""
     default = value["default"]
-    return f"`{str(default).lower() if isinstance(default, bool) else default}`"
+    return f". Default: `{str(default).lower() if isinstance(default, bool) else default}`"
 
 
 def _kind(value: Mapping[str, Any]) -> str:

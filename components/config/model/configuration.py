@@ -70,8 +70,8 @@ class Configuration(Written):
     )
     removed_stacks: dict[fields.StackName, fields.Secret] = Field(
         default_factory=dict[str, fields.Secret],
-        description="the settings and names that the command `remove` has taken out (secret), by "
-        "stack. The command `add` restores them, unless you remove the entry",
+        description="the settings and hostnames that the command `remove` has taken out (secret), "
+        "by stack. The command `add` restores them, unless you remove the entry",
     )
     catalogue: fields.Catalogue | None = Field(
         default=None,
@@ -110,32 +110,32 @@ class Configuration(Written):
     names: dict[Name, NameEntry] = Field(
         default_factory=dict[str, WrittenName],
         description=(
-            "names for applications, each with a service and its container's port. With "
+            "hostnames for applications, each with a service and its container's port. With "
             "{wiki: wiki_web:80}, the lab school serves this port at https://wiki-school.local"
         ),
     )
     name_passwords: dict[Name, LoginPassword] = Field(
         default_factory=dict[str, LoginPassword],
-        description="the passwords (secret) of the names with login, by name; `up` writes them",
+        description="the passwords (secret) of the hostnames with login, by name; `up` writes them",
     )
     proxy_network: Literal["perStack", "shared"] | None = Field(
         default=None,
-        description="perStack keeps stacks with names apart. With shared, their named services "
-        "reach all ports of each other. The default is shared, unless a name is public",
+        description="perStack keeps stacks with hostnames apart. With shared, all services with "
+        "hostnames reach each other's ports. The default is shared, unless a hostname is public",
     )
     proxy_image: ProxyImage = Field(
-        default=PROXY_IMAGE, description="the image of Caddy, the proxy for the names"
+        default=PROXY_IMAGE, description="the image of Caddy, the proxy for the hostnames"
     )
     domain: Domain | None = Field(
         default=None,
         description=(
-            "a domain for the names, for example school.internal, which gives "
-            "wiki.school.internal. If this setting is missing, the names end with .local"
+            "a domain for the hostnames, for example school.internal, which gives "
+            "wiki.school.internal. If this setting is missing, the hostnames end with .local"
         ),
     )
     authority: fields.Secret | None = Field(
         default=None,
-        description="the root certificate and key that sign the names (secret); `up` writes it",
+        description="the root certificate and key for the hostnames (secret); `up` writes it",
     )
     certificate: fields.Secret | None = Field(
         default=None,

@@ -24,7 +24,7 @@ class WrittenName(Written):
         description="paths that lead to different services, as in {/api: wiki_api:3000}",
     )
     public: bool = Field(
-        default=False, description="whether a tunnel lets everybody on the internet open the name"
+        default=False, description="whether a tunnel opens the hostname to the whole internet"
     )
     login: bool | None = Field(
         default=None,
@@ -33,7 +33,7 @@ class WrittenName(Written):
     )
     keep_port: bool = Field(
         default=False,
-        description="whether the service's port stays open beside the name, for clients without "
+        description="whether the service's port stays open beside the hostname, for clients without "
         "the lab's root certificate, such as a TV",
     )
     sticky: bool = Field(
@@ -42,7 +42,7 @@ class WrittenName(Written):
     )
     force: bool = Field(
         default=False,
-        description="whether the name may be public although its stack controls Docker, has a "
+        description="whether the hostname may be public although its stack controls Docker, has a "
         "password that is not a secret, or has lost the protection of its old proxy",
     )
 

@@ -9,11 +9,23 @@ import pytest
 from tests.unit.command_reference import COMMON
 
 ROOT = Path(__file__).parents[3]
-# The columns with an option and its make variable, and with a key and its default.
-COLUMNS = {"commands.md": (0, 1), "settings.md": (0, 2)}
 
 
-def entries(text, columns):
+def make_variable(cell):
+    return cell.strip(" `")
+
+
+def default(cell):
+    if cell.endswith("**Required**. "):
+        return "**required**"
+    return cell.partition(". Default: ")[2].removesuffix(". ").strip("`")
+
+
+# What must stay of each row's second cell.
+DETAILS = {"commands.md": make_variable, "settings.md": default}
+
+
+def entries(text, detail_of):
     heading = ""
     for line in text.splitlines():
         if line.startswith("##"):
@@ -24,16 +36,16 @@ def entries(text, columns):
             for option in re.findall(r"\[(--[a-z]+)\]", line):
                 yield f"{heading}: {option} {COMMON[option]}"
         elif line.startswith("| `"):
-            cells = [cell.strip(" `") for cell in re.split(r"(?<!\\)\|", line)[1:]]
-            yield f"{heading}: {' '.join(cells[it] for it in columns)}".strip()
+            name, cell = re.split(r"(?<!\\)\|", line)[1:3]
+            yield f"{heading}: {name.strip(' `')} {detail_of(cell)}".strip()
 
 
 @pytest.mark.promise("released-names")
 def test_each_command_option_key_and_default_of_the_last_release_stays():
     present = {
         entry
-        for page, columns in COLUMNS.items()
-        for entry in entries((ROOT / "docs/reference" / page).read_text(), columns)
+        for page, detail_of in DETAILS.items()
+        for entry in entries((ROOT / "docs/reference" / page).read_text(), detail_of)
     }
     released = (ROOT / "tests/upgrade/reference.txt").read_text().splitlines()
     assert [entry for entry in released if entry not in present] == []
