@@ -27,7 +27,7 @@ SOURCE_PAGES = [
 # What the front page does not list, under its parent in the navigation.
 SUBPAGES = {
     "docs/reference/library": ["/docs/site/api"],
-    "docs/internals/decisions/README": DECISIONS,
+    "docs/internals/decisions/README": [":hidden:", *DECISIONS],
     "CONTRIBUTING": [":hidden:", *SOURCE_PAGES],
 }
 # Search ranks these pages below those for users, whose text has the weight 1.

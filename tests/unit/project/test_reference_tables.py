@@ -1,0 +1,44 @@
+"""The manual's tables have each key, label and environment variable that the code knows.
+
+test_named_things.py checks the other direction: that the code knows each name in the manual.
+"""
+
+import re
+from pathlib import Path
+
+from components.compose import labels, sections
+from components.compose.translation.long_forms import WRITABLE
+
+ROOT = Path(__file__).parents[3]
+
+
+def rows_of(page: str) -> set[str]:
+    """Returns the names in the first column of a reference page's tables."""
+    text = (ROOT / "docs/reference" / page).read_text(encoding="utf-8")
+    return set(re.findall(r"`(.+?)`", " ".join(re.findall(r"(?m)^\| (`.*?) \|", text))))
+
+
+def in_source(pattern: str) -> set[str]:
+    files = [ROOT / "Makefile", *ROOT.glob("cloudlet/**/*.py"), *ROOT.glob("components/**/*.py")]
+    return {name for file in files for name in re.findall(pattern, file.read_text("utf-8"))}
+
+
+def test_the_table_of_keys_and_labels_has_exactly_those_that_cloudlet_reads():
+    # Only the translation of a mount's `:rw` writes WRITABLE.
+    keys = in_source(r'(?m)^\w+(?:: Final)? = "(x-cloudlet-[a-z-]+)"') - {WRITABLE}
+    assert rows_of("keys-and-labels.md") == {*keys, *sections._EXTENSIONS, *labels._FORMS}
+
+
+def test_the_tables_of_environment_variables_have_each_one_that_cloudlet_uses():
+    variables = in_source(r"\bCLOUDLET_[A-Z_]*[A-Z]\b")
+    assert "CLOUDLET_OFFLINE" in variables
+    assert variables - rows_of("environment.md") == set(), "add a row to environment.md"
+
+
+def test_the_list_of_decisions_has_each_page_under_its_title():
+    folder = ROOT / "docs/internals/decisions"
+    links = set(re.findall(r"\[(.+?)\]\((.+?)\)", (folder / "README.md").read_text("utf-8")))
+    assert links == {
+        (page.read_text("utf-8").splitlines()[0].removeprefix("# "), page.name)
+        for page in folder.glob("[0-9]*.md")
+    }
