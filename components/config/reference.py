@@ -61,7 +61,7 @@ def _items(node: Mapping[str, Any]) -> Iterator[tuple[str, Mapping[str, Any], bo
 def _row(key: str, value: Mapping[str, Any], required: bool) -> str:
     default = ". **Required**" if required else _default(value)
     meaning = _REPEATED.sub("", value["description"]).replace("|", "\\|")
-    return f"| `{key}` | {meaning}.<br>Value: {_kind(value)}{default}. |\n"
+    return f"| `{key}` | {meaning}. <br>Value: {_kind(value)}{default}. |\n"
 
 
 def _default(value: Mapping[str, Any]) -> str:

@@ -33,8 +33,8 @@ class WrittenName(Written):
     )
     keep_port: bool = Field(
         default=False,
-        description="whether the service's port stays open beside the hostname, for clients without "
-        "the lab's root certificate, such as a TV",
+        description="whether the service's port stays open beside the hostname, for clients "
+        "without the lab's root certificate, such as a TV",
     )
     sticky: bool = Field(
         default=False,
