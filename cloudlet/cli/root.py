@@ -23,6 +23,8 @@ from . import commands
 # A shell sets this variable when the user presses TAB.
 COMPLETE: Final = "_CLOUDLET_COMPLETE"
 HELP: Final = ["-h", "--help"]
+# The targets of make for work on cloudlet itself, by the first word of their names.
+_CLONE_TARGETS: Final = ("bench", "docs", "lint", "test")
 echo: Callable[[str], None] = say
 
 
@@ -96,6 +98,11 @@ class LazyGroup(click.Group):
             return pkgutil.resolve_name(f"{commands.__name__}.{cmd_name.replace('-', '_')}:run")
         if ctx.resilient_parsing:
             return None
+        if cmd_name.partition("-")[0] in _CLONE_TARGETS:
+            raise click.UsageError(
+                f"`{cmd_name}` is for work on cloudlet itself; run `make {cmd_name}` in a clone of "
+                "cloudlet's repository"
+            )
         # Click itself would suggest only commands that are loaded.
         raise click.exceptions.NoSuchCommand(cmd_name, possibilities=known, ctx=ctx)
 
@@ -136,6 +143,8 @@ def cloudlet(context: click.Context) -> None:
 
     A lab is all phones and applications of one file, Pulumi.LAB.yaml. A stack is the services of
     one application. Only `--stack LAB` uses Pulumi's word, and chooses a lab.
+
+    The manual's commands work with `cloudlet` in place of `make`: `cloudlet status JSON=1`.
     """
     if context.invoked_subcommand is None:
         print(context.get_help())
@@ -148,8 +157,16 @@ def run(group: click.Command, words: Sequence[str]) -> int:
         from click.shell_completion import shell_complete
 
         return shell_complete(group, {}, "cloudlet", COMPLETE, asked)
-    name = " ".join(["cloudlet", *[word for word in words if word != "--debug"][:1]])
+    name = "cloudlet"
     try:
+        # Only a line that may have make's form pays for the import.
+        if group is cloudlet and any("=" in word or word == "-s" for word in words):
+            from .make_form import translate
+
+            words = translate(words)
+            if not words:
+                return 0
+        name = " ".join([name, *[word for word in words if word != "--debug"][:1]])
         with group.make_context(group.name, [*words], help_option_names=HELP) as context:
             began, status = time.monotonic(), group.invoke(context) or 0
             # At its exit, Python would report a closed pipe as an error of its own.

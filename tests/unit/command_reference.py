@@ -26,6 +26,10 @@ variable, a checkout has `.venv/bin/python -m cloudlet`. make expands `$$`, `$(N
 unless the value also has a single `$`. A variable that only other targets take gets a warning
 or an error.
 
+`cloudlet` also accepts make's form: `cloudlet move VOLUME=notes_db PHONE=phone-2 YES=1`. As with
+make, such a line takes further variables from the environment. It cannot also have options or a
+second command, except in `refresh up`, and `cloudlet` expands no `$`.
+
 `--stack LAB` (make: `STACK=LAB`) [chooses the lab](../guides/lab.md#select-a-lab).
 
 `--debug` (make: `DEBUG=1`) [logs each step](../guides/troubleshooting.md#write-a-debug-log)
@@ -80,6 +84,10 @@ def describe(command, parent):
     make = " ".join(["make", target, *(f"{name}=…" for name in arguments)])
     is_group = isinstance(command, click.Group)
     has_target = target in (*TARGETS, "ready")
+    # A variable can also stand for a subcommand, as GET does for `secret get`.
+    for variable in TARGETS.get(words[0], []):
+        if [variable.option] == words[1:]:
+            make, has_target = f"make {words[0]} {variable.name}=NAME", True
     yield f"`{usage}`" + (f" or `{make}`\n" if has_target and not is_group else "\n")
     yield inspect.cleandoc(command.help) + "\n"
     if rows:

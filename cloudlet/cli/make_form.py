@@ -1,0 +1,106 @@
+"""Accepts make's form of a command, such as ``cloudlet secret GET=NAME``, as the manual has it."""
+
+import os
+import re
+import sys
+from collections.abc import Mapping, Sequence
+from contextlib import chdir
+from typing import Final
+
+import click
+
+from cloudlet.make import checks
+from cloudlet.make.targets import TARGETS, MakeCall, UsageError, command
+from cloudlet.make.typos import intended_name
+from components.project import run_log
+from components.project.folder import lab_folder
+from components.project.selection import default_lab
+
+_ASSIGNMENT: Final = re.compile(r"([A-Za-z_][\w-]*)=(.*)", re.DOTALL)
+# The first argument of these commands may be a path, and so may contain `=`.
+_WITH_PATH: Final = ("add", "cp", "restore")
+
+
+class MakeFormError(click.ClickException):
+    """A mistake in a command line that has make's form."""
+
+    exit_code = 2
+
+
+def translate(words: Sequence[str]) -> Sequence[str]:
+    """Returns the command line that make would run for ``words``, and like make, puts the
+    variables into the environment. A line in cloudlet's own form stays as it is."""
+    # The manual has `make -s` wherever a script reads the output.
+    if words[0] == "-s" and any(word in TARGETS for word in words[1:]):
+        words = words[1:]
+    variables = {match[1]: match[2] for word in words if (match := _ASSIGNMENT.fullmatch(word))}
+    others = [word for word in words if not _ASSIGNMENT.fullmatch(word)]
+    goals = others[:2] if others[:2] == ["refresh", "up"] else others[:1]
+    if not (goals and goals[0] in TARGETS and _begins_with_variable(words, goals)):
+        return words
+    if "--help" in others or "-h" in others:
+        return [goals[0], "--help"]
+    try:
+        return _translate(goals, others[len(goals) :], variables)
+    except UsageError as error:
+        raise MakeFormError(_for_cloudlet(str(error))) from None
+
+
+def _begins_with_variable(words: Sequence[str], goals: Sequence[str]) -> bool:
+    """Returns whether a variable comes before any argument or option. After one of those, a word
+    with ``=`` is the option's value, or belongs to a command for a phone."""
+    first = next((word for word in words if word not in goals), "")
+    match = _ASSIGNMENT.fullmatch(first)
+    # A phone or a service may have the name of the command, as in `shell shell A=1 env`.
+    if not match or words.index(first) > len(goals):
+        return False
+    if words[0] == "search":
+        return intended_name(match[1], ("WORD", "STACK", "DEBUG")) is not None
+    return not (words[0] in _WITH_PATH and os.path.lexists(first))
+
+
+def _translate(
+    goals: Sequence[str], bare_words: Sequence[str], variables: Mapping[str, str]
+) -> list[str]:
+    target = goals[-1]
+    if any(word.startswith("-") for word in bare_words):
+        raise UsageError(
+            f"`cloudlet {target}` takes either variables, such as STACK=school, or options, such "
+            "as --stack school; write the whole command in one form"
+        )
+    os.environ.update(variables)
+    make = _call(goals, bare_words, variables)
+    # The checks look for the labs' files in the current folder, where make always has them.
+    with chdir(lab_folder()):
+        for goal in goals:
+            checks.check(goal, make)
+    if bare_words:
+        raise UsageError(
+            f"`cloudlet {target}` takes no bare word beside variables; run one command at a time, "
+            "and put a value with spaces in quotes"
+        )
+    for warning in checks.warnings(target, make):
+        print(f"warning: {_for_cloudlet(warning)}", file=sys.stderr)
+    if "DEBUG" in variables:
+        os.environ[run_log.DEBUG] = "1" if make.is_yes("DEBUG") else ""
+    return command(target, make)
+
+
+def _call(
+    goals: Sequence[str], bare_words: Sequence[str], variables: Mapping[str, str]
+) -> MakeCall:
+    """Describes a command line as the Makefile does."""
+    description = {
+        "FROM_MAKE_STACK": default_lab(),
+        "FROM_MAKE_GOALS": " ".join(goals),
+        "FROM_MAKE_BARE_WORDS": " ".join(bare_words),
+        "FROM_MAKE_VARIABLES": " ".join(sorted(variables)),
+        "FROM_MAKE_CMD": os.environ.get("CMD", ""),
+        # Even in a user's Makefile, all variables of this line were written for this command.
+        "MAKELEVEL": "1",
+    }
+    return MakeCall({**os.environ, **description})
+
+
+def _for_cloudlet(message: str) -> str:
+    return message.replace("`make ", "`cloudlet ")
