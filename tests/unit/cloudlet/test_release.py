@@ -56,7 +56,9 @@ def test_an_archive_does_not_take_the_commit_of_a_repository_around_it(tmp_path)
     assert re.fullmatch(rf"{re.escape(release.NUMBER)}\+[0-9a-f]{{8}}", packaged)
 
 
-@pytest.mark.parametrize("old", ["0.1.0", "0.1.dev3000+gc0df62a3", "0.1.dev9+g8c16d45.d20270101"])
+@pytest.mark.parametrize(
+    "old", ["0.1.0", "0.1.1.dev2515+gc0df62a37", "0.1.dev9+g8c16d45.d20270101"]
+)
 def test_pip_takes_this_release_for_newer_than_a_wheel_without_a_number(tmp_path, old):
     assert Version(release.package_version(tmp_path)) > Version(old)
 

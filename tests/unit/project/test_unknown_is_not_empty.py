@@ -51,6 +51,7 @@ IN_PYTHON = {
         condition._login_drift disks._query_phones carry_over.running_images
         image.is_digest_deleted""",
     "it has another source": """
+        release._git
         version.of_checkout folder_notes._load sent_images._is_on_same_network""",
     "the caller takes the empty value for unknown": """
         image_facts._in_any_registry image_facts._on_phone image_facts.look_up image_tags.find
