@@ -1,4 +1,4 @@
-"""Accepts make's form of a command, such as ``cloudlet secret GET=NAME``, as the manual has it."""
+"""Accepts make's form of a command, such as ``cloudlet up STACK=school``, as the manual has it."""
 
 import os
 import re

@@ -144,7 +144,7 @@ def cloudlet(context: click.Context) -> None:
     A lab is all phones and applications of one file, Pulumi.LAB.yaml. A stack is the services of
     one application. Only `--stack LAB` uses Pulumi's word, and chooses a lab.
 
-    The manual's commands work with `cloudlet` in place of `make`: `cloudlet status JSON=1`.
+    The manual's commands work with `cloudlet` in place of `make`: `cloudlet up STACK=school`.
     """
     if context.invoked_subcommand is None:
         print(context.get_help())
