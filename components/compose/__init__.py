@@ -66,7 +66,7 @@ _MODULES = ("model", "origin", "report", "yaml_text", "stack_conflicts", "unused
 def _load(name: str) -> object:
     """Imports the parser lazily, because commands such as `ps` need only some label names."""
     if name in __all__:
-        for module in (import_module(f"{__name__}.{each}") for each in _MODULES):
+        for module in (import_module(f"{__name__}.{module_name}") for module_name in _MODULES):
             if name in vars(module):
                 return globals().setdefault(name, vars(module)[name])
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -95,21 +95,23 @@ def share_builds(
 ) -> dict[str, Service]:
     """Gives a build to each service that names its image, and has no ``build`` itself."""
     builds: dict[str, dict[str, Build]] = {}
-    for key, it in services.items():
-        if it.build:
-            builds.setdefault(familiar(it.image), {})[key] = it.build
+    for key, service in services.items():
+        if service.build:
+            builds.setdefault(familiar(service.image), {})[key] = service.build
     shared = dict(services)
-    by_repository = {image.rpartition(":")[0]: it for image, it in builds.items()}
-    for key, it in services.items():
-        if not it.build and (found := builds.get(familiar(it.image))):
-            owner = min(found)
-            if any(other != found[owner] for other in found.values()):
+    by_repository = {image.rpartition(":")[0]: builders for image, builders in builds.items()}
+    for key, service in services.items():
+        if not service.build and (builders := builds.get(familiar(service.image))):
+            owner = min(builders)
+            if any(other != builders[owner] for other in builders.values()):
                 entries[key][-1].at("image", None).problem(
-                    f"{' and '.join(found)} build different images with this name; give each of "
+                    f"{' and '.join(builders)} build different images with this name; give each of "
                     "them its own image name"
                 )
-            shared[key] = replace(it, build=replace(found[owner], owner=owner))
-        elif not it.build and (built := by_repository.get(familiar(it.image).rpartition(":")[0])):
+            shared[key] = replace(service, build=replace(builders[owner], owner=owner))
+        elif not service.build and (
+            built := by_repository.get(familiar(service.image).rpartition(":")[0])
+        ):
             entries[key][-1].at("image", None).warn(
                 f"is pulled from a registry, because {min(built)} builds a different tag; to run "
                 "that build, write the same tag"
@@ -119,12 +121,12 @@ def share_builds(
 
 def users_by_build(services: Mapping[str, Service]) -> dict[str, list[Service]]:
     """Groups the services with a built image by the service that builds it, which comes first."""
-    found: dict[str, list[Service]] = {}
-    for key, it in services.items():
-        if it.build:
-            users = found.setdefault(it.build.owner or key, [])
-            users.insert(len(users) if it.build.owner else 0, it)
-    return found
+    users_by_owner: dict[str, list[Service]] = {}
+    for key, service in services.items():
+        if service.build:
+            users = users_by_owner.setdefault(service.build.owner or key, [])
+            users.insert(len(users) if service.build.owner else 0, service)
+    return users_by_owner
 
 
 def _context(node: YamlNode) -> str:
@@ -140,19 +142,19 @@ def _context(node: YamlNode) -> str:
 def _args(node: YamlNode, variables: Mapping[str, str]) -> dict[str, str]:
     """Parses build arguments. An argument without a value takes its value from ``variables``; if it
     is not there either, it keeps the Dockerfile's default."""
-    found: dict[str, str] = {}
+    arguments: dict[str, str] = {}
     for name, value in node.pairs().items():
         if value.value is not None:
-            found[name] = value.scalar()
+            arguments[name] = value.scalar()
         elif name in variables:
-            found[name] = variables[name]
-            value.report.mark_variable(value.path, name, found[name])
-    return found
+            arguments[name] = variables[name]
+            value.report.mark_variable(value.path, name, arguments[name])
+    return arguments
 
 
 def _secrets(node: YamlNode, known: Mapping[str, Content]) -> dict[str, Content]:
     """Returns an image build's secrets, keyed by the id that the Dockerfile uses."""
-    found: dict[str, Content] = {}
+    secrets: dict[str, Content] = {}
     for item in node.items():
         fields = {"source": item}
         if item.is_mapping:
@@ -175,12 +177,12 @@ def _secrets(node: YamlNode, known: Mapping[str, Content]) -> dict[str, Content]
         elif not _ID.fullmatch(target.text()):
             target.problem(f"{target.shown} is not an id; write letters, digits, _, . and - only")
         else:
-            found[target.text()] = content
-    return found
+            secrets[target.text()] = content
+    return secrets
 
 
 def _platforms(node: YamlNode) -> tuple[str, ...]:
-    found: list[str] = []
+    platforms: list[str] = []
     for item in node.items():
         match = _PLATFORM.fullmatch(item.text())
         processor, variant = match.groups() if match else ("", None)
@@ -192,14 +194,16 @@ def _platforms(node: YamlNode) -> tuple[str, ...]:
         variant = variant or _DEFAULT_VARIANTS.get(processor, "")
         plain = processor != "arm" and variant == _DEFAULT_VARIANTS.get(processor)
         named = "" if plain else variant
-        found.append("/".join(part for part in ("linux", processor, named) if part))
-    return tuple(dict.fromkeys(found))
+        platforms.append("/".join(part for part in ("linux", processor, named) if part))
+    return tuple(dict.fromkeys(platforms))
 
 
 def _suggest_platform(processor: str, variants: Sequence[str] | None) -> str:
     """Suggests a valid image platform. ``variants`` is None if ``processor`` is unknown."""
     if variants is not None:
-        return one_of([f"linux/{processor}/{each}" for each in variants] or [f"linux/{processor}"])
+        return one_of(
+            [f"linux/{processor}/{variant}" for variant in variants] or [f"linux/{processor}"]
+        )
     if other := _OTHER_NAMES.get(processor):
         return f"linux/{other}"
     if near := nearest(processor, _PROCESSORS):

@@ -27,7 +27,7 @@ def capabilities(fields: Fields) -> tuple[tuple[str, ...], tuple[str, ...]]:
 
 def _names(node: YamlNode) -> set[str]:
     names, known = {_capability(name) for name in node.texts()}, _KNOWN.split()
-    for name in sorted({it.removeprefix("CAP_") for it in names} - {*known, ""}):
+    for name in sorted({capability.removeprefix("CAP_") for capability in names} - {*known, ""}):
         near = nearest(name, known)
         advice = f"did you mean {near}?" if near else "write names such as NET_ADMIN"
         node.warn(f"has an unknown capability; {advice}")

@@ -24,13 +24,13 @@ def collapse(
     ``nodes`` has each file's list, or ``None``. Of items with the same ``key``, the last is kept.
     As in Docker, a merge also drops duplicates within one file, with a warning that names ``what``.
     """
-    found: list[_Placed[_Item]] | None = None
+    merged: list[_Placed[_Item]] | None = None
     for node in nodes:
         items = [] if node is None else list(read(node))
-        if found is None:
-            found = None if node is None else items
+        if merged is None:
+            merged = None if node is None else items
             continue
-        for side in (found, items):
+        for side in (merged, items):
             last = {key(item): place for item, place in side}
             for item, place in side:
                 if last[key(item)] is not place:
@@ -38,6 +38,6 @@ def collapse(
                         "is lost: if several files have the same service, docker stack deploy "
                         f"keeps only the last {what}"
                     )
-        together = {key(item): (item, place) for item, place in (*found, *items)}
-        found = [together[each] for each in sorted(together)]
-    return found or []
+        together = {key(item): (item, place) for item, place in (*merged, *items)}
+        merged = [together[item_key] for item_key in sorted(together)]
+    return merged or []

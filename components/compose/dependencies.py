@@ -84,8 +84,8 @@ def check_cycles(
 
 def check_ends(services: Mapping[str, Service], entries: Mapping[str, Sequence[YamlNode]]) -> None:
     """Reports a service that awaits the completion of a service that Swarm always restarts."""
-    for name, each in services.items():
-        for needed in each.depends_on_done:
+    for name, service in services.items():
+        for needed in service.depends_on_done:
             other = services[needed]
             if other.schedule:
                 entries[name][-1].at("depends_on", None).problem(

@@ -145,7 +145,9 @@ def _resources(node: YamlNode) -> Resources:
         reserved = side.fields(known, refused={"devices": NO_GPU}, optional={"cpus"})
     return Resources(
         limit_nano_cpus=limits.read("cpus", _cpus, None),
-        limit_memory=limits.read("memory", lambda it: _memory(it, _SMALLEST_LIMIT_MEGABYTES), None),
+        limit_memory=limits.read(
+            "memory", lambda limit: _memory(limit, _SMALLEST_LIMIT_MEGABYTES), None
+        ),
         limit_pids=limits.read("pids", YamlNode.integer, 0),
         reserve_nano_cpus=reserved.read("cpus", _cpus, None),
         reserve_memory=reserved.read("memory", _memory, None),
@@ -169,15 +171,15 @@ def _memory(node: YamlNode, megabytes: int = _SMALLEST_MEGABYTES) -> int:
 
 
 def _generic(node: YamlNode) -> tuple[str, ...]:
-    found: list[str] = []
+    resources: list[str] = []
     for item in node.items():
         spec = item.fields({"discrete_resource_spec"}).get("discrete_resource_spec")
         fields = spec.fields({"kind", "value"}) if spec else Fields()
         if "kind" not in fields or "value" not in fields:
             item.problem("must be discrete_resource_spec with kind and value")
             continue
-        found.append(f"{fields['kind'].name()}={fields['value'].integer()}")
-    return tuple(found)
+        resources.append(f"{fields['kind'].name()}={fields['value'].integer()}")
+    return tuple(resources)
 
 
 def _placement(node: YamlNode) -> Placement:

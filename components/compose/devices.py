@@ -48,7 +48,7 @@ def with_devices(service: Service, fields: Fields, nodes: Sequence[YamlNode]) ->
             mounts.setdefault(target, Mount(type="bind", source=source, target=target))
         elif target not in mounts:
             item.warn(f"is ignored by docker stack deploy; write {source}:{target} under volumes")
-    has_tun = any(_bound_path(it) in (TUN, posixpath.dirname(TUN)) for it in mounts.values())
+    has_tun = any(_bound_path(mount) in (TUN, posixpath.dirname(TUN)) for mount in mounts.values())
     if has_tun and not {"ALL", "CAP_NET_ADMIN"} & {*service.cap_add}:
         nodes[-1].warn(f"{TUN} creates no interface without cap_add: [NET_ADMIN]; write that")
     for node in nodes:
@@ -90,4 +90,6 @@ def _works(path: str) -> bool:
 
 
 def _remedy(path: str) -> str:
-    return next((it for kind, it in _REMEDIES.items() if re.match(kind, path)), OUTSIDE_SWARM)
+    return next(
+        (remedy for kind, remedy in _REMEDIES.items() if re.match(kind, path)), OUTSIDE_SWARM
+    )

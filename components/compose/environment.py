@@ -40,25 +40,25 @@ def environment(
     ``layers`` has the service's keys in each compose file. Within a file, ``environment`` overrides
     ``env_file``. A later file overrides an earlier one, unless the later value is empty.
     """
-    found: dict[str, _Placed] = {}
+    merged: dict[str, _Placed] = {}
     for layer in layers:
-        own = _from_files(layer["env_file"], variables, read) if "env_file" in layer else {}
+        of_layer = _from_files(layer["env_file"], variables, read) if "env_file" in layer else {}
         if "environment" in layer:
-            own |= _written(layer["environment"], variables, found)
-        for name, (value, place) in own.items():
+            of_layer |= _written(layer["environment"], variables, merged)
+        for name, (value, place) in of_layer.items():
             if "\0" in value:
                 place.problem("contains a NUL character; remove it")
-            elif value or name not in found or not found[name][0]:
-                found[name] = (for_swarm(value), place)
+            elif value or name not in merged or not merged[name][0]:
+                merged[name] = (for_swarm(value), place)
             else:
                 place.warn(KEPT)
-    return dict(sorted(found.items()))
+    return dict(sorted(merged.items()))
 
 
 def _written(
     values: YamlNode, variables: Mapping[str, str], before: Mapping[str, _Placed]
 ) -> dict[str, _Placed]:
-    found: dict[str, _Placed] = {}
+    assigned: dict[str, _Placed] = {}
     # A list item's name may come from a secret variable, so messages show only literal names.
     items = values.value if isinstance(values.value, list) else []
     shown = [item for item in items if type(item) is str] if items else values.pairs()
@@ -71,14 +71,14 @@ def _written(
             value = variables[name]
             node.report.mark_variable(node.path, name, value)
         if value is not None:
-            found[name] = (value, node)
+            assigned[name] = (value, node)
             if name.endswith(" "):
                 node.warn("has a space in its name; write NAME=value without spaces around =")
         elif ":" in name:
             node.warn("has no value, so cloudlet leaves it out; in a list, write NAME=value")
         elif name not in before and name in shown:
             node.report.without_value(name)
-    return found
+    return assigned
 
 
 def _inherits(name: str, value: str | None, variables: Mapping[str, str], place: YamlNode) -> bool:
@@ -101,12 +101,12 @@ def _inherits(name: str, value: str | None, variables: Mapping[str, str], place:
 
 
 def _from_files(node: YamlNode, variables: Mapping[str, str], read: Read) -> dict[str, _Placed]:
-    found: dict[str, _Placed] = {}
+    assigned: dict[str, _Placed] = {}
     for item in node.items() if node.is_list else [node]:
         for name, value in _from_file(item, variables, read).items():
             item.report.mark(item.path, value)
-            found[name] = (value, item)
-    return found
+            assigned[name] = (value, item)
+    return assigned
 
 
 def _from_file(node: YamlNode, variables: Mapping[str, str], read: Read) -> dict[str, str]:
@@ -135,7 +135,7 @@ def _from_file(node: YamlNode, variables: Mapping[str, str], read: Read) -> dict
 
 
 def _parse_lines(text: str, node: YamlNode, variables: Mapping[str, str]) -> dict[str, str]:
-    found: dict[str, str] = {}
+    values: dict[str, str] = {}
     quoted: list[str] = []
     for number, raw in enumerate(text.split("\n"), start=1):
         line = raw.removesuffix("\r").lstrip()
@@ -150,12 +150,14 @@ def _parse_lines(text: str, node: YamlNode, variables: Mapping[str, str]) -> dic
         if len(value) > 1 and value[0] == value[-1] and value[0] in "'\"":
             quoted.append(name)
         if _inherits(name, value if equals else None, variables, node):
-            found[name] = variables[name]
+            values[name] = variables[name]
         elif equals:
-            found[name] = value
+            values[name] = value
     theirs = parse_env(text, variables, Report(source=node.bare), {})
     raw = parse_raw(text, variables)
-    if differ := [it for it in raw if it not in quoted and theirs.get(it, raw[it]) != raw[it]]:
+    if differ := [
+        name for name in raw if name not in quoted and theirs.get(name, raw[name]) != raw[name]
+    ]:
         node.warn(
             f"file {node.shown}: docker stack deploy keeps comments, spaces and $ in the values "
             f"of {', '.join(differ)}; if the file is for docker compose, {use_compose()}"
@@ -165,4 +167,4 @@ def _parse_lines(text: str, node: YamlNode, variables: Mapping[str, str]) -> dic
             f"file {node.shown}: docker stack deploy keeps the quotes around the values of "
             f"{', '.join(quoted)}; remove the quotes"
         )
-    return found
+    return values

@@ -167,17 +167,17 @@ def references(
             if reference is not None:
                 yield reference, item
 
-    found = collapse(
+    merged = collapse(
         nodes, placed, key=lambda reference: reference.source, what=f"reference to a {kind}"
     )
     targets: set[str] = set()
-    for reference, place in found:
+    for reference, place in merged:
         if reference.target in targets:
             place.problem(
                 f"a second {kind} at the same target; write a different target for this one"
             )
         targets.add(reference.target)
-    used = (reference for reference, _ in found)
+    used = (reference for reference, _ in merged)
     return tuple(sorted(used, key=lambda reference: known[reference.source].name))
 
 

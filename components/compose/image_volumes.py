@@ -26,7 +26,7 @@ def volume_for(stack: str, service: Service, path: str) -> str:
 
 def uncovered(service: Service, declared: Iterable[str]) -> list[str]:
     """Returns the paths without a mount. A mount of a parent folder does not count for Docker."""
-    targets = (it.target for it in (*service.mounts, *service.configs, *service.secrets))
+    targets = (mount.target for mount in (*service.mounts, *service.configs, *service.secrets))
     return sorted({*map(_normalize, declared)} - {"/", *map(_normalize, targets)})
 
 
@@ -34,8 +34,13 @@ def with_volumes(stack: str, service: Service, paths: Iterable[str]) -> Service:
     """Returns the service with a named volume at each path."""
     labels = {NAMESPACE_LABEL: stack}
     mounts = (
-        Mount(type="volume", source=volume_for(stack, service, it), target=it, volume_labels=labels)
-        for it in paths
+        Mount(
+            type="volume",
+            source=volume_for(stack, service, path),
+            target=path,
+            volume_labels=labels,
+        )
+        for path in paths
     )
     return replace(service, mounts=(*service.mounts, *mounts))
 

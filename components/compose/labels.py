@@ -58,12 +58,12 @@ def check_names(on_service: YamlNode, mounts: Iterable[Mount], stack: str) -> No
         if not name.startswith(_PREFIX) or name in possible:
             continue
         if name.startswith(BACKUP_LABEL):
-            near = nearest(about, (each.removeprefix(BACKUP_LABEL) for each in known))
+            near = nearest(about, (label.removeprefix(BACKUP_LABEL) for label in known))
             hint = f"did you mean {BACKUP_LABEL}{near}?" if near else "write one of its volumes"
             node.warn(f"the service has no volume {about}; {hint}")
             continue
         near = nearest(
-            name.removeprefix(_PREFIX), (each.removeprefix(_PREFIX) for each in possible)
+            name.removeprefix(_PREFIX), (label.removeprefix(_PREFIX) for label in possible)
         )
         hint = f"did you mean {_PREFIX}{near}?" if near else f"write {one_of(_FORMS)}"
         node.warn(f"cloudlet reads no such label; {hint}")

@@ -183,7 +183,7 @@ def _stack(
     )
     services = {name: service(nodes, name, around) for name, nodes in entries.items()}
     services = share_builds(services, entries)
-    used = {attachment.network for each in services.values() for attachment in each.attachments}
+    used = {attachment.network for member in services.values() for attachment in member.attachments}
     own_networks = last_entries(parts, "networks")
     for key in sorted(used):
         if not known_networks[key].external:
@@ -238,15 +238,19 @@ def _secrets_beside_services(parts: Sequence[Part], services: Iterable[Service])
             for key, inner in node.entries().items():
                 if key in ("labels", "driver_opts"):
                     yield from secret_marks.secret_entries(inner)
-    for each in services:
-        if any(mark.key == "image" for mark in each.secret_marks):
-            yield each.image
+    for member in services:
+        if any(mark.key == "image" for mark in member.secret_marks):
+            yield member.image
 
 
 def _for_builds_alone(key: str, content: Content, services: Collection[Service]) -> bool:
     """Whether a compose secret is used only by image builds, so that no phone needs it."""
-    built = [each for each in services if each.build and content in each.build.secrets.values()]
-    runs = [item.source for each in services for item in each.secrets]
+    built = [
+        service
+        for service in services
+        if service.build and content in service.build.secrets.values()
+    ]
+    runs = [item.source for service in services for item in service.secrets]
     return bool(built) and key not in runs
 
 
@@ -302,8 +306,8 @@ def _check_ports(
 ) -> None:
     """Reports each port that two services publish on Swarm's routing mesh."""
     owners: dict[tuple[int, str], list[tuple[str, str]]] = {}
-    for name, each in services.items():
-        for port in each.ports:
+    for name, member in services.items():
+        for port in member.ports:
             if port.published is None:
                 continue
             taken = owners.setdefault((port.published, port.protocol), [])

@@ -22,20 +22,20 @@ _NO = ("", "n", "no", "false", "off")
 
 def merged(layers: Sequence[Mapping[str, YamlNode]]) -> dict[str, YamlNode]:
     """Merges a service's keys from all compose files, in their order."""
-    found = dict(layers[0])
+    keys = dict(layers[0])
     for layer in layers[1:]:
-        found = _apply_rules(_SERVICE, found, layer)
-    return found
+        keys = _apply_rules(_SERVICE, keys, layer)
+    return keys
 
 
 def _apply_rules(
     rules: Mapping[str, Rule], base: Mapping[str, YamlNode], over: Mapping[str, YamlNode]
 ) -> dict[str, YamlNode]:
-    found = dict(base)
+    keys = dict(base)
     for key, node in over.items():
         rule = rules.get(key, _replaced)
-        found[key] = rule(base[key], node) if key in base else node
-    return found
+        keys[key] = rule(base[key], node) if key in base else node
+    return keys
 
 
 def _replaced(base: YamlNode, over: YamlNode) -> YamlNode:  # noqa: ARG001  (as every rule is called)
@@ -128,14 +128,14 @@ def _after(prefix: str, value: str) -> str:
 
 
 def _networks(base: YamlNode, over: YamlNode) -> YamlNode:
-    found = _named(base)
+    networks = _named(base)
     for key, node in _named(over).items():
-        before = found.get(key)
+        before = networks.get(key)
         if before is None or before.value is None:
-            found[key] = node
+            networks[key] = node
         elif node.value is not None:
-            found[key] = _attachment(before, node)
-    return node_like(over, found)
+            networks[key] = _attachment(before, node)
+    return node_like(over, networks)
 
 
 def _attachment(base: YamlNode, over: YamlNode) -> YamlNode:
@@ -164,19 +164,19 @@ def _logging(base: YamlNode, over: YamlNode) -> YamlNode:
     drivers = [driver for driver in drivers if driver.value != ""]
     if len({driver.text() for driver in drivers}) > 1:
         return over
-    found = {"driver": drivers[0]} if drivers else {}
+    keys = {"driver": drivers[0]} if drivers else {}
     if "options" in older:
         options = older["options"]
         if "options" in newer:
             options = _mapped(options, newer["options"])
-        found["options"] = options
+        keys["options"] = options
     elif "options" in newer:
         option = newer["options"]
         option.warn(
             "has no effect, because docker stack deploy adds options only if the earlier file has "
             "some; write them in that file"
         )
-    return node_like(over, found)
+    return node_like(over, keys)
 
 
 def _test(base: YamlNode, over: YamlNode) -> YamlNode:

@@ -22,16 +22,16 @@ def suggested_paths(path: str) -> list[str]:
     ``services.web.replicas``."""
     section, *rest = path.split(".")
     if not rest:
-        found = _likeliest(_places("services"), section, ())
-        return [f"services.{_ANY_NAME}.{_shown(place)}" for place in found]
+        places = _likeliest(_places("services"), section, ())
+        return [f"services.{_ANY_NAME}.{_shown(place)}" for place in places]
     if len(rest) < 2 or section not in ("services", *_SECTIONS):
         return []
     name, *inside, key = rest
-    found = _likeliest(_places(section), key, tuple(inside))
+    places = _likeliest(_places(section), key, tuple(inside))
     # A path further up is shown in full, or it would look like a spelling hint.
     return [
         _shown(place) if len(place) > len(inside) else f"{section}.{name}.{_shown(place)}"
-        for place in found
+        for place in places
     ]
 
 
@@ -46,8 +46,8 @@ def _likeliest(known: Mapping[str, list[Place]], key: str, inside: Place) -> lis
         return place[: len(inside)] != inside, further, len(place)
 
     best = min(map(rank, places), default=None)
-    found = [place for place in places if rank(place) == best]
-    return found if len(found) <= _MAX_SUGGESTIONS else []
+    best_places = [place for place in places if rank(place) == best]
+    return best_places if len(best_places) <= _MAX_SUGGESTIONS else []
 
 
 def _shown(place: Place) -> str:
@@ -64,24 +64,24 @@ def _places(section: str) -> dict[str, list[Place]]:
         unused = SERVICE_IGNORED | set(SERVICE_REFUSED)
         keys = service_keys(published)
         part = {"properties": {key: keys[key] for key in keys if key not in unused}}
-    found: dict[str, list[Place]] = {}
+    places_by_key: dict[str, list[Place]] = {}
     for place in dict.fromkeys(_below(part, definitions)):
-        found.setdefault(place[-1], []).append(place)
-    return found
+        places_by_key.setdefault(place[-1], []).append(place)
+    return places_by_key
 
 
 def _below(part: Any, definitions: Mapping[str, Any]) -> Iterator[Place]:
     if not isinstance(part, dict):
         return
-    found = cast("dict[str, Any]", part)
-    if "$ref" in found:
-        found = definitions[found["$ref"].rpartition("/")[2]]
-    for form in found.get("oneOf", ()):
+    subschema = cast("dict[str, Any]", part)
+    if "$ref" in subschema:
+        subschema = definitions[subschema["$ref"].rpartition("/")[2]]
+    for form in subschema.get("oneOf", ()):
         yield from _below(form, definitions)
-    for key, inner in found.get("properties", {}).items():
+    for key, inner in subschema.get("properties", {}).items():
         yield (key,)
         yield from ((key, *place) for place in _below(inner, definitions))
-    for pattern, inner in found.get("patternProperties", {}).items():
+    for pattern, inner in subschema.get("patternProperties", {}).items():
         if pattern != "^x-":
             yield from ((_ANY_NAME, *place) for place in _below(inner, definitions))
-    yield from ((_ITEM, *place) for place in _below(found.get("items"), definitions))
+    yield from ((_ITEM, *place) for place in _below(subschema.get("items"), definitions))

@@ -28,7 +28,7 @@ class Volume:
 
 def volumes(entries: Mapping[str, YamlNode], stack: str) -> dict[str, Volume]:
     """Parses the top-level ``volumes`` section."""
-    found: dict[str, Volume] = {}
+    volumes_by_key: dict[str, Volume] = {}
     for key, entry in entries.items():
         fields = entry.fields({"name", "driver", "driver_opts", "external", "labels"})
         if IMPORT in entry.entries():
@@ -40,15 +40,15 @@ def volumes(entries: Mapping[str, YamlNode], stack: str) -> dict[str, Volume]:
                     fields[conflicting].problem(
                         "has no effect on an external volume; remove this key, or external"
                     )
-            found[key] = Volume(name=outside, external=True)
+            volumes_by_key[key] = Volume(name=outside, external=True)
             continue
-        found[key] = Volume(
+        volumes_by_key[key] = Volume(
             name=own_name(fields) or f"{stack}_{key}",
             driver=fields.read("driver", YamlNode.text, None),
             options=fields.string_map("driver_opts"),
             labels=fields.string_map("labels") | {NAMESPACE_LABEL: stack},
         )
-    return found
+    return volumes_by_key
 
 
 def mounts(nodes: Iterable[YamlNode | None], known: Mapping[str, Volume]) -> tuple[Mount, ...]:
@@ -61,13 +61,13 @@ def mounts(nodes: Iterable[YamlNode | None], known: Mapping[str, Volume]) -> tup
             if mount is not None:
                 yield mount, item
 
-    found = collapse(nodes, placed, key=lambda mount: mount.target, what="mount of a target")
+    merged = collapse(nodes, placed, key=lambda mount: mount.target, what="mount of a target")
     targets: set[str] = set()
-    for mount, place in found:
+    for mount, place in merged:
         if mount.target in targets:
             place.problem("two mounts have the same target; remove one of them")
         targets.add(mount.target)
-    return tuple(mount for mount, _ in found)
+    return tuple(mount for mount, _ in merged)
 
 
 def _short(node: YamlNode, known: Mapping[str, Volume]) -> Mount | None:

@@ -31,9 +31,11 @@ _ATTACHMENT_REFUSED: Mapping[str, str] = dict.fromkeys(
 
 def networks(entries: Mapping[str, YamlNode], stack: str) -> dict[str, Network]:
     """Parses the top-level ``networks``, including unused ones, and adds ``default`` if missing."""
-    found = {key: _network(key, entry, stack) for key, entry in entries.items()}
-    found.setdefault(DEFAULT, Network(name=f"{stack}_{DEFAULT}", labels={NAMESPACE_LABEL: stack}))
-    return found
+    networks_by_key = {key: _network(key, entry, stack) for key, entry in entries.items()}
+    networks_by_key.setdefault(
+        DEFAULT, Network(name=f"{stack}_{DEFAULT}", labels={NAMESPACE_LABEL: stack})
+    )
+    return networks_by_key
 
 
 def _network(key: str, node: YamlNode, stack: str) -> Network:
@@ -74,7 +76,7 @@ def _network(key: str, node: YamlNode, stack: str) -> Network:
 
 
 def _subnets(node: YamlNode) -> tuple[str, ...]:
-    found: list[str] = []
+    subnets: list[str] = []
     for item in node.items():
         subnet = item.fields({"subnet"}, refused=_POOL_REFUSED).get("subnet")
         if subnet is None:
@@ -86,8 +88,8 @@ def _subnets(node: YamlNode) -> tuple[str, ...]:
         except ValueError:
             subnet.problem(f"{subnet.shown} is not a subnet; write one such as 10.30.0.0/24")
             continue
-        found.append(text)
-    return tuple(found)
+        subnets.append(text)
+    return tuple(subnets)
 
 
 def attachments(
@@ -99,7 +101,7 @@ def attachments(
         wanted = {item.text(): item for item in node.items()}
     elif node is not None:
         wanted = node.entries()
-    found: list[Attachment] = []
+    joined: list[Attachment] = []
     for key, place in wanted.items():
         if key not in known:
             if key == "host":
@@ -111,17 +113,21 @@ def attachments(
                 shown = place.shown if place.is_text else f'"{key}"'
                 place.problem(f"{shown}: {no_such('network', key, known)}")
             continue
-        found.append(_attachment(key, place, service, known[key].name))
-    if node is not None and len(found) > 1 and "host" in {known[it.network].name for it in found}:
+        joined.append(_attachment(key, place, service, known[key].name))
+    if (
+        node is not None
+        and len(joined) > 1
+        and "host" in {known[attachment.network].name for attachment in joined}
+    ):
         node.warn(
             "Docker cannot start a container in the network host and in overlay networks; remove "
             "host, or the other networks"
         )
     if not wanted:
-        found.append(
+        joined.append(
             Attachment(network=DEFAULT, aliases=_aliases((), service, known[DEFAULT].name))
         )
-    return tuple(sorted(found, key=lambda attachment: known[attachment.network].name))
+    return tuple(sorted(joined, key=lambda attachment: known[attachment.network].name))
 
 
 def _attachment(key: str, place: YamlNode, service: str, name: str) -> Attachment:

@@ -125,11 +125,11 @@ class YamlNode:
         warning. Any other unknown key is an error, unless it starts with ``x-``. For a key in
         ``optional``, an empty string counts as unset.
         """
-        found = Fields()
+        fields = Fields()
         for key, node in self.entries().items():
             if key in known:
                 if node.value is not None and not (key in optional and node.value == ""):
-                    found[key] = node
+                    fields[key] = node
             elif key.startswith("x-"):
                 continue
             elif refused and key in refused:
@@ -138,7 +138,7 @@ class YamlNode:
                 node.report.ignore(node.path)
             else:
                 node.report.problem(node.path, unknown_key(node, key, known))
-        return found
+        return fields
 
     def items(self) -> list[YamlNode]:
         if not isinstance(self.value, list):
@@ -245,7 +245,7 @@ class YamlNode:
                 self.problem(f"must be a mapping or a list, not {self.shown}{self._dash_advice()}")
                 return {}
             return self.entries()
-        found: dict[str, YamlNode] = {}
+        pairs: dict[str, YamlNode] = {}
         for item in self.written_items():
             if item.is_mapping:
                 advice = "write = instead of the colon and its space"
@@ -257,8 +257,8 @@ class YamlNode:
             if not key:
                 item.problem("must be KEY=value")
                 continue
-            found[key] = item.below(item.path, value if equals else None)
-        return found
+            pairs[key] = item.below(item.path, value if equals else None)
+        return pairs
 
     def string_map(self) -> dict[str, str]:
         """Converts a mapping or a ``KEY=value`` list to a dict of strings. Null becomes ``""``."""

@@ -22,14 +22,14 @@ def ports(nodes: Iterable[YamlNode | None]) -> tuple[Port, ...]:
     Ports without a published number come last, as in Swarm once it has assigned one. Any other
     order would appear as a change in the next preview.
     """
-    found = collapse(
+    merged = collapse(
         nodes,
         placed,
         key=lambda port: f"{port.published or 0}/{port.protocol}",
         what="port of a published number",
     )
     places: dict[tuple[int, str], YamlNode] = {}
-    for port, place in found:
+    for port, place in merged:
         if port.published is None:
             continue
         first = places.setdefault((port.published, port.protocol), place)
@@ -39,7 +39,7 @@ def ports(nodes: Iterable[YamlNode | None]) -> tuple[Port, ...]:
             )
     return tuple(
         sorted(
-            (port for port, _ in found),
+            (port for port, _ in merged),
             key=lambda port: (port.published or 65_536, port.protocol, port.target),
         )
     )

@@ -60,10 +60,10 @@ def _begins(data: bytes, text: str) -> bool:
     end = len(start)
     for part in others:
         # A placeholder at the end matches at least one character.
-        found = data.find(part, end if part else end + 1)
-        if found < 0:
+        position = data.find(part, end if part else end + 1)
+        if position < 0:
             return False
-        end = found + len(part)
+        end = position + len(part)
     return True
 
 

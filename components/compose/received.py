@@ -26,8 +26,8 @@ def received(spec: StackSpec, values: Iterable[str]) -> set[str]:
 def _parts(spec: StackSpec) -> Iterator[bytes]:
     for service in spec.services.values():
         texts = [*service.environment.values(), *service.entrypoint, *service.command]
-        files = [spec.configs[each.source] for each in service.configs]
-        files += [spec.secrets[each.source] for each in service.secrets]
+        files = [spec.configs[config.source] for config in service.configs]
+        files += [spec.secrets[secret.source] for secret in service.secrets]
         if service.build:
             texts += service.build.args.values()
             files += service.build.secrets.values()

@@ -114,8 +114,8 @@ class Report:
     def mark(self, path: str, value: str, *, is_encrypted: bool = False, name: str = "") -> None:
         """Records that the value at ``path`` contains the secret ``value``."""
         if value:
-            found = self.inserted.setdefault((self.source, path), set())
-            found.add(Inserted(value, is_encrypted, name))
+            secrets = self.inserted.setdefault((self.source, path), set())
+            secrets.add(Inserted(value, is_encrypted, name))
 
     def mark_variable(self, path: str, name: str, value: str) -> None:
         """Records that the value at ``path`` contains this variable, if the variable is secret."""
@@ -169,7 +169,7 @@ class Report:
         for remark in self.ignored:
             paths.setdefault(remark.source, []).append(remark.path)
         ignored = "; ".join(
-            f"{source}: Swarm ignores {', '.join(found)}" for source, found in paths.items()
+            f"{source}: Swarm ignores {', '.join(keys)}" for source, keys in paths.items()
         )
         together = [ignored, self._unset_variables()]
         return (*(one_line(line) for line in together if line), *map(str, self.warnings))

@@ -49,7 +49,9 @@ def as_job(service: Service, node: YamlNode) -> Service:
         # A job often has the image of its application, whose check expects a server.
         healthcheck=Healthcheck(test=("NONE",)),
         # It may have that application's labels too, but a backup command needs a running task.
-        labels={key: it for key, it in service.labels.items() if not key.startswith(BACKUP_LABEL)},
+        labels={
+            key: value for key, value in service.labels.items() if not key.startswith(BACKUP_LABEL)
+        },
     )
 
 
@@ -57,10 +59,10 @@ def zone_warnings(spec: StackSpec) -> Iterator[str]:
     """Yields a warning about jobs with a ``TZ`` of another zone, which other schedulers follow."""
     # The value may come from an env file, so it is not shown.
     places = [
-        f"{key} ({it.schedule.zone})"
-        for key, it in spec.services.items()
-        if it.schedule and (own := it.environment.get("TZ"))
-        if not is_same_time(own.removeprefix(":"), it.schedule.zone)
+        f"{key} ({service.schedule.zone})"
+        for key, service in spec.services.items()
+        if service.schedule and (zone := service.environment.get("TZ"))
+        if not is_same_time(zone.removeprefix(":"), service.schedule.zone)
     ]
     if places:
         yield (

@@ -23,30 +23,30 @@ def of_service(
     fields: Mapping[str, YamlNode], environment: Mapping[str, tuple[str, YamlNode]]
 ) -> frozenset[SecretMark]:
     """Returns the marks for a service's keys. ``environment`` has each value with its node."""
-    keys = {key: it for key, it in fields.items() if key not in ("environment", "env_file")}
+    keys = {key: node for key, node in fields.items() if key not in ("environment", "env_file")}
     if deploy := keys.pop("deploy", None):
-        keys |= {f"deploy.{key}": it for key, it in deploy.entries().items()}
+        keys |= {f"deploy.{key}": node for key, node in deploy.entries().items()}
     marks = {*_of_entries("environment", environment)}
     for key, node in keys.items():
         if key in _MAPS:
-            entries = {name: (it.scalar(), it) for name, it in node.pairs().items()}
+            entries = {name: (child.scalar(), child) for name, child in node.pairs().items()}
             marks.update(_of_entries(key, entries))
             continue
-        for it in _below(node):
+        for secret in _below(node):
             # The lock file and the outputs need these two, so ``secret_places`` handles them.
-            if it.is_encrypted or key not in ("image", "ports"):
-                marks.add(SecretMark(key=_SAME_PLACE.get(key, key), value=it.value))
+            if secret.is_encrypted or key not in ("image", "ports"):
+                marks.add(SecretMark(key=_SAME_PLACE.get(key, key), value=secret.value))
     return frozenset(marks)
 
 
 def secret_entries(node: YamlNode) -> set[str]:
     """Returns those values of a map, such as a network's labels, that contain a secret."""
-    return {it.scalar() for it in node.pairs().values() if any(_below(it))}
+    return {child.scalar() for child in node.pairs().values() if any(_below(child))}
 
 
 def marked_values(services: Iterable[Service], key: str) -> set[str]:
     """Returns the secrets that any of the services has under the compose ``key``."""
-    return {mark.value for each in services for mark in each.secret_marks if mark.key == key}
+    return {mark.value for service in services for mark in service.secret_marks if mark.key == key}
 
 
 def searchable(spec: StackSpec) -> frozenset[str]:
@@ -56,12 +56,17 @@ def searchable(spec: StackSpec) -> frozenset[str]:
     are those that the names of the stack, its services and its images reveal.
     """
     services = spec.services.values()
-    values = {*spec.secret_values, *(it.value for each in services for it in each.secret_marks)}
-    files = (it.data or b"" for it in spec.secrets.values())
-    values |= {it.decode(errors="replace") for it in files if len(it) <= _LONGEST_SEARCHED_FILE}
-    names = " ".join([spec.name, *spec.services, *(it.image for it in services)])
+    values = {
+        *spec.secret_values,
+        *(mark.value for service in services for mark in service.secret_marks),
+    }
+    files = (secret.data or b"" for secret in spec.secrets.values())
+    values |= {
+        data.decode(errors="replace") for data in files if len(data) <= _LONGEST_SEARCHED_FILE
+    }
+    names = " ".join([spec.name, *spec.services, *(service.image for service in services)])
     return frozenset(
-        it for it in map(str.strip, values) if len(it) >= SHORT_SECRET and it not in names
+        text for text in map(str.strip, values) if len(text) >= SHORT_SECRET and text not in names
     )
 
 
@@ -75,14 +80,16 @@ def _of_entries(key: str, entries: Mapping[str, tuple[str, YamlNode]]) -> Iterat
     by_node: dict[tuple[str, str], dict[str, str]] = {}
     for name, (text, node) in entries.items():
         if (place := (node.report.source, node.path)) not in by_node:
-            values = {it.value for it in _below(node)}
-            by_node[place] = {form: it for it in values for form in (it, literal(it))}
+            values = {secret.value for secret in _below(node)}
+            by_node[place] = {
+                form: secret for secret in values for form in (secret, literal(secret))
+            }
         secrets = by_node[place]
         # An env file's value is a secret as a whole, and needs no search for all other values.
-        found = [it for it in (text, f"{name}={text}") if it in secrets]
-        if text and not found:
-            found = [it for it in secrets if it in text]
-        yield from (SecretMark(key=key, entry=name, value=secrets[it]) for it in found)
+        matches = [form for form in (text, f"{name}={text}") if form in secrets]
+        if text and not matches:
+            matches = [form for form in secrets if form in text]
+        yield from (SecretMark(key=key, entry=name, value=secrets[form]) for form in matches)
 
 
 def _below(node: YamlNode) -> Iterator[Inserted]:

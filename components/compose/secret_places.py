@@ -67,11 +67,11 @@ def find(parts: Sequence[Part], stack: str, report: Report) -> SecretPlaces:
 def masked(lines: Iterable[str], specs: Iterable[StackSpec]) -> tuple[str, ...]:
     """Returns messages about the stacks without their secret paths, names and numbers."""
     specs = [*specs]
-    masks = {text: mask for it in specs for text, mask in it.secret_places.masks.items()}
-    volumes = masks.keys() & {folder.volume for it in specs for folder in it.data_folders}
+    masks = {text: mask for spec in specs for text, mask in spec.secret_places.masks.items()}
+    volumes = masks.keys() & {folder.volume for spec in specs for folder in spec.data_folders}
     return tuple(
         replace_words(line, masks)
-        + (f". {_hidden_name_hint()}" if any(it in line for it in volumes) else "")
+        + (f". {_hidden_name_hint()}" if any(volume in line for volume in volumes) else "")
         for line in lines
     )
 
@@ -87,7 +87,7 @@ def _hidden_name_hint() -> str:
 
 def with_masked_notes(specs: Mapping[str, StackSpec]) -> dict[str, StackSpec]:
     """Applies :func:`masked` to each stack's notes."""
-    return {name: replace(it, notes=masked(it.notes, [it])) for name, it in specs.items()}
+    return {name: replace(spec, notes=masked(spec.notes, [spec])) for name, spec in specs.items()}
 
 
 class _Search:
@@ -103,7 +103,9 @@ class _Search:
         Such an object has the mount's location, and is named after the mounted path."""
         secrets = _with_source(node)
         self._quote(secrets)
-        words = (word for it in secrets for word in re.findall("[a-z0-9]+", it.value.lower()))
+        words = (
+            word for secret in secrets for word in re.findall("[a-z0-9]+", secret.value.lower())
+        )
         # A long path is cut off in the name.
         if any(word[:SHORT_SECRET] in key.lower() for word in words):
             self._publish(node, name)
@@ -127,7 +129,7 @@ class _Search:
                     self._publish(node)
                 if key[0] == "ports":
                     # The phones' firewalls and the proxy's routes repeat them.
-                    self.names.update(filter(is_distinctive, (it.value for it in secrets)))
+                    self.names.update(filter(is_distinctive, (secret.value for secret in secrets)))
 
     def top_level(self, entry: YamlNode) -> None:
         for path, node in _leaves(entry):
@@ -142,7 +144,9 @@ class _Search:
         secrets = _inserted(node)
         # An image with an encrypted variable is a Pulumi secret. A tag grants no access, and a
         # reviewer must see it, because a new version may migrate data.
-        if any(it.is_encrypted for it in secrets) or all(it.value in version for it in secrets):
+        if any(secret.is_encrypted for secret in secrets) or all(
+            secret.value in version for secret in secrets
+        ):
             return
         self.keys.add((service, "image"))
         self._publish(node, image, familiar(image))
@@ -156,17 +160,18 @@ class _Search:
         secrets = _with_source(node)
         self._quote(secrets)
         if any(
-            it.is_encrypted or typed_passwords.is_password(it.variable, it.value) for it in secrets
+            secret.is_encrypted or typed_passwords.is_password(secret.variable, secret.value)
+            for secret in secrets
         ):
             self.public.add(node.path)
 
     def _quote(self, secrets: Iterable[Inserted]) -> None:
-        for it in secrets:
-            path = posixpath.normpath(it.value).lstrip("./")
+        for secret in secrets:
+            path = posixpath.normpath(secret.value).lstrip("./")
             # Messages also spell a relative path from the lab's folder.
             if is_distinctive(path):
-                self.variables.setdefault(f"/{path}", f"/${{{it.variable}}}")
-            self.variables[it.value.rstrip("/")] = f"${{{it.variable}}}"
+                self.variables.setdefault(f"/{path}", f"/${{{secret.variable}}}")
+            self.variables[secret.value.rstrip("/")] = f"${{{secret.variable}}}"
 
 
 def _secret_keys(pairs: YamlNode) -> Iterator[tuple[str, YamlNode]]:
@@ -174,16 +179,18 @@ def _secret_keys(pairs: YamlNode) -> Iterator[tuple[str, YamlNode]]:
         value = str(item.value)
         # Only a list's items have interpolated keys. In `S3_TRIES=${N}`, the key has a 3 by chance.
         if item.path.endswith("]") and any(
-            it.value.partition("=")[0] in key
-            and (it.value not in value or (it.value in key and is_distinctive(it.value)))
-            for it in _inserted(item)
+            secret.value.partition("=")[0] in key
+            and (
+                secret.value not in value or (secret.value in key and is_distinctive(secret.value))
+            )
+            for secret in _inserted(item)
         ):
             yield key, item
 
 
 def _inserted(node: YamlNode) -> set[Inserted]:
-    found = node.report.inserted.get((node.report.source, node.path), ())
-    return {it for it in found if it.variable}
+    secrets = node.report.inserted.get((node.report.source, node.path), ())
+    return {secret for secret in secrets if secret.variable}
 
 
 def _with_source(node: YamlNode) -> set[Inserted]:

@@ -93,10 +93,14 @@ def _warn_of_ignored_extensions(root: YamlNode, sections: Part) -> None:
     Compose allows any ``x-`` key anywhere, so no other check finds them. A volume whose import key
     is ignored would start empty, and its data would then never be imported.
     """
-    entries = [_children(one) for it in sections.values() for one in _children(it).values()]
+    entries = [
+        _children(one) for section in sections.values() for one in _children(section).values()
+    ]
     for key, node in _children(root).items():
         # The key may only hold an anchor here, for an entry that has the same value.
-        if key in _EXTENSIONS and node.value not in [it[key].value for it in entries if key in it]:
+        if key in _EXTENSIONS and node.value not in [
+            keys[key].value for keys in entries if key in keys
+        ]:
             node.warn("cloudlet ignores this key here; indent it under the entry that it is for")
     for section in sections.values():
         _warn_in_section(section)
@@ -146,7 +150,7 @@ def _report_ignored_schedule(service: Mapping[str, YamlNode]) -> None:
     for node in (service.get("environment"), service.get("labels"), deploy.get("labels")):
         if node is None or not isinstance(node.value, dict | list):
             continue
-        if any(isinstance(it, str) and it.partition("=")[0] == SCHEDULE for it in node.value):
+        if any(isinstance(line, str) and line.partition("=")[0] == SCHEDULE for line in node.value):
             node.warn(f"cloudlet ignores {SCHEDULE} here; write it beside image")
 
 
@@ -156,25 +160,25 @@ def _children(node: YamlNode | None) -> Mapping[str, YamlNode]:
 
 def appearances(parts: Sequence[Part], section: str) -> dict[str, list[YamlNode]]:
     """Returns each key of a top-level ``section`` with its YAML nodes from all compose files."""
-    found: dict[str, list[YamlNode]] = {}
+    nodes_by_key: dict[str, list[YamlNode]] = {}
     for part in parts:
         for key, node in part[section].entries().items() if section in part else ():
-            found.setdefault(key, []).append(node)
-    return found
+            nodes_by_key.setdefault(key, []).append(node)
+    return nodes_by_key
 
 
 def last_entries(parts: Sequence[Part], section: str) -> dict[str, YamlNode]:
     """Merges a top-level section of several files. A later entry replaces the whole earlier one."""
-    found: dict[str, YamlNode] = {}
+    node_by_key: dict[str, YamlNode] = {}
     for key, nodes in appearances(parts, section).items():
-        found[key] = last = nodes[-1]
+        node_by_key[key] = last = nodes[-1]
         before = {name for node in nodes[:-1] for name in _set(node)}
         if lost := sorted(before - _set(last)):
             last.warn(
                 "docker stack deploy uses this entry instead of the earlier file's; this removes "
                 f"{', '.join(lost)}"
             )
-    return found
+    return node_by_key
 
 
 def _set(node: YamlNode) -> set[str]:
@@ -198,8 +202,8 @@ def check_versions(parts: Sequence[Part]) -> None:
         if first is None:
             first = version
         elif version != first:
-            for each in (it["version"] for it in parts if "version" in it):
-                each.problem(
+            for version_node in (file["version"] for file in parts if "version" in file):
+                version_node.problem(
                     "docker stack deploy refuses files whose versions differ; remove the line"
                 )
             return

@@ -19,31 +19,36 @@ def with_timezone(spec: StackSpec, zone: str) -> StackSpec:
     A schedule without a time zone gets ``zone``, too."""
     services = {
         key: replace(
-            it,
-            environment={**it.environment, "TZ": it.environment.get("TZ") or zone},
-            schedule=it.schedule and replace(it.schedule, timezone=it.schedule.timezone or zone),
+            service,
+            environment={**service.environment, "TZ": service.environment.get("TZ") or zone},
+            schedule=service.schedule
+            and replace(service.schedule, timezone=service.schedule.timezone or zone),
         )
-        for key, it in spec.services.items()
+        for key, service in spec.services.items()
     }
-    own = ", ".join(key for key, it in services.items() if it.environment["TZ"] != zone)
-    note = f"stacks.{spec.name}: services that keep their own TZ in place of timezone: {own}"
-    return replace(spec, services=services, notes=(*spec.notes, note) if own else spec.notes)
+    exceptions = ", ".join(
+        key for key, service in services.items() if service.environment["TZ"] != zone
+    )
+    note = f"stacks.{spec.name}: services that keep their own TZ in place of timezone: {exceptions}"
+    return replace(spec, services=services, notes=(*spec.notes, note) if exceptions else spec.notes)
 
 
 def as_stopped(spec: StackSpec) -> StackSpec:
     """Returns the stack with services that exist in the swarm, but run no task."""
-    services = {key: replace(it, stopped=True) for key, it in spec.services.items()}
+    services = {key: replace(service, stopped=True) for key, service in spec.services.items()}
     return replace(spec, services=services)
 
 
-def _limited(own: Resources, limits: Resources) -> Resources:
+def _limited(resources: Resources, limits: Resources) -> Resources:
     return replace(
-        own,
-        limit_memory=_limit(own.limit_memory, limits.limit_memory, own.reserve_memory),
-        limit_nano_cpus=_limit(own.limit_nano_cpus, limits.limit_nano_cpus, own.reserve_nano_cpus),
-        limit_pids=own.limit_pids or limits.limit_pids,
+        resources,
+        limit_memory=_limit(resources.limit_memory, limits.limit_memory, resources.reserve_memory),
+        limit_nano_cpus=_limit(
+            resources.limit_nano_cpus, limits.limit_nano_cpus, resources.reserve_nano_cpus
+        ),
+        limit_pids=resources.limit_pids or limits.limit_pids,
     )
 
 
-def _limit(own: int | None, of_stack: int | None, reserved: int | None) -> int | None:
-    return own if own or not of_stack else max(of_stack, reserved or 0)
+def _limit(of_service: int | None, of_stack: int | None, reserved: int | None) -> int | None:
+    return of_service if of_service or not of_stack else max(of_stack, reserved or 0)

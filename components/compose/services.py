@@ -97,7 +97,9 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
     if schedule and "restart" in fields and fields["restart"].value in ("no", False):
         del fields["restart"]
     legacy_restart = fields.read("restart", restart, None)
-    needed = fields.read("depends_on", lambda it: depends_on(it, around.services), Dependencies())
+    needed = fields.read(
+        "depends_on", lambda needs: depends_on(needs, around.services), Dependencies()
+    )
     command = fields.read("command", _command, ())
     variables = environment(layers, around.variables, around.read)
 
@@ -112,7 +114,9 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
         container_labels=fields.string_map("labels") | stack_label,
         hostname=fields.read("hostname", YamlNode.text, None),
         user=fields.read("user", YamlNode.text, None),
-        group_add=fields.read("group_add", lambda it: tuple(map(YamlNode.scalar, it.items())), ()),
+        group_add=fields.read(
+            "group_add", lambda groups: tuple(map(YamlNode.scalar, groups.items())), ()
+        ),
         working_dir=fields.read("working_dir", YamlNode.text, None),
         stop_signal=fields.read("stop_signal", YamlNode.text, None),
         stop_grace_period=fields.read("stop_grace_period", duration, _DEFAULT_GRACE),
@@ -293,11 +297,11 @@ def _addresses(node: YamlNode) -> tuple[str, ...]:
 
 
 def _extra_hosts(node: YamlNode) -> tuple[tuple[str, str], ...]:
-    found: list[tuple[str, str]] = []
+    hosts: list[tuple[str, str]] = []
     if not node.is_list:
         for host, entry in sorted(node.entries().items()):
-            found.append((host, _host_address(entry, entry.text())))
-        return tuple(found)
+            hosts.append((host, _host_address(entry, entry.text())))
+        return tuple(hosts)
     for item in node.written_items():
         if item.is_mapping:
             item.problem("must be text, not a mapping; write name=192.168.8.1, without a space")
@@ -307,8 +311,8 @@ def _extra_hosts(node: YamlNode) -> tuple[tuple[str, str], ...]:
         if not separator or not host or not address:
             item.problem(f"{item.shown} is not a host with an address; write name=192.168.8.1")
             continue
-        found.append((host, _host_address(item, address)))
-    return tuple(found)
+        hosts.append((host, _host_address(item, address)))
+    return tuple(hosts)
 
 
 def _host_address(node: YamlNode, written: str) -> str:
@@ -328,11 +332,11 @@ def _host_address(node: YamlNode, written: str) -> str:
 
 
 def _ulimits(node: YamlNode) -> tuple[Ulimit, ...]:
-    found: list[Ulimit] = []
+    ulimits: list[Ulimit] = []
     for name, entry in sorted(node.entries().items()):
         if not entry.is_mapping:
             both = entry.integer(minimum=-1, maximum=_LARGEST_LIMIT)
-            found.append(Ulimit(name=name, soft=both, hard=both))
+            ulimits.append(Ulimit(name=name, soft=both, hard=both))
             continue
         sides = entry.fields({"soft", "hard"})
         if len(sides) < 2:
@@ -343,8 +347,8 @@ def _ulimits(node: YamlNode) -> tuple[Ulimit, ...]:
         )
         if hard != -1 and not 0 <= soft <= hard:
             sides["soft"].problem(f"is more than hard; write at most {hard}")
-        found.append(Ulimit(name=name, soft=soft, hard=hard))
-    return tuple(found)
+        ulimits.append(Ulimit(name=name, soft=soft, hard=hard))
+    return tuple(ulimits)
 
 
 def _logging(node: YamlNode) -> Logging:

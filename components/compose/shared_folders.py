@@ -12,14 +12,22 @@ from .report import one_line
 def unshared_folders(stacks: Mapping[str, StackSpec]) -> Iterator[str]:
     """Yields warnings for a folder that two stacks bind-mount, as each gets a separate volume.
     Both stacks get a warning, so that `cloudlet add` prints one for the stack that it adds."""
-    folders = [(name, it) for name, spec in stacks.items() for it in spec.data_folders if it.place]
+    folders = [
+        (name, folder)
+        for name, spec in stacks.items()
+        for folder in spec.data_folders
+        if folder.place
+    ]
     for pair in combinations(folders, 2):
         ordered = sorted(
-            pair, key=lambda it: (len(it[1].place), is_release(it[1].volume), not it[1].is_written)
+            pair,
+            key=lambda use: (len(use[1].place), is_release(use[1].volume), not use[1].is_written),
         )
         (first, outer), (second, inner) = ordered
         is_nested = PurePosixPath(inner.place).is_relative_to(outer.place)
-        is_written = any(it.is_written and not is_release(it.volume) for it in (outer, inner))
+        is_written = any(
+            folder.is_written and not is_release(folder.volume) for folder in (outer, inner)
+        )
         if first == second or not is_nested or not is_written:
             continue
         for stack, folder, other in ((first, outer, second), (second, inner, first)):

@@ -68,14 +68,14 @@ def _validator() -> Draft202012Validator:
 def _causes(error: ValidationError) -> Iterator[ValidationError]:
     """Yields the errors of the JSON Schema ``oneOf`` branch that the user most likely meant."""
     forms: dict[object, list[ValidationError]] = {}
-    for each in error.context or ():
-        forms.setdefault(each.relative_schema_path[0], []).append(each)
-    meant = [found for found in forms.values() if not any(map(_of_another_kind, found))]
+    for cause in error.context or ():
+        forms.setdefault(cause.relative_schema_path[0], []).append(cause)
+    meant = [causes for causes in forms.values() if not any(map(_of_another_kind, causes))]
     if not meant:
         yield error
         return
-    for each in meant[0]:
-        yield from _causes(each)
+    for cause in meant[0]:
+        yield from _causes(cause)
 
 
 def _of_another_kind(error: ValidationError) -> bool:
@@ -146,9 +146,9 @@ def _texts(error: ValidationError, node: YamlNode) -> Iterator[tuple[str, str]]:
 
 def _kind(error: ValidationError, node: YamlNode) -> str:
     wanted: list[str] = []
-    for each in error.context or [error]:
-        if each.validator == "type":
-            kinds = cast("str | list[str]", each.validator_value)
+    for cause in error.context or [error]:
+        if cause.validator == "type":
+            kinds = cast("str | list[str]", cause.validator_value)
             wanted += [kinds] if isinstance(kinds, str) else kinds
     named = list(dict.fromkeys(_KINDS[kind] for kind in wanted if kind in _KINDS))
     quoted = ""

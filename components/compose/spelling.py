@@ -16,7 +16,7 @@ def nearest(word: str, known: Iterable[str], *, alike: float = 0.6) -> str:
 
     Case, ``-`` and ``_`` are ignored: ``host_key`` matches ``hostKey``.
     """
-    spelt = {_plain(each): each for each in sorted(known)}
+    spelt = {_plain(candidate): candidate for candidate in sorted(known)}
     near = get_close_matches(_plain(word), spelt, n=1, cutoff=alike)
     return spelt[near[0]] if near else ""
 
@@ -24,7 +24,7 @@ def nearest(word: str, known: Iterable[str], *, alike: float = 0.6) -> str:
 def misspelt(name: str, known: Iterable[str]) -> str:
     """Returns the ``known`` name of which ``name`` is probably a typo, or "". Names that differ
     only in a number, such as ``app1`` and ``app2``, are no typos."""
-    others = [each for each in known if _NUMBER.sub("", each) != _NUMBER.sub("", name)]
+    others = [other for other in known if _NUMBER.sub("", other) != _NUMBER.sub("", name)]
     return nearest(name, others, alike=TYPING_MISTAKE)
 
 

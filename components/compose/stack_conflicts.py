@@ -106,7 +106,7 @@ def _defined_volumes(spec: StackSpec) -> Iterator[_DefinedVolume]:
             key=spec.fixed_volumes.get(name, name.removeprefix(f"{spec.name}_")),
             name=name,
             is_local=any(map(is_local_data, uses)),
-            is_written=not all(each.read_only for each in uses),
+            is_written=not all(mount.read_only for mount in uses),
         )
 
 
@@ -125,7 +125,7 @@ def _volumes(stacks: Mapping[str, StackSpec]) -> Iterator[str]:
     owners: dict[str, _DefinedVolume] = {}
     # Volumes with a fixed name come last, so the error is about them. The user can change such a
     # name, but not the one that cloudlet derives for a data folder.
-    for volume in sorted(written, key=lambda each: each.has_fixed_name):
+    for volume in sorted(written, key=lambda volume: volume.has_fixed_name):
         owner = owners.setdefault(volume.name, volume)
         if owner is not volume and volume.has_fixed_name and (owner.is_local or volume.is_local):
             yield (
@@ -176,12 +176,12 @@ def _ports_collide(one: _Publisher, other: _Publisher) -> bool:
     if "ingress" in (one.mode, other.mode):
         return True
     everywhere = any(
-        each.service.mode == "global" and not each.service.placement.constraints
-        for each in (one, other)
+        publisher.service.mode == "global" and not publisher.service.placement.constraints
+        for publisher in (one, other)
     )
     return everywhere or bool(_pins(one.service) & _pins(other.service))
 
 
 def _pins(service: Service) -> set[str]:
-    plain = (each.replace(" ", "").casefold() for each in service.placement.constraints)
-    return {each for each in plain if each.startswith(_ONE_PHONE)}
+    plain = (constraint.replace(" ", "").casefold() for constraint in service.placement.constraints)
+    return {constraint for constraint in plain if constraint.startswith(_ONE_PHONE)}

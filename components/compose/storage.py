@@ -35,13 +35,13 @@ def is_local_data(mount: Mount) -> bool:
 
 def writable_sources(service: Service) -> list[str]:
     """Returns the local volumes and bind-mounted data folders to which the service may write."""
-    mounts = (each for each in service.mounts if is_local_data(each) and not each.read_only)
+    mounts = (mount for mount in service.mounts if is_local_data(mount) and not mount.read_only)
     return list(dict.fromkeys(mount.source for mount in mounts))
 
 
 def is_private_name(volume: str) -> bool:
     """Whether a template in the volume's name gives each service a different volume."""
-    return "{{" in volume and any(each in volume for each in _OF_ONE_SERVICE)
+    return "{{" in volume and any(template in volume for template in _OF_ONE_SERVICE)
 
 
 def has_host_port(service: Service) -> bool:
@@ -103,4 +103,8 @@ def home_constraint(volume: str) -> str:
 
 def strip_home_constraints(constraints: Iterable[str]) -> tuple[str, ...]:
     """Removes the constraints that cloudlet added to pin a service to its volumes."""
-    return tuple(each for each in constraints if not each.startswith(f"node.labels.{VOLUME_LABEL}"))
+    return tuple(
+        constraint
+        for constraint in constraints
+        if not constraint.startswith(f"node.labels.{VOLUME_LABEL}")
+    )

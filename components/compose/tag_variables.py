@@ -21,8 +21,8 @@ def tag_variables(entries: Mapping[str, Sequence[YamlNode]]) -> dict[str, str]:
         if isinstance(node.value, dict) and "image" in node.value
     }
     return {
-        name: found[2]
+        name: match[2]
         for name, image in images.items()
-        if isinstance(image, Text) and (found := _IN_TAG.search(image.template.rpartition("/")[2]))
-        if not _WHOLE_VERSION.fullmatch(found[1])
+        if isinstance(image, Text) and (match := _IN_TAG.search(image.template.rpartition("/")[2]))
+        if not _WHOLE_VERSION.fullmatch(match[1])
     }

@@ -15,9 +15,9 @@ def timezone_mistake(name: str) -> str:
     # Etc/GMT+2 is two hours behind UTC, and has no summer time.
     if re.search(r"[+-]\s*\d", name):
         return "is an offset, not a time zone; write your nearest city, such as Europe/Berlin"
-    alike = [it for it in known if f"/{it.lower()}".endswith(f"/{name.lower()}")]
+    alike = [zone for zone in known if f"/{zone.lower()}".endswith(f"/{name.lower()}")]
     # Similar abbreviations, such as CEST and EST, are hours apart.
-    places = [it for it in known if "/" in it]
+    places = [zone for zone in known if "/" in zone]
     meant = alike[0] if alike else nearest(name, places, alike=TYPING_MISTAKE)
     advice = f"did you mean {meant}?" if meant else "write one such as Europe/Berlin"
     return f"is not a time zone; {advice}"
@@ -30,4 +30,4 @@ def is_same_time(one: str, other: str) -> bool:
     except (KeyError, ValueError, OSError):
         return False
     days = (datetime.now(UTC).replace(month=month, day=15) for month in range(1, 13))
-    return all(len({day.astimezone(it).utcoffset() for it in zones}) == 1 for day in days)
+    return all(len({day.astimezone(zone).utcoffset() for zone in zones}) == 1 for day in days)

@@ -106,12 +106,14 @@ class _Builder:
         if not replaces and node.tag not in (_TAG + "seq", _TAG + "map"):
             raise _unknown_tag(node)
         if isinstance(node, yaml.SequenceNode):
-            built = [(it.tag, self.build(it)) for it in cast("list[yaml.Node]", node.value)]
+            built = [
+                (child.tag, self.build(child)) for child in cast("list[yaml.Node]", node.value)
+            ]
             return [value for tag, value in built if tag != "!reset"]
         return self._mapping(cast("yaml.MappingNode", node))
 
     def _mapping(self, node: yaml.MappingNode) -> dict[str, Value]:
-        own: dict[str, Value] = {}
+        values: dict[str, Value] = {}
         reset: set[str] = set()
         merged: dict[str, Value] = {}
         for key_node, value_node in cast("list[tuple[yaml.Node, yaml.Node]]", node.value):
@@ -128,17 +130,17 @@ class _Builder:
             key = _valid_unicode(key_node)
             if key_node.style is None and has_odd_blank(key):
                 raise _invalid(key_node, ODD_BLANK)
-            if key in own:
+            if key in values:
                 raise _invalid(key_node, f"the key {key} is given twice")
             self._path.append(key)
-            own[key] = self.build(value_node)
+            values[key] = self.build(value_node)
             if self._tagged is not None and value_node.tag in _REPLACING:
                 self._tagged.append(tuple(self._path))
             if value_node.tag == "!reset":
                 reset.add(key)
             self._path.pop()
-        own |= {name: value for name, value in merged.items() if name not in own}
-        return {name: value for name, value in own.items() if name not in reset}
+        values |= {name: value for name, value in merged.items() if name not in values}
+        return {name: value for name, value in values.items() if name not in reset}
 
     def _merge(self, node: yaml.Node) -> dict[str, Value]:
         value = self.build(node)
@@ -157,7 +159,9 @@ def _invalid(node: yaml.Node, problem: str) -> yaml.YAMLError:
 
 
 def _untagged(node: yaml.ScalarNode) -> yaml.ScalarNode:
-    fitting = (kind for kind, forms in _FORMS.items() if any(it.match(node.value) for it in forms))
+    fitting = (
+        kind for kind, forms in _FORMS.items() if any(form.match(node.value) for form in forms)
+    )
     kind = "str" if node.style else next(fitting, "str")
     return yaml.ScalarNode(_TAG + kind, node.value, node.start_mark)
 

@@ -24,11 +24,13 @@ def to_keep(
     that it has deleted, if they are so many that it needs consent. ``sizes`` has all absent files,
     and ``files`` the folder's own."""
     sizes = {name: size for name, size in sizes.items() if not bytecode.is_bytecode(name)}
-    deleted = {it for it in sizes if {*deployed.get(it, ())} & {*had.get(it, ())}}
-    added = {it.checksum for name, it in files.items() if name not in deployed}
+    deleted = {name for name in sizes if {*deployed.get(name, ())} & {*had.get(name, ())}}
+    added = {file.checksum for name, file in files.items() if name not in deployed}
     # A renamed file is no loss.
-    lost = {it for it in deleted if added.isdisjoint(deployed[it])}
-    is_large = len(lost) > MAX_UNASKED_FILES or sum(sizes[it] for it in lost) > MAX_UNASKED_BYTES
+    lost = {name for name in deleted if added.isdisjoint(deployed[name])}
+    is_large = (
+        len(lost) > MAX_UNASKED_FILES or sum(sizes[name] for name in lost) > MAX_UNASKED_BYTES
+    )
     return sizes.keys() - deleted, lost if is_large else set()
 
 
@@ -43,7 +45,7 @@ def of_release(
     """Returns the entries that a new version takes over, and the files that the user has deleted.
     A file that git's history has counts as deleted on every computer, unless git ignores it.
     If git fails, no file counts as deleted by a commit, and ``warn`` gets the error."""
-    listed = {name: [_checksum(it)] for name, it in deployed.items() if it.kind != "folder"}
+    listed = {name: [_checksum(file)] for name, file in deployed.items() if file.kind != "folder"}
     gone = {name for name in listed if name not in files and not bytecode.is_bytecode(name)}
     try:
         removed = _removed_in_git(disk, path, {name: deployed[name] for name in gone})
@@ -63,7 +65,7 @@ def of_release(
     foreign, many = to_keep(sizes, listed, files, known.had)
     kept = foreign if known.may_remove_many else foreign | many
     names = kept.union(*map(parents, kept)) & deployed.keys()
-    return {it: deployed[it] for it in names}, {it: listed[it] for it in gone - foreign}
+    return {name: deployed[name] for name in names}, {name: listed[name] for name in gone - foreign}
 
 
 def _removed_in_git(disk: Disk, path: str, gone: Files) -> set[str]:

@@ -25,7 +25,9 @@ def unbind_volumes(draft: Draft) -> None:
         del draft.objects["volumes"][key]
         for service in draft.services.values():
             if mounts := items(service, "volumes"):
-                bound = [_bound(it, key, options["device"], is_ro="ro" in flags) for it in mounts]
+                bound = [
+                    _bound(mount, key, options["device"], is_ro="ro" in flags) for mount in mounts
+                ]
                 service["volumes"] = node_like(service["volumes"], bound)
 
 

@@ -50,5 +50,5 @@ def _words(node: YamlNode) -> list[str]:
 
 def _unescaped(piece: re.Match[str]) -> str:
     if escaped := piece["quoted"] or piece["escaped"]:
-        return _ESCAPE.sub(lambda it: {"n": "\n", "t": "\t"}.get(it[1], it[1]), escaped)
+        return _ESCAPE.sub(lambda escape: {"n": "\n", "t": "\t"}.get(escape[1], escape[1]), escaped)
     return piece["plain"] or piece["bare"] or ""

@@ -33,7 +33,7 @@ def check_companions(spec: StackSpec, draft: Draft) -> None:
         every = "\n".join([settings_of(service, spec), *map("=".join, pairs.items())])
         # Elsewhere, the name is usually a hostname or a title.
         text = "\n".join(_NAMES_CONTAINER.findall(every))
-        named = [it.bare for it in draft.container_names if mentions(text, [it.text()])]
+        named = [name.bare for name in draft.container_names if mentions(text, [name.text()])]
         if (uses_docker and named) or _SCHEDULER.search(marks):
             missing = " or ".join(named) if uses_docker and named else "by its container_name"
             place.warn(

@@ -27,7 +27,7 @@ def parse_env(
 ) -> dict[str, str]:
     """Parses an env file. ``${NAME}`` is looked up in ``variables``, then in the lines above, then
     in ``earlier`` files. No message contains part of a value."""
-    found: dict[str, str] = {}
+    values: dict[str, str] = {}
     known = {**earlier, **variables}
     position, line, counted = 0, 1, 0
     while (between := _BETWEEN.match(text, position)) and between.end() < len(text):
@@ -49,18 +49,18 @@ def parse_env(
                 "save the file with Unix line ends",
             )
         if name[2]:
-            found[name[1]] = _value(value[0], known, place, report)
-            known[name[1]] = variables.get(name[1], found[name[1]])
+            values[name[1]] = _value(value[0], known, place, report)
+            known[name[1]] = variables.get(name[1], values[name[1]])
         elif name[1] in variables:
-            found[name[1]] = variables[name[1]]
-    return found
+            values[name[1]] = variables[name[1]]
+    return values
 
 
 def warn_of_overridden(
-    found: Mapping[str, str], variables: Mapping[str, str], report: Report
+    values: Mapping[str, str], variables: Mapping[str, str], report: Report
 ) -> None:
     """Warns of each line of an env file that one of the stack's secrets overrides."""
-    for name, value in found.items():
+    for name, value in values.items():
         key = report.origins[name].key if name in report.origins else ""
         if key.startswith("stackSecrets.") and value not in ("", variables.get(name, value)):
             report.warn(
@@ -82,7 +82,7 @@ def parse_raw(text: str, variables: Mapping[str, str]) -> dict[str, str]:
 
 def _value(written: str, known: Mapping[str, str], place: str, report: Report) -> str:
     if written.startswith("'"):
-        return _ESCAPE.sub(lambda it: "'" if it[1] == "'" else it[0], written[1:-1])
+        return _ESCAPE.sub(lambda escape: "'" if escape[1] == "'" else escape[0], written[1:-1])
     if written.startswith('"'):
         template = _ESCAPE.sub(_unescaped, written[1:-1])
     else:

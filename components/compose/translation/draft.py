@@ -55,12 +55,12 @@ class Draft:
 
     def notes(self) -> tuple[str, ...]:
         return tuple(
-            one_line(f"stacks.{self.stack}: {headline}: {_listed(found)}")
-            for headline, found in self._notes.items()
+            one_line(f"stacks.{self.stack}: {headline}: {_listed(subjects)}")
+            for headline, subjects in self._notes.items()
         )
 
 
-def _listed(found: Iterable[str]) -> str:
-    names = list(dict.fromkeys(found))
+def _listed(subjects: Iterable[str]) -> str:
+    names = list(dict.fromkeys(subjects))
     more = f" and {len(names) - _MAX_LISTED} more" if len(names) > _MAX_LISTED else ""
     return ", ".join(names[:_MAX_LISTED]) + more

@@ -81,7 +81,7 @@ def add_mark(volume: str, mark: str, users: Sequence[Keys], place: YamlNode) -> 
 
 def give_to_root(names: Collection[str], every: Collection[str]) -> str:
     """Returns lines for the end of a filler's script that make root the owner of ``names``."""
-    paths = " ".join(shlex.quote(f"./{it}") for it in sorted(names))
+    paths = " ".join(shlex.quote(f"./{name}") for name in sorted(names))
     listing = "find ." if {*every} <= {*names} else f"printf '%s\\n' {paths}"
     return f"{listing} | {_TO_ROOT}" if names else ""
 
@@ -134,28 +134,31 @@ def finish_fillers(services: Mapping[str, Service], draft: Draft) -> dict[str, S
     It also extends the fillers' command to preserve absent files, modes and root's files, and gives
     root its private configs. No running service is restarted for that; the next edit brings it.
     """
-    found = dict(services)
+    finished = dict(services)
     for key in draft.fillers:
-        if any(key in each.depends_on and not volumes_to_pin(each) for each in services.values()):
-            found[key] = replace(found[key], mode="global")
+        if any(
+            key in service.depends_on and not volumes_to_pin(service)
+            for service in services.values()
+        ):
+            finished[key] = replace(finished[key], mode="global")
         fill = read_script("fill_volume.sh")
         end = read_script("include/keep_modes.sh") + draft.filler_ends.get(
-            found[key].mounts[0].source, ""
+            finished[key].mounts[0].source, ""
         )
         start = _UNLESS_KEPT + read_script("include/fill_guard.sh")
         command = (
-            f"{start}{it}relist_absent\n{end}" if it.startswith(fill) else it
-            for it in found[key].command
+            f"{start}{word}relist_absent\n{end}" if word.startswith(fill) else word
+            for word in finished[key].command
         )
-        found[key] = with_defaults(found[key], command=tuple(command))
+        finished[key] = with_defaults(finished[key], command=tuple(command))
     for key, service in services.items():
         configs = tuple(
-            replace(it, uid="0", gid="0") if it.source in draft.root_configs else it
-            for it in service.configs
+            replace(config, uid="0", gid="0") if config.source in draft.root_configs else config
+            for config in service.configs
         )
         if configs != service.configs:
-            found[key] = with_defaults(service, configs=configs)
-    return found
+            finished[key] = with_defaults(service, configs=configs)
+    return finished
 
 
 def owner(users: Sequence[Keys]) -> str:
@@ -168,9 +171,9 @@ def numeric_user(users: Sequence[Keys]) -> str:
     empty string. Root does not count."""
     for user in users:
         variables = entries(user, "environment")
-        for found in (text(user, "user"), f"{text(variables, 'PUID')}:{text(variables, 'PGID')}"):
-            if NUMERIC_USER.fullmatch(found):
-                return found
+        for ids in (text(user, "user"), f"{text(variables, 'PUID')}:{text(variables, 'PGID')}"):
+            if NUMERIC_USER.fullmatch(ids):
+                return ids
     return ""
 
 

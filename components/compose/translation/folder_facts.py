@@ -35,7 +35,7 @@ class PathUse:
 
 def mount_for_role(uses: Sequence[PathUse]) -> WrittenMount:
     """Returns the mount at which the owner should write the folder's role."""
-    use = next((it for it in uses if it.role), uses[0])
+    use = next((use for use in uses if use.role), uses[0])
     return WrittenMount(
         file=use.place.report.source, key=use.place.path, target=use.target, read_only=use.read_only
     )
@@ -53,7 +53,7 @@ def of_mounts(path: str, uses: Sequence[PathUse], known: KnownFolder) -> FolderF
         known=known,
         has_files=False,
         is_written=not all(use.read_only for use in uses),
-        is_code=any((text(it, "context") or ".") == path for it in builds),
+        is_code=any((text(build, "context") or ".") == path for build in builds),
         is_named_data=folder_kinds.is_named_data(path, *(use.target for use in whole)),
     )
 
@@ -134,7 +134,7 @@ def _is_below(path: str, folder: str) -> bool:
 def _has_sqlite(disk: Disk, files: Mapping[str, DiskEntry]) -> bool:
     # Another user's file may be unreadable.
     readable = (file for file in files.values() if file.size and not file.foreign_owner)
-    return any(disk.read_start(it.path, len(SQLITE_HEADER)) == SQLITE_HEADER for it in readable)
+    return any(disk.read_start(file.path, len(SQLITE_HEADER)) == SQLITE_HEADER for file in readable)
 
 
 def _has_foreign_files(disk: Disk, files: Mapping[str, DiskEntry]) -> bool:

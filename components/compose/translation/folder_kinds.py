@@ -54,9 +54,9 @@ def is_cache(path: str) -> bool:
 
 def media(files: Collection[str]) -> set[str]:
     """Returns the pictures, films, recordings and documents."""
-    return {it for it in files if _MEDIA.search(it.lower())}
+    return {name for name in files if _MEDIA.search(name.lower())}
 
 
 def is_named_data(*paths: str) -> bool:
     """Returns whether a path ends in a usual name for data, such as ``uploads``."""
-    return any(_DATA.search(posixpath.basename(it).lower().replace("_", "-")) for it in paths)
+    return any(_DATA.search(posixpath.basename(path).lower().replace("_", "-")) for path in paths)

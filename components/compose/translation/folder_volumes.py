@@ -73,7 +73,11 @@ def _mark_of_listing(key: str, files: Mapping[str, MirroredFile]) -> str:
 
 def mounts_by_target(service: Keys) -> Keys:
     """Returns the service's mounts, keyed by target path."""
-    return {text(it.entries(), "target"): it for it in items(service, "volumes") if it.is_mapping}
+    return {
+        text(mount.entries(), "target"): mount
+        for mount in items(service, "volumes")
+        if mount.is_mapping
+    }
 
 
 class FolderVolumes:
@@ -87,13 +91,15 @@ class FolderVolumes:
         self._imported: set[str] = set()
         self._releasable: set[str] = set()
         self._archives: dict[tuple[tuple[str, DiskEntry], ...], bytes] = {}
-        self._targets = {id(each): set(mounts_by_target(each)) for each in draft.services.values()}
-        for use in (use for each in uses.values() for use in each):
+        self._targets = {
+            id(service): set(mounts_by_target(service)) for service in draft.services.values()
+        }
+        for use in (use for path_uses in uses.values() for use in path_uses):
             self._targets[id(use.service)].add(use.target)
 
     def translate(self) -> None:
         # The longest first: a folder's archive depends on what is mounted inside the folder.
-        paths = sorted(self._uses, key=lambda it: (-len(PurePosixPath(it).parts), it))
+        paths = sorted(self._uses, key=lambda path: (-len(PurePosixPath(path).parts), path))
         self._choose_roles(paths)
         for path in paths:
             place = self._uses[path][0].place
@@ -138,7 +144,7 @@ class FolderVolumes:
         self._roles = {
             path: role_for(path, facts, self._uses[path]) for path, facts in self._facts.items()
         }
-        self._imported = {path for path, it in self._roles.items() if it is FolderRole.IMPORT}
+        self._imported = {path for path, role in self._roles.items() if role is FolderRole.IMPORT}
 
     def _inspect(self, path: str, entry: DiskEntry | None, hidden: set[str]) -> FolderFacts:
         known = self._known(path, "file" if entry and entry.kind == "file" else "")
@@ -190,8 +196,8 @@ class FolderVolumes:
             config = mapping(use.place, source=key, target=use.target, **rights)
             append(use.service, "configs", config)
 
-    def _note_private(self, found: Iterable[DiskEntry]) -> None:
-        for entry in filter(_is_private, found):
+    def _note_private(self, files: Iterable[DiskEntry]) -> None:
+        for entry in filter(_is_private, files):
             self._draft.note(_PRIVATE, shown(entry.path))
 
     def _folder(self, path: str, top: DiskEntry | None) -> None:
@@ -302,8 +308,9 @@ class FolderVolumes:
             uses=uses,
             top=top,
             left_out=self._left_out(path),
-            files=self._mount_points(replace(it, read_only=True) for it in uses) | files,
-            is_writable=any(it.writable for it in uses) or not all(it.read_only for it in above),
+            files=self._mount_points(replace(use, read_only=True) for use in uses) | files,
+            is_writable=any(use.writable for use in uses)
+            or not all(use.read_only for use in above),
         )
         if self._roles[path] is FolderRole.RELEASE:
             if release.mount():
@@ -319,16 +326,16 @@ class FolderVolumes:
 
     def _mount_points(self, uses: Iterable[PathUse]) -> dict[str, DiskEntry]:
         """Returns the mount points inside a read-only volume, where Docker cannot make them."""
-        found: dict[str, DiskEntry] = {}
+        points: dict[str, DiskEntry] = {}
         for use in uses:
             for inner in self._inside(use) if use.read_only else ():
                 is_file = any(
-                    text(it.entries(), "target") == f"{use.target}/{inner}"
-                    for it in items(use.service, "configs")
-                    if it.is_mapping
+                    text(config.entries(), "target") == f"{use.target}/{inner}"
+                    for config in items(use.service, "configs")
+                    if config.is_mapping
                 ) or looks_like_file(inner, inner)
-                found.setdefault(inner, DiskEntry(path="", kind="file" if is_file else "folder"))
-        return found
+                points.setdefault(inner, DiskEntry(path="", kind="file" if is_file else "folder"))
+        return points
 
     def _warn_of_differences(
         self, path: str, files: dict[str, DiskEntry], uses: list[PathUse], *, is_missing: bool
@@ -351,7 +358,7 @@ class FolderVolumes:
         """Makes the empty volume that replaces ``path`` writable for its services, since Docker
         would make root its owner. Returns whether ``nocopy`` is needed to keep the new owner."""
         writers = [use.service for use in uses if not use.read_only]
-        has_user = any(NUMERIC_USER.fullmatch(text(each, "user")) for each in writers)
+        has_user = any(NUMERIC_USER.fullmatch(text(writer, "user")) for writer in writers)
         mode = entry.sent_mode if entry else 0o755
         if has_user or (entry and writers):
             users = [*writers, *(use.service for use in uses)]
@@ -361,19 +368,19 @@ class FolderVolumes:
     def _through_parents(self, path: str) -> list[PathUse]:
         """Returns the mounts of ``path`` that bind mounts of its parent folders imply: a mount of
         ``./data`` also shows ``./data/logs``."""
-        found: list[PathUse] = []
+        implied: list[PathUse] = []
         for parent in PurePosixPath(path).parents:
             inner = str(PurePosixPath(path).relative_to(parent))
             for use in () if inner.startswith(("..", "~")) else self._uses.get(str(parent), ()):
                 target, taken = normalize_path(use.target, inner), self._targets[id(use.service)]
                 if target not in taken and not use.subpath:
                     taken.add(target)
-                    found.append(replace(use, target=target))
-        return found
+                    implied.append(replace(use, target=target))
+        return implied
 
     def _inside(self, use: PathUse) -> set[str]:
         start, targets = f"{use.target}/", self._targets[id(use.service)]
-        return {each.removeprefix(start) for each in targets if each.startswith(start)}
+        return {target.removeprefix(start) for target in targets if target.startswith(start)}
 
     def _covered(self, path: str) -> set[str]:
         """Returns the subpaths of ``path`` that other mounts hide in every service."""

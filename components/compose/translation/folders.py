@@ -94,7 +94,7 @@ def _shared_below_run(draft: Draft) -> set[str]:
     folders in ``/run`` stay bind mounts, because a program on the phone may create them."""
     users: dict[str, dict[str, Keys]] = {}
     for name, service in draft.services.items():
-        for mount in (each.entries() for each in mounts_by_target(service).values()):
+        for mount in (node.entries() for node in mounts_by_target(service).values()):
             if text(mount, "type") == "bind" and is_missing_below_run(text(mount, "source")):
                 users.setdefault(text(mount, "source"), {})[name] = mount
     return {
@@ -102,7 +102,7 @@ def _shared_below_run(draft: Draft) -> set[str]:
         for path, mounts in users.items()
         if len(mounts) > 1
         and all(map(_may_create, mounts.values()))
-        and not all(flag(each, "read_only") for each in mounts.values())
+        and not all(flag(mount, "read_only") for mount in mounts.values())
     }
 
 

@@ -19,10 +19,10 @@ _MOUNT_OPTIONS = ("ro", "rw", "z", "Z", "nocopy", "cached", "delegated", "consis
 def long_service(node: YamlNode, folder: str) -> YamlNode:
     """Normalizes a service to the long syntax, and resolves its relative paths from ``folder``."""
     keys = {
-        key: each
-        for key, each in node.entries().items()
+        key: child
+        for key, child in node.entries().items()
         # Keep these two even without a value: in a later file, that resets them to the image's own.
-        if each.value is not None or key in ("command", "entrypoint")
+        if child.value is not None or key in ("command", "entrypoint")
     }
     _pairs(keys, "environment", "labels", "sysctls")
     return node_like(node, {key: _long_value(keys, key, folder) for key in keys})
@@ -89,8 +89,8 @@ def _pairs(keys: Keys, *names: str) -> None:
     for name in names:
         if name in keys:
             pairs = {
-                key: node_like(each, go_text(each.value)) if isinstance(each.value, bool) else each
-                for key, each in keys[name].pairs().items()
+                key: node_like(node, go_text(node.value)) if isinstance(node.value, bool) else node
+                for key, node in keys[name].pairs().items()
             }
             keys[name] = node_like(keys[name], pairs)
 
@@ -131,7 +131,7 @@ def _short_mount(node: YamlNode) -> YamlNode:
     if len(parts) == 1:
         return mapping(node, type="volume", target=parts[0])
     options = "".join(parts[2:]).split(",")
-    if role := next((each for each in FolderRole if each in options), None):
+    if role := next((role for role in FolderRole if role in options), None):
         node.warn(
             "cloudlet ignores a role in the short syntax; write the mount with type: bind, "
             f"source:, target: and {ROLE}: {role}"
@@ -139,7 +139,7 @@ def _short_mount(node: YamlNode) -> YamlNode:
     elif {*options} - {"", *_MOUNT_OPTIONS, *PROPAGATIONS}:
         node.warn("Docker ignores an option here; for read-only, write ro")
     is_bind = parts[0].startswith((".", "/", "~"))
-    propagation = next((each for each in options if each in PROPAGATIONS), None)
+    propagation = next((option for option in options if option in PROPAGATIONS), None)
     return mapping(
         node,
         type="bind" if is_bind else "volume",

@@ -22,13 +22,15 @@ def of_root(files: Mapping[str, DiskEntry], *, is_for_root: bool) -> list[str]:
     If root itself runs cloudlet, as in CI, every checked-out file is root's. Such a file counts
     only with ``is_for_root``: no service writes it, or names a different user.
     """
-    return [name for name, it in files.items() if it.is_roots and (is_for_root or not it.is_own)]
+    return [
+        name for name, file in files.items() if file.is_roots and (is_for_root or not file.is_own)
+    ]
 
 
 def keep_roots(draft: Draft, folder: DataFolder, files: Mapping[str, DiskEntry]) -> str:
     """Returns the end of a filler's script that leaves root's ``files`` to root."""
     roots = of_root(files, is_for_root=_is_for_root(folder))
-    if not roots and not folder.user and any(it.is_roots for it in files.values()):
+    if not roots and not folder.user and any(file.is_roots for file in files.values()):
         draft.note(_FOR_WRITERS, folder.path)
     end = give_to_root(roots, files)
     if any(files[name].is_own for name in roots):
@@ -49,24 +51,26 @@ def describe(
     files = entries()
     roots = {*of_root(files, is_for_root=_is_for_root(folder))}
     # A mount point may lack its folders.
-    above = (PurePosixPath(name).parents for name, it in files.items() if not it.path)
+    above = (PurePosixPath(name).parents for name, file in files.items() if not file.path)
     folders = dict.fromkeys([".", *map(str, chain(*above))], DiskEntry(path="", kind="folder"))
     if broken := [name for name in files if "\n" in name]:
         raise PackError(f"contains {broken[0]!r}, whose name has a line break; rename that file")
     owner = owner if ":" in owner else f"{owner}:0"
-    contents = disk.contents(folder.volume, [it for it in files.values() if it.size])
+    contents = disk.contents(folder.volume, [file for file in files.values() if file.size])
     return {
         "" if name == "." else name: MirroredFile(
-            kind=it.kind,
-            mode=it.sent_mode,
+            kind=file.kind,
+            mode=file.sent_mode,
             owner="0:0" if name in roots else owner,
-            link=it.link,
-            content=contents.get(it.path, _EMPTY),
+            link=file.link,
+            content=contents.get(file.path, _EMPTY),
         )
-        for name, it in sorted({**folders, **files}.items())
+        for name, file in sorted({**folders, **files}.items())
     }
 
 
 def fingerprint(files: Mapping[str, MirroredFile]) -> bytes:
     """Returns bytes that only an edit changes: times and owners differ between checkouts."""
-    return ascii([(name, it.kind, it.mode, it.checksum) for name, it in files.items()]).encode()
+    return ascii(
+        [(name, file.kind, file.mode, file.checksum) for name, file in files.items()]
+    ).encode()

@@ -20,9 +20,9 @@ def translate_networking(draft: Draft) -> None:
         networks[key] = _overlay(key, node, draft)
     names = _other_names(draft)
     on_host = [
-        each["network_mode"]
-        for each in draft.services.values()
-        if text(each, "network_mode") == "host"
+        service["network_mode"]
+        for service in draft.services.values()
+        if text(service, "network_mode") == "host"
     ]
     if on_host:
         draft.add("networks", HOST_MODE, mapping(on_host[0], external=True, name="host"))
@@ -80,8 +80,8 @@ def _other_names(draft: Draft) -> dict[str, list[YamlNode]]:
             names[other].append(node_like(link, alias))
             put(service, ("depends_on", other), node_like(link, None))
         service.pop("links", None)
-        if (own := service.pop("container_name", None)) and own.value:
-            draft.container_names.append(own)
+        if (container_name := service.pop("container_name", None)) and container_name.value:
+            draft.container_names.append(container_name)
     return names
 
 
@@ -117,14 +117,18 @@ def _leaves_networks(name: str, draft: Draft) -> bool:
 def _attach(name: str, others: list[YamlNode], draft: Draft) -> None:
     service, place = draft.services[name], draft.places[name]
     joined = entries(service, "networks") or {"default": node_like(place, None)}
-    own = service_key(name, draft)
+    swarm_key = service_key(name, draft)
     for key, node in joined.items():
         keys = node.entries()
         ignore(keys, "gw_priority", "interface_name", "link_local_ips", "mac_address", "priority")
         for other in others:
-            if other.text() not in ("", own, *(it.text() for it in items(keys, "aliases"))):
+            if other.text() not in (
+                "",
+                swarm_key,
+                *(alias.text() for alias in items(keys, "aliases")),
+            ):
                 append(keys, "aliases", other)
-                draft.note("other names of services", f"{other.bare} for {own}")
+                draft.note("other names of services", f"{other.bare} for {swarm_key}")
         joined[key] = node_like(node, keys)
     service["networks"] = node_like(service.get("networks", place), joined)
 
@@ -135,13 +139,13 @@ def _ports(name: str, node: YamlNode, draft: Draft) -> YamlNode:
     for item in node.items():
         address, rest = _without_address(item)
         # If a range of host ports maps to one container port, Docker opens only one of them.
-        found: dict[int, Port] = {}
+        port_by_target: dict[int, Port] = {}
         for port, _ in placed(node_like(item, [rest])):
-            found.setdefault(port.target, port)
+            port_by_target.setdefault(port.target, port)
         if _is_public_address(address, item):
-            opened |= {port: mapping(item, **vars(port)) for port in found.values()}
+            opened |= {port: mapping(item, **vars(port)) for port in port_by_target.values()}
         else:
-            closed |= dict.fromkeys(found.values(), item)
+            closed |= dict.fromkeys(port_by_target.values(), item)
     for port, item in closed.items():
         if port not in opened:
             draft.closed_ports[port] = item

@@ -19,9 +19,9 @@ def overridden(
 ) -> YamlNode:
     """Merges ``over`` into ``base``. Both are in Compose's long syntax, at the key path ``path`` of
     their files. ``tagged`` lists the key paths with ``!override`` or ``!reset`` in ``over``."""
-    for each in tagged:
-        if each[: len(path)] == path:
-            base = without(base, each[len(path) :])
+    for tagged_path in tagged:
+        if tagged_path[: len(path)] == path:
+            base = without(base, tagged_path[len(path) :])
     return _merged(base, over, path)
 
 
@@ -36,7 +36,7 @@ def _merged(base: YamlNode, over: YamlNode, path: tuple[str, ...]) -> YamlNode:
     if not (base.is_mapping and over.is_mapping):
         return over
     older, newer = base.entries(), over.entries()
-    if inside == ("logging",) and len({text(it, "driver") for it in (older, newer)} - {""}) > 1:
+    if inside == ("logging",) and len({text(side, "driver") for side in (older, newer)} - {""}) > 1:
         return over
     for key, node in newer.items():
         older[key] = _merged(older[key], node, (*path, key)) if key in older else node

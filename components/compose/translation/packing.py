@@ -83,11 +83,11 @@ def unpack(packed: bytes) -> dict[str, DiskEntry]:
     """Returns the entries from which :func:`pack` makes the same archive again."""
     if not packed:
         return {}
-    found: dict[str, DiskEntry] = {}
+    files: dict[str, DiskEntry] = {}
     with tarfile.open(fileobj=io.BytesIO(packed)) as archive:
         for member in archive:
             stream = archive.extractfile(member) if member.isfile() else None
-            found[member.name] = DiskEntry(
+            files[member.name] = DiskEntry(
                 path="",
                 kind="link" if member.issym() else "folder" if member.isdir() else "file",
                 size=member.size,
@@ -96,4 +96,4 @@ def unpack(packed: bytes) -> dict[str, DiskEntry]:
                 mode=member.mode,
                 data=stream.read() if stream else b"",
             )
-    return found
+    return files

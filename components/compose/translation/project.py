@@ -90,10 +90,10 @@ class Project:
         for file in files:
             report = outer.report.of(self.disk.shown(file.text()))
             content = self.text(file, required=required) or ""
-            found = parse_env(content, outer.variables, report, values)
-            warn_of_overridden(found, outer.variables, report)
-            values |= found
-            for name in found.keys() - outer.variables.keys():
+            assigned = parse_env(content, outer.variables, report, values)
+            warn_of_overridden(assigned, outer.variables, report)
+            values |= assigned
+            for name in assigned.keys() - outer.variables.keys():
                 origins[name] = Origin(key=f"{name} in {report.source}", in_env_file=True)
         return Scope(
             variables={**values, **outer.variables},
@@ -111,20 +111,20 @@ class Project:
                 place.problem("the files include each other in a cycle; remove this entry")
                 continue
             file = self._file(place, folder, scope)
-            own = {key: each for key, each in file.sections.items() if key != "include"}
+            sections = {key: node for key, node in file.sections.items() if key != "include"}
             for item in items(file.sections, "include"):
                 whole = overridden(whole, self._included(item, file, (*above, file.path)), ())
-            for section, node in own.items():
-                found = {
+            for section, node in sections.items():
+                definitions = {
                     key: self._extended(file, key, ())
                     if section == "services"
-                    else long_object(each, folder)
-                    for key, each in node.entries().items()
+                    else long_object(child, folder)
+                    for key, child in node.entries().items()
                 }
-                own[section] = node_like(node, found)
-                for key in found:
+                sections[section] = node_like(node, definitions)
+                for key in definitions:
                     self.scopes.setdefault((section, key), scope)
-            whole = overridden(whole, node_like(whole, own), file.tagged)
+            whole = overridden(whole, node_like(whole, sections), file.tagged)
         return whole
 
     def _file(self, place: YamlNode, folder: str, scope: Scope) -> _File:
@@ -196,10 +196,10 @@ class Project:
 
 
 def _paths(keys: Keys, key: str, folder: str) -> list[YamlNode]:
-    found: list[YamlNode] = []
+    paths: list[YamlNode] = []
     for item in items(keys, key):
         if REMOTE.match(item.text()):
             item.problem("cloudlet downloads no files; save this file, and write its path here")
         else:
-            found.append(node_like(item, normalize_path(folder, item.text())))
-    return found
+            paths.append(node_like(item, normalize_path(folder, item.text())))
+    return paths

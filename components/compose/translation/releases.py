@@ -180,7 +180,7 @@ class Release:
             append(use.service, "volumes", mapping(use.place, target=use.target, **keys))
         draft.note(_RELEASED, folder.path)
         is_new = not folder.last_mark or (is_edited and not self.facts.known.archive())
-        names = tuple(sorted(name for name, it in kept.items() if it.kind != "folder"))
+        names = tuple(sorted(name for name, file in kept.items() if file.kind != "folder"))
         folder = replace(folder, mark=mark, is_new=is_new, deleted=deleted, kept=names)
         folder = self._compared_with_git(replace(folder, archive=archive))
         draft.data_folders[folder] = place
@@ -232,7 +232,9 @@ class Release:
             draft, f"{key}-{mark}", keys, self._users, place, volume=volume, sign=sign
         )
         roots = mirrored.of_root(self.entries, is_for_root=not self._folder.user)
-        is_roots = all(it.is_roots for it in self.entries.values() if it.path and not it.link)
+        is_roots = all(
+            file.is_roots for file in self.entries.values() if file.path and not file.link
+        )
         owners = ("0:0",) if roots and is_roots else (filler.owner(self._users), *roots)
         draft.release_owners[self._folder.volume] = owners
 
@@ -240,14 +242,14 @@ class Release:
 def finish_fillers(services: Mapping[str, Service], draft: Draft) -> dict[str, Service]:
     """Takes each version's filler off the networks, whose addresses are scarce, and off the phones
     that none of its services may use."""
-    found = dict(services)
-    for key in (it for it in draft.fillers if RELEASE_LABEL in services[it].labels):
-        own = services[key]
-        users = (it for it in services.values() if key in it.depends_on)
-        first, *others = ({*it.placement.constraints} for it in users)
+    finished = dict(services)
+    for key in (name for name in draft.fillers if RELEASE_LABEL in services[name].labels):
+        filler_service = services[key]
+        users = (service for service in services.values() if key in service.depends_on)
+        first, *others = ({*user.placement.constraints} for user in users)
         placement = Placement(constraints=tuple(sorted(first.intersection(*others))))
         # The plan must not depend on who runs cloudlet.
-        command = (*own.command, *draft.release_owners[own.mounts[0].source])
-        own = replace(own, attachments=(), placement=placement)
-        found[key] = with_defaults(own, command=command)
-    return found
+        command = (*filler_service.command, *draft.release_owners[filler_service.mounts[0].source])
+        filler_service = replace(filler_service, attachments=(), placement=placement)
+        finished[key] = with_defaults(filler_service, command=command)
+    return finished

@@ -30,9 +30,9 @@ _START_INTERVAL = 5 * SECOND
 
 def as_at_run_time(spec: StackSpec, draft: Draft) -> StackSpec:
     """Adapts health checks, restart policies and aliases to behave as under ``docker compose``."""
-    services = {key: each for key, each in spec.services.items() if key not in draft.fillers}
-    texts = {key: settings_of(each, spec) for key, each in services.items()}
-    awaited = {name for each in services.values() for name in each.depends_on_done}
+    services = {key: service for key, service in spec.services.items() if key not in draft.fillers}
+    texts = {key: settings_of(service, spec) for key, service in services.items()}
+    awaited = {name for service in services.values() for name in service.depends_on_done}
     for key, service in services.items():
         if is_on_host(service, spec):
             _check_closed_ports(key, texts[key], draft)
@@ -87,7 +87,7 @@ def _run_once(service: Service) -> Service:
 def settings_of(service: Service, spec: StackSpec) -> str:
     """Returns the service's command, environment values, health check and config contents as one
     text to search for hostnames and ports. The text may contain secrets."""
-    files = (spec.configs[each.source].data or b"" for each in service.configs)
+    files = (spec.configs[config.source].data or b"" for config in service.configs)
     return "\n".join(
         [
             " ".join((*service.entrypoint, *service.command)),
@@ -100,7 +100,9 @@ def settings_of(service: Service, spec: StackSpec) -> str:
 
 def is_on_host(service: Service, spec: StackSpec) -> bool:
     """Whether the service uses the host network."""
-    return any(spec.networks[each.network].name == "host" for each in service.attachments)
+    return any(
+        spec.networks[attachment.network].name == "host" for attachment in service.attachments
+    )
 
 
 def calls_localhost(text: str, port: int | None) -> bool:
@@ -128,15 +130,15 @@ def _needs_name_early(
 ) -> bool:
     """Whether another service may look ``service`` up in DNS before it is healthy."""
     test, key = service.healthcheck.test if service.healthcheck else (), service.name
-    names = {name for each in service.attachments for name in each.aliases}
+    names = {name for attachment in service.attachments for name in attachment.aliases}
     if len(test) < 2 or test[0] not in ("CMD", "CMD-SHELL") or not names:
         return False
     if not is_on(service.labels, EARLY_NAME_LABEL, default=True):
         return False
     if not any(
-        key in each.depends_on_started
-        or (key not in each.depends_on and mentions(texts[each.name], names))
-        for each in stack
+        key in other.depends_on_started
+        or (key not in other.depends_on and mentions(texts[other.name], names))
+        for other in stack
     ):
         return False
     # Only Swarm's own check lets an update keep old tasks until the new ones are healthy.
@@ -173,8 +175,10 @@ def _with_container_names(service: Service, texts: Iterable[str], draft: Draft) 
         return service
     draft.note("other names of services", f"{name} for {service.name}")
     joined = tuple(
-        replace(each, aliases=tuple(dict.fromkeys((*each.aliases, name)))) if each.aliases else each
-        for each in service.attachments
+        replace(attachment, aliases=tuple(dict.fromkeys((*attachment.aliases, name))))
+        if attachment.aliases
+        else attachment
+        for attachment in service.attachments
     )
     return replace(service, attachments=joined)
 

@@ -121,7 +121,9 @@ def _in_memory(service: Keys, draft: Draft) -> None:
         mounts.setdefault(
             shared, mapping(size, type="tmpfs", target=shared, tmpfs=mapping(size, size=size))
         )
-    taken = {text(it.entries(), "target") for it in items(service, "volumes") if it.is_mapping}
+    taken = {
+        text(mount.entries(), "target") for mount in items(service, "volumes") if mount.is_mapping
+    }
     for target, mount in mounts.items():
         if target not in taken:
             append(service, "volumes", mount)
@@ -132,7 +134,9 @@ def _in_memory(service: Keys, draft: Draft) -> None:
 
 def _tmpfs(item: YamlNode) -> YamlNode:
     target, _, written = item.text().partition(":")
-    options = {key: value for key, _, value in (it.partition("=") for it in written.split(","))}
+    options = {
+        key: value for key, _, value in (option.partition("=") for option in written.split(","))
+    }
     # The folder belongs to root, so a different user can write only if everybody can.
     mode = "1777" if {"uid", "gid"} & options.keys() else options.get("mode")
     if options.keys() - _TMPFS_DEFAULTS - {"size", "mode", "ro", "uid", "gid"}:

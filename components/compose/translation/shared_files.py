@@ -151,12 +151,12 @@ class _FileSharing:
     def _is_deployed_alone(self, path: str, folder: str, *, exists: bool) -> bool:
         """Returns whether sharing would hide the data in the file's own volume, or restart services
         that nobody has edited."""
-        own = self._volume(path, "file")
-        if self._known(own) or (not exists and self._known(self._volume(path))):
+        file_volume = self._volume(path, "file")
+        if self._known(file_volume) or (not exists and self._known(self._volume(path))):
             return True
         volume = self._volume(folder)
         known = self._known(volume) or self._known(volume + RELEASE_SUFFIX)
-        return known is not None and own in known.file_configs
+        return known is not None and file_volume in known.file_configs
 
     def _is_release(self, folder: str) -> bool:
         """Returns whether the folder is a release, although a mount lacks ``:ro``."""
@@ -191,12 +191,12 @@ class _FileSharing:
         )
 
     def _dependencies(self, name: str) -> set[str]:
-        found, pending = set[str](), [name]
+        reached, pending = set[str](), [name]
         while pending:
             needed = entries(self._draft.services.get(pending.pop(), {}), "depends_on").keys()
-            pending += needed - found
-            found |= needed
-        return found
+            pending += needed - reached
+            reached |= needed
+        return reached
 
     def _is_in_volume(self, path: str, folder: str) -> bool:
         """Returns whether the folder's volume gets the file, and the target of each link to it."""
@@ -205,13 +205,13 @@ class _FileSharing:
                 return False
             way = {path, *_parents(path)}
             listed = self._disk.walk(folder, lambda other, way=way: other not in way)
-            found = {entry.path: entry for entry in listed}
-            is_sent = all(listing.is_sent(posixpath.basename(step)) for step in found)
-            if path not in found or not is_sent:
+            entry_by_path = {entry.path: entry for entry in listed}
+            is_sent = all(listing.is_sent(posixpath.basename(step)) for step in entry_by_path)
+            if path not in entry_by_path or not is_sent:
                 return False
-            if found[path].kind != "link":
+            if entry_by_path[path].kind != "link":
                 return True
-            path = normalize_path(posixpath.dirname(path), found[path].link)
+            path = normalize_path(posixpath.dirname(path), entry_by_path[path].link)
         return False
 
 

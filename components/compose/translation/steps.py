@@ -78,8 +78,8 @@ def translate(
         inherit(service, project.scopes["services", name])
     for_contents = _used_contents(draft, project) | dict(scope.variables)
     for name, service in draft.services.items():
-        own = project.scopes["services", name]
-        read_env_files(service, places[name], own, project)
+        service_scope = project.scopes["services", name]
+        read_env_files(service, places[name], service_scope, project)
         split_commands(service)
     for name in sorted(report.used & report.origins.keys()):
         if report.origins[name].is_shared:
@@ -90,18 +90,18 @@ def translate(
     rename(draft)
     services = {name: node_like(places[name], keys) for name, keys in draft.services.items()}
     part = {
-        section: node_like(root.at(section, None), found)
-        for section, found in {"services": services, **draft.objects}.items()
+        section: node_like(root.at(section, None), definitions)
+        for section, definitions in {"services": services, **draft.objects}.items()
     }
     return Translation(part=part, variables=for_contents, project=project, draft=draft)
 
 
 def _choose_services(draft: Draft, profiles: str) -> None:
-    active = {each.strip() for each in profiles.split(",")}
+    active = {profile.strip() for profile in profiles.split(",")}
     for name, service in list(draft.services.items()):
-        own = {item.text() for item in items(service, "profiles")}
+        service_profiles = {item.text() for item in items(service, "profiles")}
         service.pop("profiles", None)
-        if own and not active & {"*", *own}:
+        if service_profiles and not active & {"*", *service_profiles}:
             del draft.services[name]
             draft.note(
                 "services that are left out, because COMPOSE_PROFILES has none of their profiles",

@@ -20,27 +20,29 @@ def inherit(service: Keys, scope: Scope) -> None:
 
 
 def _inherited(node: YamlNode, scope: Scope) -> YamlNode:
-    found = node.entries()
-    for name, each in found.items():
-        if each.value is None and name in scope.variables:
-            found[name] = node_like(each, scope.variables[name])
+    children = node.entries()
+    for name, child in children.items():
+        if child.value is None and name in scope.variables:
+            children[name] = node_like(child, scope.variables[name])
             scope.report.used.add(name)
-            each.report.mark_variable(each.path, name, scope.variables[name])
-    return node_like(node, found)
+            child.report.mark_variable(child.path, name, scope.variables[name])
+    return node_like(node, children)
 
 
 def read_env_files(service: Keys, place: YamlNode, scope: Scope, project: Project) -> None:
     """Reads a service's ``env_file`` and ``label_file`` into its environment and labels."""
-    paths = (text(it.entries(), "path") for it in items(service, "env_file"))
+    paths = (text(file.entries(), "path") for file in items(service, "env_file"))
     scope.report.secret_files.update(paths, scope.env_files)
     written = entries(service, "environment")
-    known = {name: each.scalar() for name, each in written.items() if each.value is not None}
-    found = _from_files(items(service, "env_file"), {**known, **scope.variables}, scope, project)
+    known = {name: node.scalar() for name, node in written.items() if node.value is not None}
+    from_files = _from_files(
+        items(service, "env_file"), {**known, **scope.variables}, scope, project
+    )
     environment = {
-        name: each if each.value is None else node_like(each, literal(each.scalar()))
-        for name, each in (found | written).items()
+        name: node if node.value is None else node_like(node, literal(node.scalar()))
+        for name, node in (from_files | written).items()
         # The loader warns of a list item with a colon in place of =.
-        if each.value is not None or ":" in name
+        if node.value is not None or ":" in name
     }
     if not any(origin.in_env_file for origin in scope.report.origins.values()):
         scope.report.unfilled.update(written.keys() - environment.keys())
@@ -54,7 +56,7 @@ def read_env_files(service: Keys, place: YamlNode, scope: Scope, project: Projec
 def _from_files(
     files: list[YamlNode], variables: Mapping[str, str], scope: Scope, project: Project
 ) -> Keys:
-    found: Keys = {}
+    assigned: Keys = {}
     for file in files:
         keys = file.entries()
         if "path" not in keys:
@@ -66,15 +68,15 @@ def _from_files(
         if text(keys, "format") == "raw":
             values = parse_raw(content, variables)
         else:
-            earlier = {name: each.text() for name, each in found.items()}
+            earlier = {name: node.text() for name, node in assigned.items()}
             values = parse_env(content, variables, report, earlier)
         warn_of_overridden(values, scope.variables, report)
         for name, value in values.items():
-            found[name] = node_like(
+            assigned[name] = node_like(
                 file, scope.variables[name] if _lab_wins(name, path, scope) else value
             )
-            file.report.mark(file.path, found[name].text())
-    return found
+            file.report.mark(file.path, assigned[name].text())
+    return assigned
 
 
 def _lab_wins(name: str, path: str, scope: Scope) -> bool:
