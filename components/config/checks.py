@@ -210,11 +210,11 @@ def _floating_address(written: Document) -> Iterator[ConfigProblem]:
     wrong = ""
     phones = {name: written.text("phones", name, "address") for name in written.names("phones")}
     # Without static addresses, the prefix length of the phones' network is unknown.
-    blocks = {private_block(each) for each in phones.values() if each}
+    blocks = {private_block(phone_address) for phone_address in phones.values() if phone_address}
     if blocks and private_block(address) not in blocks:
         wrong = f"{address} is not in the phones' network"
-    for name, own in phones.items():
-        if own == address:
+    for name, phone_address in phones.items():
+        if phone_address == address:
             wrong = f"{name} already has {address}"
     if address == written.text("wifi", "static", "gateway"):
         wrong = f"{address} is the address of the gateway"

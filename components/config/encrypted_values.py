@@ -44,9 +44,13 @@ class EncryptedValues:
         self._texts: dict[Path, str] = {}
         keys = (values.keys() & {*encrypted}) - TEXT_KEYS.intersection(SECRET_KEYS)
         written = stack_settings.read(file) if file and keys else {}
-        own = {key.partition(":")[2]: value for key, value in written.items()}
+        written_by_key = {key.partition(":")[2]: value for key, value in written.items()}
         for key in keys:
-            places = {path[:-1] for path, _ in _texts(own.get(key), (key,)) if path[-1] == "secure"}
+            places = {
+                path[:-1]
+                for path, _ in _texts(written_by_key.get(key), (key,))
+                if path[-1] == "secure"
+            }
             # The names in a map of secrets are plain, unless the map is encrypted as a whole.
             if key in SECRET_KEYS and (key,) not in places:
                 continue
@@ -57,15 +61,15 @@ class EncryptedValues:
     def spellings(self) -> set[str]:
         """Returns the texts to hide in messages that name a valid setting. A stack's variables are
         left to the compose loader, which knows where they are used."""
-        found: set[str] = set()
+        spellings: set[str] = set()
         # A whole map may be encrypted as JSON. Its keys are names, which the state shows, too.
         inner = (_texts(_decoded(text), path) for path, text in self._texts.items())
         for path, text in chain(self._texts.items(), *inner):
             if path[0] not in SECRET_KEYS and path[:3:2] != ("stacks", "variables"):
-                found |= {text, text.rstrip("/"), normpath(text), *_server_of(text)}
+                spellings |= {text, text.rstrip("/"), normpath(text), *_server_of(text)}
             if path[0] == "names":
-                found.add(Target.of(text).service if is_target(text) else text)
-        return set(filter(is_distinctive, found))
+                spellings.add(Target.of(text).service if is_target(text) else text)
+        return set(filter(is_distinctive, spellings))
 
     def in_problems(self, problems: Iterable[ConfigProblem], check: Check) -> list[ConfigProblem]:
         """Returns the ``problems`` that ``check`` has found, worded without encrypted values."""
@@ -81,7 +85,10 @@ class EncryptedValues:
         self, problem: ConfigProblem, safe: Mapping[tuple[Path, str], ConfigProblem]
     ) -> ConfigProblem:
         # An encrypted text may be JSON, whose keys are secret, too.
-        path = next((own for own in self._texts if problem.path[: len(own)] == own), problem.path)
+        path = next(
+            (prefix for prefix in self._texts if problem.path[: len(prefix)] == prefix),
+            problem.path,
+        )
         masked = problem.text
         if text := self._texts.get(path):
             masked = masked.replace(quoted(text), STAND_IN)
@@ -103,7 +110,9 @@ class EncryptedValues:
     def _with_stand_ins(self, value: object, path: Path) -> object:
         if path in self._texts:
             return STAND_IN
-        inner = {step: self._with_stand_ins(own, (*path, step)) for step, own in _children(value)}
+        inner = {
+            step: self._with_stand_ins(child, (*path, step)) for step, child in _children(value)
+        }
         if isinstance(value, list):
             return [*inner.values()]
         return inner or value

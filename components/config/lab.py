@@ -188,7 +188,9 @@ class LabConfig:
     def secret_values(self) -> frozenset[str]:
         """The plaintext values of all secrets of the lab and its stacks. Never print them."""
         owners = (self, *self.stacks.values())
-        return frozenset(it.get_secret_value() for each in owners for it in each.secrets.values())
+        return frozenset(
+            secret.get_secret_value() for owner in owners for secret in owner.secrets.values()
+        )
 
     @property
     def stores(self) -> dict[str, int]:
@@ -215,9 +217,11 @@ class LabConfig:
     def proxy_address(self) -> str:
         """The IP address to which the lab's hostnames resolve. It is the floating address, or else
         a manager's address: ``entry_address`` if that belongs to a manager that is not drained."""
-        own = [phone.address for phone in self.managers if phone.availability != "drain"]
-        usual = next(iter(own), self.managers[0].address)
-        return self.floating_address or (self.entry_address if self.entry_address in own else usual)
+        addresses = [phone.address for phone in self.managers if phone.availability != "drain"]
+        usual = next(iter(addresses), self.managers[0].address)
+        return self.floating_address or (
+            self.entry_address if self.entry_address in addresses else usual
+        )
 
     @property
     def registry_phone(self) -> str:

@@ -61,9 +61,9 @@ def _check(
 ) -> tuple[Configuration | None, list[ConfigProblem]]:
     raw, problems = parse(values)
     problems += find_dates(raw, ())
-    written, found = _validate(raw)
+    written, field_problems = _validate(raw)
     reported = {problem.path for problem in problems}
-    problems += [problem for problem in found if problem.path not in reported]
+    problems += [problem for problem in field_problems if problem.path not in reported]
     document = Document(raw, problems)
     across = check_across_keys(document, encrypted=encrypted)
     return written, deduplicate([*problems, *across, *check_files(document, root)])

@@ -78,10 +78,10 @@ def _similar_file(path: str, root: Path) -> str:
     there: dict[str, Path] = {}
     for folder in (Path("stacks"), Path(path).parent):
         try:
-            found = [file.name for file in fields.from_root(root, str(folder)).glob("*.y*ml")]
+            names = [file.name for file in fields.from_root(root, str(folder)).glob("*.y*ml")]
         except (OSError, ValueError):  # the name is invalid, or the folder may not be read
             continue
-        there |= {name: folder / name for name in found}
+        there |= {name: folder / name for name in names}
     written = Path(path).name
     written += "" if Path(path).suffix else ".yml"
     near = nearest(written, there, alike=TYPING_MISTAKE)
@@ -97,8 +97,8 @@ def _lock(written: Document, root: Path) -> Iterator[ConfigProblem]:
         several = written.at("stacks", name, "files") or written.at("stacks", name, "compose")
         files = cast("list[object]", several) if isinstance(several, list) else []
         if isinstance(several, str):
-            found = fields.compose_files(fields.from_root(root, several))
-            files = [portable(file, root) for file in found]
+            paths = fields.compose_files(fields.from_root(root, several))
+            files = [portable(file, root) for file in paths]
         if _canonical_path(lock) in map(
             _canonical_path, [written.at("stacks", name, "file"), *files]
         ):

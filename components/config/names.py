@@ -74,7 +74,11 @@ class Names:
     @property
     def without_password(self) -> list[str]:
         """The hostnames that require basic auth, but whose password `up` has not generated yet."""
-        return [key for key, it in self.targets.items() if it.login and key not in self.passwords]
+        return [
+            key
+            for key, target in self.targets.items()
+            if target.login and key not in self.passwords
+        ]
 
     @property
     def is_shared(self) -> bool:
@@ -121,14 +125,14 @@ def is_target(value: str) -> bool:
 
 
 def _target(value: str) -> str:
-    found = re.fullmatch(_TARGET, value)
-    if not found:
+    match = re.fullmatch(_TARGET, value)
+    if not match:
         raise ValueError(
             f"{quoted(value)} is not a service with a port; write STACK_SERVICE:PORT, such as "
             "wiki_web:80"
         )
-    if found[2] and not 1 <= int(found[2]) <= 65535:
-        raise ValueError(f"{found[2]} is not a port; write a number from 1 to 65535")
+    if match[2] and not 1 <= int(match[2]) <= 65535:
+        raise ValueError(f"{match[2]} is not a port; write a number from 1 to 65535")
     return value
 
 

@@ -83,26 +83,28 @@ def describe(error: ValidationError, model: type[BaseModel]) -> list[ConfigProbl
     errors = error.errors(include_url=False)
     # YAML reads {a:b} and {a=b} as a key without a value.
     joined = {
-        it["loc"] for it in errors if it["input"] is None and re.search("[:=]", str(it["loc"][-1:]))
+        detail["loc"]
+        for detail in errors
+        if detail["input"] is None and re.search("[:=]", str(detail["loc"][-1:]))
     }
-    for found in errors:
-        path = found["loc"]
+    for detail in errors:
+        path = detail["loc"]
         named = path[-1:] == (_KEY_MARKER,)
         path = path[:-1] if named else path
         if path in joined:
             if not named:
                 problems.append(ConfigProblem(path=path, text=_NO_SEPARATOR))
             continue
-        text = _text(found["type"], path, found.get("ctx", {}), found["input"], model)
-        if found["type"].endswith("_than_equal") or isinstance(found["input"], float):
+        text = _text(detail["type"], path, detail.get("ctx", {}), detail["input"], model)
+        if detail["type"].endswith("_than_equal") or isinstance(detail["input"], float):
             text += _meaning(_field(path, model))
-        meant = found["type"] == "extra_forbidden" and _suggest_key(path, model)
+        meant = detail["type"] == "extra_forbidden" and _suggest_key(path, model)
         problems.append(
             ConfigProblem(
                 path=path,
                 text=text,
                 invalidates=not named,
-                missing=found["type"] == "missing",
+                missing=detail["type"] == "missing",
                 meant=(*path[:-1], meant) if meant else (),
             )
         )
@@ -111,9 +113,9 @@ def describe(error: ValidationError, model: type[BaseModel]) -> list[ConfigProbl
 
 def deduplicate(problems: Iterable[ConfigProblem]) -> list[ConfigProblem]:
     """Drops each "is missing" error whose key is already reported as misspelt."""
-    found = list(problems)
-    meant = {problem.meant for problem in found}
-    return [each for each in found if not (each.missing and each.path in meant)]
+    listed = list(problems)
+    meant = {problem.meant for problem in listed}
+    return [problem for problem in listed if not (problem.missing and problem.path in meant)]
 
 
 def _text(
@@ -316,11 +318,13 @@ def _suggest_path(path: Path, model: type[BaseModel]) -> tuple[str, ...]:
         return dotted
     # The first candidate matches wifi.password to wifiPassword.
     for name in ("".join([*around[-1:], key]), key):
-        found = [place for place in places if nearest(name, place[-1:], alike=1)]
-        beside = [place for place in found if place[:1] == tuple(around[:1])]
-        top = [place for place in found if len(place) == 1]
-        shared = [place for place in found if _ANY not in place]
-        if alone := next((it for it in (beside, top, shared, found) if len(it) == 1), None):
+        matches = [place for place in places if nearest(name, place[-1:], alike=1)]
+        beside = [place for place in matches if place[:1] == tuple(around[:1])]
+        top = [place for place in matches if len(place) == 1]
+        shared = [place for place in matches if _ANY not in place]
+        if alone := next(
+            (group for group in (beside, top, shared, matches) if len(group) == 1), None
+        ):
             return alone[0]
     return ()
 
@@ -337,7 +341,7 @@ def _as_yaml(place: tuple[str, ...]) -> str:
     first, *inner = place
     return (
         f"cloudlet:{first}"
-        + "".join(f": {{{each}" for each in inner)
+        + "".join(f": {{{key}" for key in inner)
         + (f": …{'}' * len(inner)}" if inner else "")
     )
 

@@ -24,10 +24,10 @@ _REPEATED: Final = re.compile(
 
 def tables(whole: Mapping[str, Any]) -> str:
     """Renders one Markdown table for the top-level keys, and one for each nested map."""
-    found = dict(_maps("", whole["properties"]["config"], whole["$defs"]))
+    schema_by_title = dict(_maps("", whole["properties"]["config"], whole["$defs"]))
     return "\n".join(
-        f"## {title or 'All keys'}\n\n{_HEAD}{''.join(_row(*item) for item in _items(each))}"
-        for title, each in found.items()
+        f"## {title or 'All keys'}\n\n{_HEAD}{''.join(_row(*item) for item in _items(subschema))}"
+        for title, subschema in schema_by_title.items()
     )
 
 

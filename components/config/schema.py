@@ -39,11 +39,11 @@ class _EditorSchema(GenerateJsonSchema):
 
 def schema() -> dict[str, Any]:
     """Returns the schema of ``Pulumi.LAB.yaml``. Keys outside ``cloudlet:`` may have any value."""
-    own = Configuration.model_json_schema(by_alias=True, schema_generator=_EditorSchema)
-    keys = {f"{_NAMESPACE}{key}": value for key, value in own["properties"].items()}
+    model_schema = Configuration.model_json_schema(by_alias=True, schema_generator=_EditorSchema)
+    keys = {f"{_NAMESPACE}{key}": value for key, value in model_schema["properties"].items()}
     config = {
         "type": "object",
-        "required": [f"{_NAMESPACE}{key}" for key in own["required"]],
+        "required": [f"{_NAMESPACE}{key}" for key in model_schema["required"]],
         "properties": keys,
         "propertyNames": {"anyOf": [{"enum": list(keys)}, {"not": {"pattern": f"^{_NAMESPACE}"}}]},
     }
@@ -53,7 +53,7 @@ def schema() -> dict[str, Any]:
         "type": "object",
         "required": ["config"],
         "properties": {"config": config},
-        "$defs": own["$defs"],
+        "$defs": model_schema["$defs"],
     }
 
 

@@ -136,7 +136,9 @@ def _backup_warnings(written: Configuration) -> Iterator[str]:
     restore a lost phone's data."""
     places = written.backup.to if written.backup else []
     missing = [
-        it for it in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY") if it not in written.secrets
+        name
+        for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")
+        if name not in written.secrets
     ]
     if missing and any(place.startswith("s3:") for place in places):
         yield f"backup.to: the bucket needs a login; write {' and '.join(missing)} under secrets"
