@@ -75,7 +75,7 @@ def settings(lab: LabConfig) -> dict[str, str] | None:
         return None
     acme, domain = lab.acme, lab.names.domain
     token = lab.dns_token.get_secret_value().strip() if lab.dns_token else ""
-    secrets = {name: it.get_secret_value().strip() for name, it in lab.secrets.items()}
+    secrets = {name: secret.get_secret_value().strip() for name, secret in lab.secrets.items()}
     is_private = f".{domain}".endswith(PRIVATE)
     set_token = set_secret("cloudlet:dnsToken")
     checks = {

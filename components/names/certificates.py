@@ -36,7 +36,7 @@ def new_authority(lab: str, suffix: str, now: datetime) -> str:
     name = _common_name(f"cloudlet lab {lab[:40]} {serial % 16**6:06x}")
     limits = x509.NameConstraints(
         permitted_subtrees=[x509.DNSName(suffix)],
-        excluded_subtrees=[x509.IPAddress(ip_network(each)) for each in ("0.0.0.0/0", "::/0")],
+        excluded_subtrees=[x509.IPAddress(ip_network(block)) for block in ("0.0.0.0/0", "::/0")],
     )
     root = (
         x509.CertificateBuilder(name, name, key.public_key(), serial)
@@ -118,7 +118,7 @@ def load_chain(text: str, hosts: Sequence[str]) -> ServerCertificate:
             f"is for {', '.join(names) or 'no host name'}, but not for {', '.join(missing)}"
         )
     return ServerCertificate(
-        chain="".join(each.public_bytes(_PEM).decode() for each in chain),
+        chain="".join(certificate.public_bytes(_PEM).decode() for certificate in chain),
         key=_key_text(key),
         expires=chain[0].not_valid_after_utc,
     )
@@ -129,13 +129,13 @@ def _parse_pem(text: str) -> tuple[list[x509.Certificate], PrivateKeyTypes]:
         chain = x509.load_pem_x509_certificates(text.encode())
     except ValueError:
         raise CertificateError("has no certificate in PEM format, or is damaged") from None
-    found = _KEY.search(text)
-    if found is None:
+    key_match = _KEY.search(text)
+    if key_match is None:
         raise CertificateError("has no private key in PEM format")
     try:
         # The check of an RSA key would add a tenth of a second to each preview.
         key = serialization.load_pem_private_key(
-            found[0].encode(), password=None, unsafe_skip_rsa_key_validation=True
+            key_match[0].encode(), password=None, unsafe_skip_rsa_key_validation=True
         )
     except (ValueError, TypeError, UnsupportedAlgorithm):
         raise CertificateError("has a key that is damaged or needs a password") from None

@@ -33,7 +33,9 @@ def with_addresses(
 
 def proxied_ports(routes: Sequence[Route], address: str) -> tuple[int, ...]:
     """Returns the TCP ports that the phone with this address must open to the proxies."""
-    return tuple(sorted({it.port for it in routes if address in it.addresses and not it.stopped}))
+    return tuple(
+        sorted({route.port for route in routes if address in route.addresses and not route.stopped})
+    )
 
 
 def problems(
@@ -41,13 +43,13 @@ def problems(
 ) -> Iterator[str]:
     """Yields an error for each hostname that would not reach its service, or a different one.
     The ports that the proxy has taken over must already be unpublished in ``stacks``."""
-    for route in (it for it in routes if it.on_host):
+    for route in (route for route in routes if route.on_host):
         start = f"names.{route.name}: {route.service} uses its phone's own network"
         rivals = {*host_network.rivals(route.service, route.port, stacks, nodes)}
         rivals.update(
-            it.service
-            for it in routes
-            if it.port == route.port and {*it.addresses} & {*route.addresses}
+            other.service
+            for other in routes
+            if other.port == route.port and {*other.addresses} & {*route.addresses}
         )
         if route.public:
             yield f"{start}, which the public proxy cannot reach; remove public, or network_mode"

@@ -19,7 +19,7 @@ Specs = Mapping[str, StackSpec]
 
 def owner(name: str, stacks: Iterable[str]) -> str:
     """Returns the stack that a Swarm ``name`` such as STACK_volume belongs to; empty if none."""
-    return max((each for each in stacks if name.startswith(f"{each}_")), key=len, default="")
+    return max((stack for stack in stacks if name.startswith(f"{stack}_")), key=len, default="")
 
 
 def hosts(lab: LabConfig, stack: str) -> dict[str, str]:
@@ -27,9 +27,11 @@ def hosts(lab: LabConfig, stack: str) -> dict[str, str]:
     if lab.names is None:
         return {}
     stacks = [*lab.stacks, stack]
-    own = [name for name, it in lab.names.targets.items() if owner(it.service, stacks) == stack]
-    own.sort(key=lambda name: name != stack.lower().replace("_", "-"))
-    return {name: lab.names.host(name, lab.name) for name in own}
+    keys = [
+        name for name, target in lab.names.targets.items() if owner(target.service, stacks) == stack
+    ]
+    keys.sort(key=lambda name: name != stack.lower().replace("_", "-"))
+    return {name: lab.names.host(name, lab.name) for name in keys}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -66,10 +68,12 @@ class Hostnames:
     def route(self, loaded: Specs, layout: SwarmLayout) -> Routed:
         """Puts the services that have a hostname behind the proxy."""
         lab, names, sketches = self.lab, self.names, self._sketches()
-        later = {name: proxy.network_of(it) for name, (it, _) in services_by_name(sketches).items()}
+        later = {
+            name: proxy.network_of(spec) for name, (spec, _) in services_by_name(sketches).items()
+        }
         known = loaded if self.is_later else {**loaded, **sketches}
         routes, errors = proxy.routes(names, known, unread=lab.stacks.keys() - loaded, absent=later)
-        routes = [replace(it, network=later.get(it.service, "")) for it in routes]
+        routes = [replace(route, network=later.get(route.service, "")) for route in routes]
         routes = host_routes.with_addresses(routes, loaded, layout.nodes, layout.reserved.addresses)
         specs = proxy.behind_proxy(adapted(loaded, routes, layout), routes, shared=names.is_shared)
         specs = {name: self._with_called_hostnames(spec, routes) for name, spec in specs.items()}
@@ -82,17 +86,17 @@ class Hostnames:
             specs |= public.own_stacks(lab.name, lab.swarm, names, routes, every)
             warnings += proxy.warnings(names, routes, known)
             warnings += public.warnings(lab.stacks, names, loaded)
-        without_port = {it.service for it in self.awaited if it.port is None}
+        without_port = {target.service for target in self.awaited if target.port is None}
         errors += (
-            f"names.{it.name}: the public proxy is set up before your program's stacks; add the "
-            f"port on which the service answers HTTP, as in {it.service}:80"
-            for it in routes
-            if it.public and it.service in without_port
+            f"names.{route.name}: the public proxy is set up before your program's stacks; add the "
+            f"port on which the service answers HTTP, as in {route.service}:80"
+            for route in routes
+            if route.public and route.service in without_port
         )
         errors += public.problems(names, routes, loaded, lab.secret_values)
         errors += host_routes.problems(routes, specs, layout.nodes)
-        own = [it for it in routes if self.is_later or it.service not in later]
-        warnings += (*login.bypasses(own, specs), *host_routes.warnings(own))
+        checked_routes = [route for route in routes if self.is_later or route.service not in later]
+        warnings += (*login.bypasses(checked_routes, specs), *host_routes.warnings(checked_routes))
         return Routed(specs=specs, routes=routes, errors=errors, warnings=warnings)
 
     def _with_called_hostnames(self, spec: StackSpec, routes: Sequence[Route]) -> StackSpec:
@@ -111,24 +115,31 @@ class Hostnames:
     def _sketches(self) -> dict[str, StackSpec]:
         """Returns as much of the later stacks as their hostnames tell."""
         stacks: dict[str, dict[str, Service]] = {}
-        for name in (it.service for it in self.awaited):
+        for name in (target.service for target in self.awaited):
             stack, _, key = name.rpartition("_")
-            numbers = {it.port for it in self.awaited if it.service == name and it.port} or {80}
-            ports = tuple(Port(target=it) for it in numbers)
+            numbers = {
+                target.port for target in self.awaited if target.service == name and target.port
+            } or {80}
+            ports = tuple(Port(target=number) for number in numbers)
             stacks.setdefault(stack, {})[key] = Service(name=key, image="", ports=ports)
-        return {name: StackSpec(name=name, services=it) for name, it in stacks.items()}
+        return {name: StackSpec(name=name, services=services) for name, services in stacks.items()}
 
     def with_hosts(self, spec: StackSpec) -> StackSpec:
         """Adds the lab's mDNS names to containers' /etc/hosts. A domain resolves through DNS."""
         lab, names = self.lab, self.names
         if names.domain:
             return spec
-        every = {names.front_page(lab.name), *(names.host(it, lab.name) for it in names.targets)}
-        own = {*hosts(lab, spec.name).values()}
-        spec = with_mentioned_hosts(spec, every - own, lab.proxy_address)
-        return with_own_hosts(spec, own, lab.proxy_address)
+        every = {
+            names.front_page(lab.name),
+            *(names.host(name, lab.name) for name in names.targets),
+        }
+        own_hosts = {*hosts(lab, spec.name).values()}
+        spec = with_mentioned_hosts(spec, every - own_hosts, lab.proxy_address)
+        return with_own_hosts(spec, own_hosts, lab.proxy_address)
 
 
 def adapted(loaded: Specs, routes: Sequence[Route], layout: SwarmLayout) -> Specs:
     """Adapts the stacks that were written for one machine."""
-    return {name: one_machine.adapted(it, routes, layout.gateway) for name, it in loaded.items()}
+    return {
+        name: one_machine.adapted(spec, routes, layout.gateway) for name, spec in loaded.items()
+    }

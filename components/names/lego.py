@@ -45,8 +45,8 @@ def plain_environment(acme: WrittenAcme) -> dict[str, str]:
 
 def secret_names(acme: WrittenAcme) -> dict[str, str]:
     """Maps each ACME client variable whose value is ``${NAME}`` to the lab secret ``NAME``."""
-    found = {name: _REFERENCE.fullmatch(value) for name, value in acme.environment.items()}
-    return {name: reference[1] for name, reference in found.items() if reference}
+    references = {name: _REFERENCE.fullmatch(value) for name, value in acme.environment.items()}
+    return {name: reference[1] for name, reference in references.items() if reference}
 
 
 def _propagation_settings(acme: WrittenAcme) -> dict[str, str]:

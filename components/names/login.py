@@ -114,11 +114,12 @@ def lost_protection(
 ) -> Iterator[str]:
     """Yields a warning for each service that loses the access control of a proxy like Traefik."""
     services = services_by_name(stacks)
-    for each in unprotected(names, routes, stacks):
+    for exposure in unprotected(names, routes, stacks):
         yield (
-            f"{_key(*services[each.route.service])}: cloudlet's proxy does not use {each.source}, "
-            f"so that protection is gone; write login: true under names.{each.route.name} to ask "
-            "for a password, or login: false to end this warning"
+            f"{_key(*services[exposure.route.service])}: cloudlet's proxy does not use "
+            f"{exposure.source}, so that protection is gone; write login: true under "
+            f"names.{exposure.route.name} to ask for a password, or login: false to end this "
+            "warning"
         )
     for name, source in unnamed(routes, stacks).items():
         spec, service = services[name]
@@ -137,17 +138,21 @@ def bypasses(routes: Sequence[Route], stacks: Mapping[str, StackSpec]) -> Iterat
     guarded = {route.service: route for route in routes if route.login}
     for name, route in guarded.items():
         spec, service = services[name]
-        for each in (service, *old_proxy.callers(service, spec)):
-            ports = [it for it in each.host_ports or each.ports if it.target not in _WITHOUT_PAGES]
+        for entrance in (service, *old_proxy.callers(service, spec)):
+            ports = [
+                port
+                for port in entrance.host_ports or entrance.ports
+                if port.target not in _WITHOUT_PAGES
+            ]
             numbers = sorted({str(port.published or port.target) for port in ports})
             if numbers:
                 yield (
-                    f"{_key(spec, each)}.ports: {', '.join(numbers)} "
-                    f"{'bypasses' if each is service else 'may bypass'} the login of "
+                    f"{_key(spec, entrance)}.ports: {', '.join(numbers)} "
+                    f"{'bypasses' if entrance is service else 'may bypass'} the login of "
                     f"names.{route.name}; remove the port, unless it has a login of its own"
                 )
     for other in routes:
-        same = (it for it in routes if it.login and it.target == other.target)
+        same = (route for route in routes if route.login and route.target == other.target)
         if not other.login and (route := next(same, None)):
             yield (
                 f"names.{other.name}: leads to {other.target} without the login of "

@@ -17,14 +17,14 @@ _NO_ROOT = "# This lab has no root certificate."
 
 def of(lab: config.LabConfig, stack: str) -> dict[str, tuple[str, Origin | None]]:
     """Returns each variable's value, and the setting that defines it."""
-    found: dict[str, tuple[str, Origin | None]] = {}
-    found[ROOT_CERTIFICATE] = (_root_certificate(lab), None)
+    variables: dict[str, tuple[str, Origin | None]] = {}
+    variables[ROOT_CERTIFICATE] = (_root_certificate(lab), None)
     for name, host in hosts(lab, stack).items():
         origin = Origin(key=f"names.{name}", plain=True)
-        found[host_variable(name)] = (host, origin)
-        found.setdefault(HOST, (host, origin))
-        found.setdefault(URL, (f"https://{host}", origin))
-    return found
+        variables[host_variable(name)] = (host, origin)
+        variables.setdefault(HOST, (host, origin))
+        variables.setdefault(URL, (f"https://{host}", origin))
+    return variables
 
 
 def host_variable(name: str) -> str:
@@ -35,5 +35,5 @@ def host_variable(name: str) -> str:
 
 def _root_certificate(lab: config.LabConfig) -> str:
     authority = lab.names.authority if lab.names else None
-    found = _CERTIFICATE.search(authority.get_secret_value()) if authority else None
-    return f"{found[0] if found else _NO_ROOT}\n"
+    match = _CERTIFICATE.search(authority.get_secret_value()) if authority else None
+    return f"{match[0] if match else _NO_ROOT}\n"

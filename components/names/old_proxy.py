@@ -53,21 +53,21 @@ _LABEL_READERS = ("traefik", "caddy-docker-proxy", "nginx-proxy", "swag", "bunke
 
 def protection(service: Service, spec: StackSpec, stacks: Iterable[StackSpec]) -> str:
     """Describes the service's first setting that asks a proxy for access control, or ""."""
-    every = [each for stack in stacks for each in stack.services.values()]
-    found = chain(
+    every = [other for stack in stacks for other in stack.services.values()]
+    guards = chain(
         _traefik_guards(service, every), _label_guards(service), _nginx_proxy_guards(service, spec)
     )
-    return next(found, "")
+    return next(guards, "")
 
 
 def may_be_expected(spec: StackSpec) -> bool:
     """Returns whether a service of the stack may rely on a proxy such as Traefik to restrict who
     can access it. The result does not depend on the lab's other stacks."""
     return any(
-        protection(each, spec, [spec])
-        or guard_in_front(each, spec)
-        or any(key.startswith("traefik.") for key in _labels(each))
-        for each in spec.services.values()
+        protection(service, spec, [spec])
+        or guard_in_front(service, spec)
+        or any(key.startswith("traefik.") for key in _labels(service))
+        for service in spec.services.values()
     )
 
 
@@ -82,7 +82,10 @@ def guard_in_front(service: Service, spec: StackSpec) -> str:
 
 def callers(service: Service, spec: StackSpec) -> list[Service]:
     """Returns the stack's other services that may forward requests to ``service``."""
-    names = {service.name, *(name for each in service.attachments for name in each.aliases)}
+    names = {
+        service.name,
+        *(name for attachment in service.attachments for name in attachment.aliases),
+    }
     words = "|".join(map(re.escape, names))
     address = re.compile(rf"://(?:{words})(?![\w.-])|(?<![\w.-])(?:{words}):\d")
     return [
@@ -109,9 +112,9 @@ def port(service: Service) -> int | None:
         ),
         *re.findall(r"upstreams(?: https?)? (\d+)", " ".join(_labels(service).values())),
         service.environment.get("VIRTUAL_PORT", ""),
-        *(str(each.target) for each in service.ports if each.protocol == "tcp"),
+        *(str(port.target) for port in service.ports if port.protocol == "tcp"),
     ]
-    numbers = (int(it) for it in written if re.fullmatch(r"[1-9][0-9]{0,4}", it))
+    numbers = (int(text) for text in written if re.fullmatch(r"[1-9][0-9]{0,4}", text))
     return next((number for number in numbers if number < 2**16), None)
 
 
@@ -184,16 +187,16 @@ def _may_refuse(middlewares: str, defined: Mapping[str, str]) -> bool:
             continue
         seen.add(written)
         name, _, provider = written.partition("@")
-        own = {
-            found[2]: value
+        value_by_type = {
+            match[2]: value
             for key, value in defined.items()
-            if (found := _MIDDLEWARE.match(key)) and found[1] == name
+            if (match := _MIDDLEWARE.match(key)) and match[1] == name
             if provider in ("", "docker", "swarm")
         }
-        if not own and not _HARMLESS_NAME.fullmatch(name):
+        if not value_by_type and not _HARMLESS_NAME.fullmatch(name):
             return True
-        due += own.pop("chain", "").split(",")
-        if own.keys() - _HARMLESS_TYPES:
+        due += value_by_type.pop("chain", "").split(",")
+        if value_by_type.keys() - _HARMLESS_TYPES:
             return True
     return False
 

@@ -45,7 +45,7 @@ def warnings(spec: StackSpec, routes: Sequence[Route]) -> Iterator[str]:
     for service in spec.services.values():
         if service.as_compose:
             named = _named_ports(service, spec, routes)
-            plain = _named_ports(service, spec, [each for each in routes if not each.https])
+            plain = _named_ports(service, spec, [route for route in routes if not route.https])
             lines = (
                 *_https_warnings(service, spec, plain),
                 *_address_warnings(service, spec, named),
@@ -55,7 +55,7 @@ def warnings(spec: StackSpec, routes: Sequence[Route]) -> Iterator[str]:
 
 
 def _named_ports(service: Service, spec: StackSpec, routes: Sequence[Route]) -> set[int]:
-    return {each.port for each in routes if each.service == f"{spec.name}_{service.name}"}
+    return {route.port for route in routes if route.service == f"{spec.name}_{service.name}"}
 
 
 def _listen_on_all_addresses(service: Service, spec: StackSpec, *, is_named: bool) -> Service:
@@ -142,7 +142,9 @@ def _host_gateway_warnings(spec: StackSpec) -> Iterator[str]:
 
 
 def _docker_warnings(service: Service, spec: StackSpec, named: set[int]) -> Iterator[str]:
-    if any(each.type == "bind" and each.source.endswith("/docker.sock") for each in service.mounts):
+    if any(
+        mount.type == "bind" and mount.source.endswith("/docker.sock") for mount in service.mounts
+    ):
         yield (
             "Docker's socket shows only the containers of the service's own phone, with Swarm's "
             "names in place of container_name; to see those of other phones, "

@@ -16,7 +16,9 @@ def with_own_hosts(spec: StackSpec, hosts: Collection[str], address: str) -> Sta
         written = {host.lower() for host, _ in service.extra_hosts}
         return tuple((host, address) for host in sorted(hosts) if host not in written)
 
-    services = {key: replace(it, own_hosts=lines(it)) for key, it in spec.services.items()}
+    services = {
+        key: replace(service, own_hosts=lines(service)) for key, service in spec.services.items()
+    }
     return replace(spec, services=services)
 
 
@@ -26,15 +28,20 @@ def with_mentioned_hosts(spec: StackSpec, hosts: Collection[str], address: str) 
     acceptable because it could not resolve the hostname otherwise."""
 
     def lines(service: Service) -> tuple[tuple[str, str], ...]:
-        files = (spec.secrets[each.source].data or b"" for each in service.secrets)
+        files = (spec.secrets[secret.source].data or b"" for secret in service.secrets)
         text = "\n".join(
-            [settings_of(service, spec), *(it.decode(errors="replace") for it in files)]
+            [settings_of(service, spec), *(data.decode(errors="replace") for data in files)]
         )
         mentioned = {
             word.strip(".") for word in re.split(r"%[0-9a-f]{2}|[^a-z0-9.-]", text.lower())
         }
         mentioned -= {host.lower() for host, _ in service.extra_hosts}
-        return (*service.extra_hosts, *((it, address) for it in sorted(hosts) if it in mentioned))
+        return (
+            *service.extra_hosts,
+            *((host, address) for host in sorted(hosts) if host in mentioned),
+        )
 
-    services = {key: replace(it, extra_hosts=lines(it)) for key, it in spec.services.items()}
+    services = {
+        key: replace(service, extra_hosts=lines(service)) for key, service in spec.services.items()
+    }
     return replace(spec, services=services)

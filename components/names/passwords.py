@@ -19,20 +19,20 @@ def fixed_passwords(
 ) -> list[str]:
     """Returns the names of environment variables with a hard-coded password. ``variables`` are
     checked in addition to the services' environments."""
-    environments = [each.environment for each in spec.services.values()]
-    found = {
+    environments = [service.environment for service in spec.services.values()]
+    names = {
         name.upper(): name
         for values in (variables, *environments)
         for name, value in values.items()
         if (_IN_ADDRESS.search(value) or (_PASSWORD.search(name) and not _SWITCH.fullmatch(value)))
         and not any(secret in value for secret in secrets)
     }
-    return sorted(found.values())
+    return sorted(names.values())
 
 
 def settings(spec: StackSpec) -> dict[str, str]:
     """Returns the lines of the stack's commands, configs and secrets that look like NAME=VALUE."""
     files = (*spec.configs.values(), *spec.secrets.values())
-    texts = [each.data.decode(errors="replace") for each in files if each.data]
+    texts = [file.data.decode(errors="replace") for file in files if file.data]
     texts += [word for service in spec.services.values() for word in service.command]
     return dict(_SETTING.findall("\n".join(texts)))

@@ -36,6 +36,6 @@ def _with_ports(spec: ServiceSpec) -> None:
     if Hold.PORTS in holds.of(spec):
         holds.end(spec, Hold.PORTS)
         spec.setdefault("EndpointSpec", {})["Ports"] = [
-            PortSpec(Protocol="tcp", TargetPort=it, PublishedPort=it, PublishMode="host")
-            for it in PORTS
+            PortSpec(Protocol="tcp", TargetPort=port, PublishedPort=port, PublishMode="host")
+            for port in PORTS
         ]

@@ -115,7 +115,7 @@ def routes(
     are skipped, because their files already have errors. So are ``absent`` services.
     """
     services = services_by_name(stacks)
-    found: list[Route] = []
+    valid_routes: list[Route] = []
     problems: list[str] = []
     every = [
         (name, path, target)
@@ -133,10 +133,12 @@ def routes(
         else:
             stack, service = services[target.service]
             port = target.port or _tcp_ports(service)[0].target
-            titles = (service.labels.get(_page_label(each)) for each in _tcp_ports(service, port))
+            titles = (
+                service.labels.get(_page_label(mapping)) for mapping in _tcp_ports(service, port)
+            )
             title = next(filter(None, titles), name)
             main = names.targets[name]
-            found.append(
+            valid_routes.append(
                 Route(
                     name=name,
                     service=target.service,
@@ -153,7 +155,7 @@ def routes(
                 )
             )
     problems += _conflicts(stacks, {target.service for _, _, target in every})
-    return found, problems
+    return valid_routes, problems
 
 
 def warnings(names: Names, named: Sequence[Route], stacks: Mapping[str, StackSpec]) -> list[str]:
@@ -195,7 +197,7 @@ def own_stacks(
     """
     text = _COMPOSE_FILE.replace("$IMAGE", image)
     spec = compose.load(text, source=STACK, stack=STACK, variables={}, read=str)
-    awaited = tuple(it for it in services_by_name(others) if it not in later)
+    awaited = tuple(name for name in services_by_name(others) if name not in later)
     service = replace(spec.services["proxy"], depends_on_outside=awaited)
     spec = replace(spec, services={"proxy": replace(service, sysctls={} if shared else NO_ROUTER)})
     names = [NETWORK] if shared else [*map(network_of, stacks_of(named, others))]
@@ -224,7 +226,10 @@ def behind_proxy(
     changed = dict(stacks)
     for name, spec in stacks.items():
         served = _routes_by_service(spec, named)
-        closed = {key: _without_ports(spec.services[key], own) for key, own in served.items()}
+        closed = {
+            key: _without_ports(spec.services[key], service_routes)
+            for key, service_routes in served.items()
+        }
         changed[name] = replace(spec, services={**spec.services, **closed})
         for key, (route, *_) in served.items():
             network = NETWORK if shared else route.network or network_of(spec)
@@ -242,14 +247,19 @@ def join(
     networks = {**spec.networks, how.network: Network(name=network, external=True)}
     services = dict(spec.services)
     for key in keys:
-        every = sorted((*services[key].attachments, how), key=lambda it: networks[it.network].name)
+        every = sorted(
+            (*services[key].attachments, how),
+            key=lambda attachment: networks[attachment.network].name,
+        )
         services[key] = replace(services[key], attachments=tuple(every))
     return replace(spec, services=services, networks=networks)
 
 
 def _has_own_proxy(spec: StackSpec) -> bool:
-    attachments = [each for service in spec.services.values() for each in service.attachments]
-    return any("proxy" in each.aliases for each in attachments)
+    attachments = [
+        attachment for service in spec.services.values() for attachment in service.attachments
+    ]
+    return any("proxy" in attachment.aliases for attachment in attachments)
 
 
 def _without_alias(spec: StackSpec) -> StackSpec:
@@ -257,15 +267,17 @@ def _without_alias(spec: StackSpec) -> StackSpec:
     it could hide a stack's service that is also named ``proxy``."""
     service = spec.services["proxy"]
     attachments = tuple(
-        replace(each, aliases=()) if spec.networks[each.network].name == NETWORK else each
-        for each in service.attachments
+        replace(attachment, aliases=())
+        if spec.networks[attachment.network].name == NETWORK
+        else attachment
+        for attachment in service.attachments
     )
     return replace(spec, services={"proxy": with_defaults(service, attachments=attachments)})
 
 
 def unknown_service(service: str, known: Sequence[str]) -> str:
     """Returns the error for a hostname whose service is none of the ``known`` ones."""
-    meant = next((each for each in known if each.endswith(f"_{service}")), nearest(service, known))
+    meant = next((name for name in known if name.endswith(f"_{service}")), nearest(service, known))
     remedy = f"did you mean {meant}?" if meant else "write STACK_SERVICE:PORT, such as wiki_web:80"
     return f"the lab has no service {service}; {remedy}"
 
@@ -285,7 +297,9 @@ def _target_error(target: Target, stack: StackSpec, service: Service, *, shared:
             f"{target.port} is the published port of {name}; write the container's port, as in "
             f"{name}:{inner[0]}"
         )
-    if target.keep_port and all(it.published in PORTS for it in _tcp_ports(service, target.port)):
+    if target.keep_port and all(
+        port.published in PORTS for port in _tcp_ports(service, target.port)
+    ):
         port = target.port or ports[0].target
         return (
             f"keepPort has no port of {name} to keep; write one under the service's ports, as in "
@@ -306,7 +320,9 @@ def _conflicts(stacks: Mapping[str, StackSpec], named: set[str]) -> Iterator[str
                 )
         for key, service in stack.services.items():
             full = f"{stack.name}_{key}"
-            taken = [it for it in service.ports if it.protocol == "tcp" and it.published in PORTS]
+            taken = [
+                port for port in service.ports if port.protocol == "tcp" and port.published in PORTS
+            ]
             if taken and full not in named:
                 yield (
                     f"stacks.{stack.name}: services.{key}.ports: the proxy for names uses port "
@@ -317,14 +333,14 @@ def _conflicts(stacks: Mapping[str, StackSpec], named: set[str]) -> Iterator[str
 
 def _routes_by_service(spec: StackSpec, named: Sequence[Route]) -> dict[str, list[Route]]:
     return {
-        key: own
+        key: service_routes
         for key in spec.services
-        if (own := [route for route in named if route.service == f"{spec.name}_{key}"])
+        if (service_routes := [route for route in named if route.service == f"{spec.name}_{key}"])
     }
 
 
 def _without_ports(service: Service, named: Sequence[Route]) -> Service:
-    served = {it.port for it in named} - {it.port for it in named if it.keeps_port}
+    served = {route.port for route in named} - {route.port for route in named if route.keeps_port}
     # Many applications publish 443 beside 80. The proxy does that job now.
     closed = [
         port for port in _tcp_ports(service) if port.target in served or port.published in PORTS

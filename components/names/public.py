@@ -59,7 +59,7 @@ def own_stacks(
     # The proxy identifies the tunnels by their subnet. Swarm allocates the pool's last subnet last.
     last = IPv4Network(swarm.address_pool).broadcast_address
     subnet = str(IPv4Network((last, swarm.address_pool_mask), strict=False))
-    sites = site.by_host(public, lambda it: names.host(it, lab))
+    sites = site.by_host(public, lambda name: names.host(name, lab))
     text = site.public_caddyfile(sites, subnet, login.hashes(names, lab))
     spec = compose.load(
         _COMPOSE_FILE.replace("$SUBNET", subnet).replace("$IMAGE", names.image),
@@ -91,8 +91,8 @@ def problems(
             yield f"{key}: a name with .local cannot be public; write cloudlet:domain"
         if names.is_shared:
             yield f"{key}: would open all named services; remove cloudlet:proxyNetwork: shared"
-        own = proxy.stacks_of([route for route in routes if route.name == name], stacks)
-        for spec in () if target.force else own:
+        exposed_stacks = proxy.stacks_of([route for route in routes if route.name == name], stacks)
+        for spec in () if target.force else exposed_stacks:
             for danger in _dangers(spec, secrets):
                 yield f"{key}: {spec.name} {danger}. To insist, write force: true beside public"
 
@@ -102,7 +102,7 @@ def warnings(
 ) -> Iterator[str]:
     """Yields a warning for each hostname or tunnel setting that is probably a mistake."""
     domain = names.domain
-    if domain.endswith(acme.PRIVATE) and any(it.public for it in names.targets.values()):
+    if domain.endswith(acme.PRIVATE) and any(target.public for target in names.targets.values()):
         yield f"domain: the internet cannot look up {domain}; for a public name, write one you own"
     for stack in (configs[name] for name in _tunnels(stacks)):
         key = f"stacks.{stack.name}.variables"
@@ -128,14 +128,16 @@ def _tunnels(stacks: Mapping[str, StackSpec]) -> list[str]:
     return [
         name
         for name, spec in stacks.items()
-        if any(each.external and each.name == NETWORK for each in spec.networks.values())
+        if any(network.external and network.name == NETWORK for network in spec.networks.values())
     ]
 
 
 def _dangers(spec: StackSpec, secrets: Collection[str]) -> Iterator[str]:
     services = spec.services.values()
-    has_socket = any(it.source.endswith("docker.sock") for each in services for it in each.mounts)
-    if has_socket or any("portainer" in each.image for each in services):
+    has_socket = any(
+        mount.source.endswith("docker.sock") for service in services for mount in service.mounts
+    )
+    if has_socket or any("portainer" in service.image for service in services):
         yield "controls Docker, so whoever breaks in gets the whole lab; keep the name private"
     if fixed := passwords.fixed_passwords(spec, passwords.settings(spec), secrets):
         yield (

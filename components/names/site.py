@@ -59,16 +59,16 @@ def public_caddyfile(sites: Sites, tunnels: str, logins: Mapping[str, str]) -> s
 
 def by_host(routes: Iterable[Route], host: Callable[[str], str]) -> Sites:
     """Groups routes by hostname, longest path first, because Caddy uses the first match."""
-    found: dict[str, list[Route]] = {}
-    for route in sorted(routes, key=lambda it: (it.name, -len(it.path), it.path)):
-        found.setdefault(host(route.name), []).append(route)
-    return found
+    sites: dict[str, list[Route]] = {}
+    for route in sorted(routes, key=lambda route: (route.name, -len(route.path), route.path)):
+        sites.setdefault(host(route.name), []).append(route)
+    return sites
 
 
 def page(lab: str, links: Iterable[tuple[str, str]], *, root_for: str | None) -> str:
     """Returns the lab's front page. ``links`` has titles and URLs. ``root_for`` is a domain suffix;
     if it is set, the page offers the lab's root CA certificate for that suffix."""
-    ordered = sorted({*links}, key=lambda it: (it[0].casefold(), it))
+    ordered = sorted({*links}, key=lambda link: (link[0].casefold(), link))
     return render(_FOLDER / "front_page.html.jinja", lab=lab, links=ordered, root_for=root_for)
 
 
