@@ -37,7 +37,11 @@ def keep_connections(stack: StackSpec) -> StackSpec:
         for key, service in stack.services.items()
         if key not in awaited and not _runs_once(service) and _overlays(service, stack)
     }
-    databases = {key for key, it in running.items() if _is_database(it) and not it.endpoint_mode}
+    databases = {
+        key
+        for key, service in running.items()
+        if _is_database(service) and not service.endpoint_mode
+    }
     networks = {name for key in databases for name in _overlays(running[key], stack)}
     changed = {
         key: replace(

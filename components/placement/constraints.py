@@ -37,15 +37,15 @@ def candidates(placement: Placement, nodes: Iterable[Node]) -> list[Node] | None
     Returns ``None`` if a constraint tests a property that must be queried from the phones: a
     hostname, a node id, an engine label, or a CPU architecture that is not known yet.
     """
-    found: list[Node] = []
+    allowed: list[Node] = []
     for node in nodes:
         fits = [_fits(node, constraint) for constraint in placement.constraints]
         if False in fits or node.availability == "drain":
             continue
         if None in fits:
             return None
-        found.append(node)
-    return found
+        allowed.append(node)
+    return allowed
 
 
 def suggest_constraint(constraint: str, nodes: Iterable[Node]) -> str:
@@ -67,7 +67,9 @@ def suggest_constraint(constraint: str, nodes: Iterable[Node]) -> str:
 
 def _similar(key: str, known: Iterable[str]) -> str:
     # The prefix would make all names of labels similar.
-    labels = {each.removeprefix(NODE_LABEL): each for each in known if each.startswith(NODE_LABEL)}
+    labels = {
+        label.removeprefix(NODE_LABEL): label for label in known if label.startswith(NODE_LABEL)
+    }
     near = key if key in labels else misspelt(key.removeprefix(NODE_LABEL), labels)
     if near or key.startswith((NODE_LABEL, _ENGINE_LABEL)):
         return labels.get(near, "")
@@ -112,8 +114,8 @@ def _parts(constraint: str) -> tuple[str, str, str]:
     """Splits a constraint into property, ``==`` or ``!=``, and value. The property is lowercased,
     except for a label's name."""
     sign = "!=" if "!=" in constraint else "=="
-    key, found, wanted = (part.strip() for part in constraint.partition(sign))
+    key, operator, wanted = (part.strip() for part in constraint.partition(sign))
     for prefix in (NODE_LABEL, _ENGINE_LABEL):
         if key.lower().startswith(prefix):
-            return prefix + key[len(prefix) :], found, wanted
-    return key.lower(), found, wanted
+            return prefix + key[len(prefix) :], operator, wanted
+    return key.lower(), operator, wanted

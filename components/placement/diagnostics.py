@@ -57,28 +57,35 @@ def warnings(spec: StackSpec, ingress: Ingress, nodes: Sequence[Node]) -> list[s
 
 def with_notes(stacks: Mapping[str, StackSpec], nodes: Collection[Node]) -> dict[str, StackSpec]:
     """Returns the stacks with a note for each group of volumes that keeps tasks together."""
-    found, services = dict(stacks), services_by_name(stacks)
+    noted, services = dict(stacks), services_by_name(stacks)
     crowded: set[str] = set()
     for group in volume_groups(stacks.values()) if len(nodes) > 1 else ():
-        spec = found[group.stack]
-        folders = {it.volume: it for it in spec.data_folders if it.volume in group.volumes}
+        spec = noted[group.stack]
+        folders = {
+            folder.volume: folder for folder in spec.data_folders if folder.volume in group.volumes
+        }
         # A folder's filler has its volume's name.
-        counts = {it: services[it][1].replicas for it in sorted(group.services.keys() - folders)}
+        counts = {
+            name: services[name][1].replicas for name in sorted(group.services.keys() - folders)
+        }
         if sum(counts.values()) > 1:
             names = ", ".join(
-                folders[it].path if it in folders else it for it in sorted(group.volumes)
+                folders[volume].path if volume in folders else volume
+                for volume in sorted(group.volumes)
             )
-            users = ", ".join(f"all replicas of {it}" if counts[it] > 1 else it for it in counts)
+            users = ", ".join(
+                f"all replicas of {name}" if counts[name] > 1 else name for name in counts
+            )
             note = f"stacks.{spec.name}: {users} run on one phone, because of {names}"
-            found[group.stack] = replace(spec, notes=(*spec.notes, one_line(note)))
+            noted[group.stack] = replace(spec, notes=(*spec.notes, one_line(note)))
             if any(_may_be_only_read(folder, spec) for folder in folders.values()):
                 crowded.add(group.stack)
     for name in crowded:
-        spec = found[name]
+        spec = noted[name]
         read = (folder for folder in spec.data_folders if _may_be_only_read(folder, spec))
         advice = sorted(_unpinning_note(name, folder) for folder in read)
-        found[name] = replace(spec, notes=(*spec.notes, *advice))
-    return found
+        noted[name] = replace(spec, notes=(*spec.notes, *advice))
+    return noted
 
 
 def _may_be_only_read(folder: DataFolder, spec: StackSpec) -> bool:
@@ -214,10 +221,15 @@ def _concurrent_writers(spec: StackSpec) -> Iterator[str]:
 
 def _conflicting_constraints(stacks: Iterable[StackSpec], nodes: Sequence[Node]) -> Iterator[str]:
     for group in volume_groups(stacks):
-        each_runs = all(any(meets(node, own) for node in nodes) for own in group.services.values())
+        each_runs = all(
+            any(meets(node, constraints) for node in nodes)
+            for constraints in group.services.values()
+        )
         if each_runs and all(map(group.unmet_constraint, nodes)):
             needs = "; ".join(
-                f"{name} needs {', '.join(own)}" for name, own in group.services.items() if own
+                f"{name} needs {', '.join(constraints)}"
+                for name, constraints in group.services.items()
+                if constraints
             )
             yield (
                 f"stacks.{group.stack}: {group.users} share {group.label}, but no phone may run "
@@ -283,7 +295,9 @@ def _without_effect(spec: StackSpec, nodes: Sequence[Node]) -> Iterator[str]:
     """Yields a warning for each misspelt label or value in a ``!=`` constraint or a ``spread``,
     which Swarm silently ignores."""
     for service in spec.services.values():
-        excluded = [each for each in service.placement.constraints if "!=" in each]
+        excluded = [
+            constraint for constraint in service.placement.constraints if "!=" in constraint
+        ]
         for word in (*excluded, *service.placement.spread):
             if hint := _did_you_mean([word], nodes):
                 yield (
@@ -293,7 +307,9 @@ def _without_effect(spec: StackSpec, nodes: Sequence[Node]) -> Iterator[str]:
 
 
 def _did_you_mean(constraints: Iterable[str], nodes: Sequence[Node]) -> str:
-    near = next(filter(None, (suggest_constraint(each, nodes) for each in constraints)), "")
+    near = next(
+        filter(None, (suggest_constraint(constraint, nodes) for constraint in constraints)), ""
+    )
     return near and f"did you mean {near}?"
 
 
@@ -301,25 +317,25 @@ def _too_few_phones(service: Service, needed: int, nodes: Iterable[Node]) -> str
     """Returns a warning if fewer than ``needed`` phones meet the service's placement constraints,
     and otherwise an empty string. Drained phones count, because draining is temporary."""
     all_nodes = [replace(node, availability="active") for node in nodes]
-    found = candidates(service.placement, all_nodes)
-    if found is None or len(found) >= needed:
+    allowed = candidates(service.placement, all_nodes)
+    if allowed is None or len(allowed) >= needed:
         return ""
     constraints = service.placement.constraints
     labels = {
         key.strip(): value.strip()
-        for each in constraints
-        for key, equal, value in (each.removeprefix(NODE_LABEL).partition("=="),)
-        if equal and each.startswith(NODE_LABEL)
+        for constraint in constraints
+        for key, equal, value in (constraint.removeprefix(NODE_LABEL).partition("=="),)
+        if equal and constraint.startswith(NODE_LABEL)
     }
     what, remedy = f" that meet {', '.join(constraints)}" if constraints else "", "add"
     if labels and len(labels) == len(constraints):
         what = f" with the label {' and '.join(f'{key}={labels[key]}' for key in labels)}"
         written = ", ".join(f'{key}: "{value}"' for key, value in labels.items())
         remedy = f"write labels: {{{written}}} for"
-    missing = needed - len(found)
-    names = f" ({', '.join(node.name for node in found)})" if found else ""
+    missing = needed - len(allowed)
+    names = f" ({', '.join(node.name for node in allowed)})" if allowed else ""
     remedy = f"{remedy} {missing} more phone{'s' if missing > 1 else ''}"
     return (
         f"services.{service.name}: needs {needed} phones{what}, but the lab has "
-        f"{len(found) or 'none'}{names}; {_did_you_mean(constraints, all_nodes) or remedy}"
+        f"{len(allowed) or 'none'}{names}; {_did_you_mean(constraints, all_nodes) or remedy}"
     )

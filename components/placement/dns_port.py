@@ -22,7 +22,9 @@ def on_spare_port(stacks: Mapping[str, StackSpec]) -> dict[str, StackSpec]:
     """Returns the stacks with published port 53 replaced by SPARE_PORT. A running service keeps
     port 53 until its next update."""
     return {
-        name: replace(spec, services={key: _moved(it) for key, it in spec.services.items()})
+        name: replace(
+            spec, services={key: _moved(service) for key, service in spec.services.items()}
+        )
         for name, spec in stacks.items()
     }
 
@@ -46,9 +48,10 @@ def warnings(
     phones: Collection[PhoneConfig], floating_address: str | None, stacks: Mapping[str, StackSpec]
 ) -> list[str]:
     """Returns a warning for each DNS service on which the phones themselves may depend."""
-    own = {floating_address, *(phone.address for phone in phones)}
+    lab_addresses = {floating_address, *(phone.address for phone in phones)}
     may_use_own_dns = any(
-        phone.wifi and (phone.wifi.static is None or own.issuperset(phone.wifi.static.dns))
+        phone.wifi
+        and (phone.wifi.static is None or lab_addresses.issuperset(phone.wifi.static.dns))
         for phone in phones
     )
     return [

@@ -58,8 +58,8 @@ def volume_groups(
     Volume labels that contain a secret value from ``secrets`` are omitted. ``protected`` names the
     stacks that can fail over to a standby phone; all volumes of such a stack form one group.
     """
-    found: list[VolumeGroup] = []
-    for stack in sorted(stacks, key=lambda each: each.name):
+    groups: list[VolumeGroup] = []
+    for stack in sorted(stacks, key=lambda stack: stack.name):
         hidden = [secret for secret in (*secrets, *stack.secret_values) if secret]
         for key, service in sorted(stack.services.items()):
             if not service.pinned_volumes:
@@ -79,11 +79,11 @@ def volume_groups(
                 has_replicas=service.replicas > 1,
                 failover=stack.name in protected,
             )
-            for linked in [each for each in found if _are_linked(each, group)]:
-                found.remove(linked)
+            for linked in [other for other in groups if _are_linked(other, group)]:
+                groups.remove(linked)
                 group = _merge(linked, group)
-            found.append(group)
-    return found
+            groups.append(group)
+    return groups
 
 
 def _are_linked(one: VolumeGroup, other: VolumeGroup) -> bool:

@@ -36,11 +36,13 @@ def open_ports(stacks: Iterable[StackSpec], node: Node) -> tuple[str, ...]:
 def port_ranges(ports: Iterable[Port]) -> tuple[str, ...]:
     """Formats the container ports, with neighbours joined: ``8123/tcp``, ``5000-5010/udp``."""
     ordered = sorted({(port.protocol, port.target) for port in ports})
-    found: list[str] = []
-    for (protocol, _), run in groupby(enumerate(ordered), lambda it: (it[1][0], it[1][1] - it[0])):
+    ranges: list[str] = []
+    for (protocol, _), run in groupby(
+        enumerate(ordered), lambda pair: (pair[1][0], pair[1][1] - pair[0])
+    ):
         first, *more = (number for _, (_, number) in run)
-        found.append(f"{first}-{more[-1]}/{protocol}" if more else f"{first}/{protocol}")
-    return tuple(found)
+        ranges.append(f"{first}-{more[-1]}/{protocol}" if more else f"{first}/{protocol}")
+    return tuple(ranges)
 
 
 def with_notes(stacks: Mapping[str, StackSpec]) -> dict[str, StackSpec]:
@@ -52,7 +54,7 @@ def with_notes(stacks: Mapping[str, StackSpec]) -> dict[str, StackSpec]:
                 ports = ", ".join(port_ranges(service.host_ports))
                 yield f"stacks.{spec.name}: ports of {key} that open to the lab's network: {ports}"
 
-    return {name: replace(it, notes=(*it.notes, *notes(it))) for name, it in stacks.items()}
+    return {name: replace(spec, notes=(*spec.notes, *notes(spec))) for name, spec in stacks.items()}
 
 
 def warnings(stacks: Mapping[str, StackSpec]) -> Iterator[str]:
@@ -117,7 +119,14 @@ def rivals(
     services = {key: service for key, (_, service) in services_by_name(stacks).items()}
     phones = {*phones_of(services.pop(name), nodes)}
     for key, other in services.items():
-        modes = {it.mode for it in other.ports if (it.published, it.protocol) == (port, "tcp")}
-        listens = any((it.target, it.protocol) == (port, "tcp") for it in other.host_ports or ())
+        modes = {
+            mapping.mode
+            for mapping in other.ports
+            if (mapping.published, mapping.protocol) == (port, "tcp")
+        }
+        listens = any(
+            (mapping.target, mapping.protocol) == (port, "tcp")
+            for mapping in other.host_ports or ()
+        )
         if "ingress" in modes or ((modes or listens) and phones & {*phones_of(other, nodes)}):
             yield key

@@ -110,7 +110,7 @@ def _route_on_host(service: Service, ingress: Ingress) -> Service:
 def mounts_volume(service: Service) -> bool:
     """Returns whether the service has a volume. If so, host routing must not run it on every
     manager: each task would have its own data, or all would write to the same remote volume."""
-    return any(it.type == "volume" and not is_release(it.source) for it in service.mounts)
+    return any(mount.type == "volume" and not is_release(mount.source) for mount in service.mounts)
 
 
 def is_single_task(service: Service) -> bool:

@@ -86,7 +86,7 @@ def _placement_reasons(
     unmet = [reason for node in nodes if (reason := group.unmet_constraint(node))]
     if unmet and len(nodes) - len(unmet) <= 1:
         remedy = "Change the constraint or the labels"
-        if any(each.ports and each.pinned_volumes for each in stack.services.values()):
+        if any(service.ports and service.pinned_volumes for service in stack.services.values()):
             remedy += (
                 ". With routing: host, ports cause such a constraint; give the service a name "
                 "instead"
