@@ -26,7 +26,7 @@ def is_clone(folder: Path) -> bool:
 
 def lab_folder() -> Path:
     """Returns the current Pulumi project's folder, or else cloudlet's checkout or the cwd."""
-    found = project_folder()
-    if found is not None:
-        return found
+    folder = project_folder()
+    if folder is not None:
+        return folder
     return SOURCE if is_checkout(SOURCE) else Path.cwd()

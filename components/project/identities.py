@@ -24,41 +24,56 @@ def endpoint(phone: Mapping[str, Any]) -> str:
 
 def contact(saved: Saved, id_: str | None, phone: Mapping[str, Any]) -> SavedResource | None:
     """Returns the ``Contact`` that Pulumi has matched with a phone, given the resource's id."""
-    found = [it for it in of_type(saved, "Contact") if it["id"] == id_]
+    contacts = [resource for resource in of_type(saved, "Contact") if resource["id"] == id_]
     # A new phone may have taken the first name of a renamed one.
-    found = [it for it in found if phone["host_key"] in ("", it["outputs"]["host_key"])]
-    reached = [it for it in found if endpoint(it["inputs"]["phone"]) == endpoint(phone)]
-    return next((it[0] for it in (found, reached) if len(it) == 1), None)
+    contacts = [
+        resource
+        for resource in contacts
+        if phone["host_key"] in ("", resource["outputs"]["host_key"])
+    ]
+    reached = [
+        resource
+        for resource in contacts
+        if endpoint(resource["inputs"]["phone"]) == endpoint(phone)
+    ]
+    return next((matches[0] for matches in (contacts, reached) if len(matches) == 1), None)
 
 
 def membership(saved: Saved, swarm_id: str | None, phone: SavedResource) -> list[SavedResource]:
     """Returns the ``Membership`` in a swarm of the phone with this ``Contact``, if it has one."""
     members = in_swarm(saved, "Membership", swarm_id)
-    return [it for it in members if phone["urn"] in _sources(it, "phone")]
+    return [member for member in members if phone["urn"] in _sources(member, "phone")]
 
 
 def in_swarm(saved: Saved, noun: str, swarm_id: str | None) -> list[SavedResource]:
     """Returns one swarm's dynamic resources of a type."""
-    found = of_type(saved, noun)
+    resources = of_type(saved, noun)
     if noun != "Volumes":
-        return [it for it in found if swarm_id and it["inputs"].get("swarm_id") == swarm_id]
+        return [
+            resource
+            for resource in resources
+            if swarm_id and resource["inputs"].get("swarm_id") == swarm_id
+        ]
     # It is created before the swarm has an id.
-    phones = {it["urn"] for it in of_type(saved, "Contact") if membership(saved, swarm_id, it)}
-    return [it for it in found if phones & _sources(it, "phones")]
+    phones = {
+        phone["urn"] for phone in of_type(saved, "Contact") if membership(saved, swarm_id, phone)
+    }
+    return [resource for resource in resources if phones & _sources(resource, "phones")]
 
 
 def swarms_on(saved: Saved, marks: Collection[str]) -> list[SavedResource]:
     """Returns the ``KnownManagers`` that list a phone with one of these host keys or endpoints."""
     phones = {
-        it["urn"]
-        for it in of_type(saved, "Contact")
-        if it["outputs"]["host_key"] in marks or endpoint(it["inputs"]["phone"]) in marks
+        phone["urn"]
+        for phone in of_type(saved, "Contact")
+        if phone["outputs"]["host_key"] in marks or endpoint(phone["inputs"]["phone"]) in marks
     }
     return [
-        it
-        for it in of_type(saved, "KnownManagers")
+        managers
+        for managers in of_type(saved, "KnownManagers")
         # After `restore`, the state has no ``Contact``.
-        if phones & _sources(it, "hosts") or any(f"'{one}'" in str(it["inputs"]) for one in marks)
+        if phones & _sources(managers, "hosts")
+        or any(f"'{one}'" in str(managers["inputs"]) for one in marks)
     ]
 
 
@@ -72,12 +87,12 @@ def of_stacks(saved: Saved, swarm_id: object) -> list[SavedResource]:
     """Returns the children of each ``Stack`` of a swarm."""
     stacks = docker_stacks(saved)
     children = [child for child in saved if child.get("parent") in stacks]
-    own = {
+    stack_urns = {
         child["parent"]
         for child in children
         if child.get("inputs", {}).get("swarm_id", "") == swarm_id
     }
-    return [child for child in children if child["parent"] in own]
+    return [child for child in children if child["parent"] in stack_urns]
 
 
 def docker_stacks(saved: Saved) -> dict[str, str]:

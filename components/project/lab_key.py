@@ -31,7 +31,9 @@ def read(file: Path) -> LabKey:
     # Nodes, because Python refuses some values that Pulumi accepts, such as an impossible date.
     with suppress(OSError, ValueError):
         top = _children(user_files.compose_yaml(user_files.read_bytes(file)))
-    written = {key: str(it.value) for key, it in top.items() if isinstance(it, yaml.ScalarNode)}
+    written = {
+        key: str(node.value) for key, node in top.items() if isinstance(node, yaml.ScalarNode)
+    }
     provider, value = written.get("secretsprovider", ""), written.get("encryptedkey", "")
     if provider in ("", "default", "passphrase"):
         value = written.get("encryptionsalt", "")
@@ -49,6 +51,6 @@ def _encrypted(node: yaml.Node | None, path: tuple[str, ...]) -> Iterator[str]:
 
 def _children(node: yaml.Node | None) -> dict[str, yaml.Node]:
     if isinstance(node, yaml.SequenceNode):
-        return {str(number): it for number, it in enumerate(node.value)}
+        return {str(number): child for number, child in enumerate(node.value)}
     is_map = isinstance(node, yaml.MappingNode)
-    return {str(key.value): it for key, it in node.value} if is_map else {}
+    return {str(key.value): child for key, child in node.value} if is_map else {}

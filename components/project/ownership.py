@@ -40,8 +40,8 @@ class Owner:
     @classmethod
     def parse(cls, line: str) -> Self | None:
         """Parses the output of :meth:`line`; ``None`` if empty or damaged, as by a power cut."""
-        found = _LINE.fullmatch(line.strip())
-        return cls(project=found[1], lab=found[2], lineage=found[3]) if found else None
+        match = _LINE.fullmatch(line.strip())
+        return cls(project=match[1], lab=match[2], lineage=match[3]) if match else None
 
 
 class _OwnLab:
@@ -54,8 +54,8 @@ class _OwnLab:
 def work_for(project: str, lab: str, read_state: Callable[[], Iterable[SavedResource]]) -> None:
     """Makes this process refuse the phones of other labs. It calls ``read_state`` only for a phone
     whose owner has a different name."""
-    own = shared(_OwnLab)
-    own.project, own.lab, own.read_state = project, lab, read_state
+    this_lab = shared(_OwnLab)
+    this_lab.project, this_lab.lab, this_lab.read_state = project, lab, read_state
     name_lab(lab)
 
 
@@ -66,9 +66,9 @@ def lab_name() -> str:
 
 def own_lab(lineage: str) -> Owner:
     """Returns this process's lab, and from now on accepts all phones that have its ``lineage``."""
-    own = shared(_OwnLab)
-    own.lineages.add(lineage)
-    return Owner(project=own.project, lab=own.lab, lineage=lineage)
+    this_lab = shared(_OwnLab)
+    this_lab.lineages.add(lineage)
+    return Owner(project=this_lab.project, lab=this_lab.lab, lineage=lineage)
 
 
 def is_taking_over() -> bool:
@@ -91,14 +91,14 @@ def read_command() -> str:
 def other_owner(line: str) -> str:
     """Returns the name of the lab in ``line``, the content of a phone's :data:`FILE`. The result is
     empty if that is this process's lab, or if the phone has no owner."""
-    owner, own = Owner.parse(line), shared(_OwnLab)
-    if owner is None or (owner.project, owner.lab) == (own.project, own.lab):
+    owner, this_lab = Owner.parse(line), shared(_OwnLab)
+    if owner is None or (owner.project, owner.lab) == (this_lab.project, this_lab.lab):
         return ""
-    if owner.lineage not in own.lineages:
-        own.lineages.update(_lineages(own.read_state()))
-    if owner.lineage in own.lineages:
+    if owner.lineage not in this_lab.lineages:
+        this_lab.lineages.update(_lineages(this_lab.read_state()))
+    if owner.lineage in this_lab.lineages:
         return ""
-    return owner.lab if owner.project == own.project else f"{owner.project}/{owner.lab}"
+    return owner.lab if owner.project == this_lab.project else f"{owner.project}/{owner.lab}"
 
 
 def refusal(phone: str, address: str, owner: str) -> str:

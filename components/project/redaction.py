@@ -80,8 +80,10 @@ class Redactor:
         if isinstance(value, dict):
             shown = cast("dict[str, object]", written if isinstance(written, dict) else {})
             for key, inner in cast("dict[str, object]", value).items():
-                own = WIFI if key in _WIFI_KEYS else SECRET if SECRET_NAME.search(str(key)) else ""
-                self._collect(inner, shown.get(key), mask or own)
+                key_mask = (
+                    WIFI if key in _WIFI_KEYS else SECRET if SECRET_NAME.search(str(key)) else ""
+                )
+                self._collect(inner, shown.get(key), mask or key_mask)
         elif isinstance(value, list):
             items = iter(cast("list[object]", written if isinstance(written, list) else []))
             for inner in cast("list[object]", value):
@@ -106,9 +108,11 @@ def is_distinctive(text: str) -> bool:
 
 def replace_words(text: str, masks: Mapping[str, str]) -> str:
     """Replaces each key of ``masks``, except where it is only a part of a word or number."""
-    words = sorted((it for it in masks if it and it in text), key=len, reverse=True)
-    choices = "|".join(r"(?<![^\W_])" * it[0].isalnum() + re.escape(it) for it in words)
-    return re.sub(rf"(?:{choices})(?![^\W_])", lambda it: masks[it[0]], text) if words else text
+    words = sorted((word for word in masks if word and word in text), key=len, reverse=True)
+    choices = "|".join(r"(?<![^\W_])" * word[0].isalnum() + re.escape(word) for word in words)
+    return (
+        re.sub(rf"(?:{choices})(?![^\W_])", lambda match: masks[match[0]], text) if words else text
+    )
 
 
 def _spellings(value: str) -> Iterator[str]:

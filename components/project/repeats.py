@@ -26,23 +26,23 @@ def merged(lines: Iterable[str], stacks: Mapping[str, str] | None = None) -> lis
     in which they differ. ``stacks`` has the stack of each line that begins with a file's name."""
     kinds: list[list[_Warning]] = []
     for line in dict.fromkeys(lines):
-        own = _parse(line, (stacks or {}).get(line, ""))
-        if kind := next((it for it in kinds if _is_like(own, it[0])), None):
-            kind.append(own)
+        warning = _parse(line, (stacks or {}).get(line, ""))
+        if kind := next((seen for seen in kinds if _is_like(warning, seen[0])), None):
+            kind.append(warning)
         else:
-            kinds.append([own])
-    return [_format(*it) for it in kinds]
+            kinds.append([warning])
+    return [_format(*kind) for kind in kinds]
 
 
 def _parse(line: str, stack: str) -> _Warning:
-    if not (found := _LINE.fullmatch(line)):
+    if not (match := _LINE.fullmatch(line)):
         return _Warning(line=line, owner=line)
     return _Warning(
         line=line,
-        owner=stack or found["source"],
-        source=found["source"],
-        key=found["key"] or "",
-        words=tuple(_WORD.findall(found["text"])),
+        owner=stack or match["source"],
+        source=match["source"],
+        key=match["key"] or "",
+        words=tuple(_WORD.findall(match["text"])),
     )
 
 
@@ -54,13 +54,15 @@ def _is_like(one: _Warning, first: _Warning) -> bool:
 
 def _differences(one: _Warning, first: _Warning) -> tuple[str, ...]:
     pairs = (
-        (own.split(", "), other.split(", "))
-        for own, other in zip(one.words, first.words, strict=True)
-        if own != other
+        (word.split(", "), other.split(", "))
+        for word, other in zip(one.words, first.words, strict=True)
+        if word != other
     )
     # The word after a clause's comma is no part of a list.
-    words = (own[:-1] if own[1:] and own[-1] == other[-1] else own for own, other in pairs)
-    return tuple(dict.fromkeys(_bare(", ".join(it)) for it in words))
+    words = (
+        names[:-1] if names[1:] and names[-1] == other[-1] else names for names, other in pairs
+    )
+    return tuple(dict.fromkeys(_bare(", ".join(names)) for names in words))
 
 
 def _bare(word: str) -> str:
@@ -69,9 +71,9 @@ def _bare(word: str) -> str:
 
 def _format(first: _Warning, *others: _Warning) -> str:
     places: dict[str, list[str]] = {}
-    for it in others:
-        place = it.key if it.source == first.source else f"{it.source}: {it.key}"
-        places.setdefault(", ".join(_differences(it, first)), []).append(place)
+    for other in others:
+        place = other.key if other.source == first.source else f"{other.source}: {other.key}"
+        places.setdefault(", ".join(_differences(other, first)), []).append(place)
     listed = (
         f"{', '.join(keys)} ({words})" if any(keys) and words else words or ", ".join(keys)
         for words, keys in places.items()

@@ -70,7 +70,9 @@ class Log:
                 with suppress(OSError, ValueError, LookupError, TypeError):
                     written = dict(user_files.read_yaml(self.file)["config"])
                 self._redactor = Redactor(self._configuration or written, written)
-                self._redactor.hide(it for key, it in os.environ.items() if SECRET_NAME.search(key))
+                self._redactor.hide(
+                    value for key, value in os.environ.items() if SECRET_NAME.search(key)
+                )
             return self._redactor
 
     def write(self, subject: str, text: str, *, always: bool) -> None:

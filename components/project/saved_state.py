@@ -56,8 +56,8 @@ def read(
     Raises:
         UnreadableStateError: the state could not be read.
     """
-    if file and (found := from_file(file)):
-        return found
+    if file and (state := from_file(file)):
+        return state
     try:
         done = export()
         if not done.returncode:
@@ -132,7 +132,7 @@ def _read_in_run(stack: str, *, decrypt: bool) -> list[SavedResource] | Unreadab
         try:
             if state := read(stack, file if is_usable else None, export):
                 saved = state["deployment"].get("resources") or ()
-                return [it for it in saved if not it.get("delete")]
+                return [resource for resource in saved if not resource.get("delete")]
         except UnreadableStateError as error:
             failure = error
     return failure
@@ -140,7 +140,7 @@ def _read_in_run(stack: str, *, decrypt: bool) -> list[SavedResource] | Unreadab
 
 def of_type(saved: Iterable[SavedResource], noun: str) -> list[SavedResource]:
     """Returns cloudlet's dynamic resources of one type, such as ``RollCall``."""
-    return [it for it in saved if it["type"].endswith(f"/cloudlet:{noun}")]
+    return [resource for resource in saved if resource["type"].endswith(f"/cloudlet:{noun}")]
 
 
 def plain(value: Any) -> Any:

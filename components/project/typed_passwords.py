@@ -40,7 +40,7 @@ def masked(text: str) -> str:
         return f"{name}={SECRET}"
     text = _IN_URL.sub(rf"\1{SECRET}", text)
     for lead in reversed([*_LEAD.finditer(text)]):
-        found = _VALUE.match(text, lead.end())
-        if found and is_password(lead[1] or lead[2], found[0]):
-            text = text[: found.start()] + SECRET + text[found.end() :]
+        match = _VALUE.match(text, lead.end())
+        if match and is_password(lead[1] or lead[2], match[0]):
+            text = text[: match.start()] + SECRET + text[match.end() :]
     return text

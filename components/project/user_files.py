@@ -129,8 +129,8 @@ class LimitedComposer(_Composer):
         self._deepest = self._depth
         is_scalar = self.check_event(yaml.ScalarEvent)
         is_plain_key = is_scalar and index is None and parent is not None
-        own = _Extent(0 if is_plain_key else 1, len(event.value) if is_scalar else 0, 0)
-        self._count(own, event.start_mark)
+        extent = _Extent(0 if is_plain_key else 1, len(event.value) if is_scalar else 0, 0)
+        self._count(extent, event.start_mark)
         self._depth += 1
         node: yaml.Node = _Composer.compose_node(self, parent, index)
         self._depth -= 1

@@ -15,8 +15,8 @@ _BRACKETS = {
 
 def glued_key(text: str) -> str | None:
     """Suggests a fix if ``text`` starts with a YAML key and no space, as in ``image:shop``."""
-    found = _GLUED_KEY.match(text)
-    return f"write a space after {found[1]}" if found else None
+    match = _GLUED_KEY.match(text)
+    return f"write a space after {match[1]}" if match else None
 
 
 def explain(error: yaml.MarkedYAMLError, text: str) -> tuple[yaml.Mark | None, str]:
@@ -30,8 +30,8 @@ def explain(error: yaml.MarkedYAMLError, text: str) -> tuple[yaml.Mark | None, s
         glued = glued_key(text[error.context_mark.index :]) if error.context_mark else None
         return error.context_mark, glued or "a key without a colon and a space after it"
     if problem.startswith("mapping values are not allowed"):
-        if error.problem_mark and (found := _glued_above(error.problem_mark, text)):
-            return found
+        if error.problem_mark and (mistake := _glued_above(error.problem_mark, text)):
+            return mistake
         what = (
             "YAML allows no key here; check the indentation of this line and of the line before, "
             'and the colon there, or quote a value that contains ": "'
