@@ -289,8 +289,8 @@ def _take_idle(host: Host) -> IdleConnection | None:
     while True:
         oldest = time.monotonic() - logins.IDLE_TIMEOUT_SECONDS
         with pool.mutex:
-            found = pool.idle.get(host, [])
-            connection = found.pop() if found else None
+            idle = pool.idle.get(host, [])
+            connection = idle.pop() if idle else None
         if connection is None or (connection.since >= oldest and connection.is_good()):
             return connection
         connection.close()

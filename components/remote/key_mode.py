@@ -19,12 +19,12 @@ def problem(file: Path) -> str:
     # If a .pub file exists, ssh uses the agent and does not open the private key.
     if not file.is_file() or (Path(f"{file}.pub").exists() and agent.has_passphrase(str(file))):
         return ""
-    found = file.stat()
-    if found.st_uid != os.getuid() or not found.st_mode & 0o077:
+    status = file.stat()
+    if status.st_uid != os.getuid() or not status.st_mode & 0o077:
         return ""
     return (
         f"{setting_name('ssh.privateKeyFile')}: {file} has the mode "
-        f"{stat.S_IMODE(found.st_mode):o}, but ssh refuses a key that is open to other users; run "
+        f"{stat.S_IMODE(status.st_mode):o}, but ssh refuses a key that is open to other users; run "
         f"`chmod 600 {shlex.quote(str(file))}`. In WSL, chmod has no effect on Windows' drives "
         "such as /mnt/c, so keep the key and the lab's folder below ~"
     )

@@ -106,10 +106,10 @@ def _log_in(host: Host, password: str | None) -> PooledSession:
         login = PooledSession(session=session, closing=opened.pop_all())
     with pool.mutex:
         logins = pool.logins.setdefault(_pool_key(host), [])
-        idle = [each for each in logins if each.users == 0]
-        logins[:] = [*(each for each in logins if each not in idle), login]
-    for each in idle:
-        each.closing.close()
+        idle = [other for other in logins if other.users == 0]
+        logins[:] = [*(other for other in logins if other not in idle), login]
+    for unused in idle:
+        unused.closing.close()
     return login
 
 
@@ -122,17 +122,17 @@ def _reusable(host: Host, *, for_docker: bool) -> PooledSession | None:
             expired = [login for login in logins if login.is_expired()]
             logins[:] = [login for login in logins if login not in expired]
             fitting = (
-                each for each in reversed(logins) if each.can_serve(host, for_docker=for_docker)
+                login for login in reversed(logins) if login.can_serve(host, for_docker=for_docker)
             )
-            found = next(fitting, None)
-            if found is not None:
-                found.users += 1
+            chosen = next(fitting, None)
+            if chosen is not None:
+                chosen.users += 1
         for login in expired:
             login.closing.close()
-        if found is None or found.session.answers(PING_TIMEOUT_SECONDS):
-            return found
-        found.lost = True
-        release(found)
+        if chosen is None or chosen.session.answers(PING_TIMEOUT_SECONDS):
+            return chosen
+        chosen.lost = True
+        release(chosen)
 
 
 def _pool_key(host: Host) -> Host:

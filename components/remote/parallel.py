@@ -43,7 +43,7 @@ def map_all(work: Callable[[Item], T], items: Iterable[Item], limit: int = 64) -
         running.append(_start(partial(work, item)))
         running[-1].add_done_callback(lambda _: slots.release())
     wait(running)
-    return [it.result() for it in running]
+    return [job.result() for job in running]
 
 
 def gather(
@@ -90,7 +90,7 @@ def query_reachable(
 ) -> dict[str, T]:
     """Runs :func:`query_all`, and returns only the successful results."""
     answers = query_all(query, hosts, seconds)
-    return {name: it for name, it in answers.items() if not isinstance(it, PhoneError)}
+    return {name: answer for name, answer in answers.items() if not isinstance(answer, PhoneError)}
 
 
 def _start(job: Callable[[], T]) -> Future[T]:

@@ -55,20 +55,20 @@ def script(name: str, secrets: Mapping[str, str] | None = None) -> str:
 
     The caller must mark the result as secret if any of ``secrets`` is confidential.
     """
-    own = text(name)
-    shared(_ScriptNames)[own] = name
-    return assignments(secrets or {}) + needed_parts(text("lib.sh"), own) + own
+    body = text(name)
+    shared(_ScriptNames)[body] = name
+    return assignments(secrets or {}) + needed_parts(text("lib.sh"), body) + body
 
 
 def describe(line: str, stdin: str = "") -> str:
     """Returns a label for the debug log: the script's name and subcommand, or the command's first
     words. The label never contains a variable's value."""
     words = line.removeprefix(AS_ROOT).split()
-    for own, name in shared(_ScriptNames).copy().items():
+    for body, name in shared(_ScriptNames).copy().items():
         if f"count={len(script(name).encode())} " in line:
             return name
-        if stdin.endswith(own):
-            tasks = (word for word in words[3:4] if f"{word})" in own or f"\n{word}()" in own)
+        if stdin.endswith(body):
+            tasks = (word for word in words[3:4] if f"{word})" in body or f"\n{word}()" in body)
             return " ".join([name, *tasks]) if "-s" in words else f"upload {name}"
     return " ".join(words[:3])
 
@@ -89,8 +89,8 @@ def program(name: str) -> str:
 @functools.cache
 def text(name: str) -> str:
     """Returns ``scripts/<name>`` with its includes expanded and its comments removed."""
-    own = without_comments((_SCRIPTS / name).read_text(encoding="utf-8"))
-    return _INCLUDE.sub(lambda line: text(line[1]), own)
+    body = without_comments((_SCRIPTS / name).read_text(encoding="utf-8"))
+    return _INCLUDE.sub(lambda line: text(line[1]), body)
 
 
 def digest(script: str) -> str:
@@ -131,10 +131,10 @@ def needed_parts(library: str, script: str) -> str:
             for part, constant, function in parts
             if not (constant or function) or {constant, function} & named
         ]
-        found = named.union(*map(_WORD.findall, kept))
-        if found == named:
+        reached = named.union(*map(_WORD.findall, kept))
+        if reached == named:
             return "".join(kept)
-        named = found
+        named = reached
 
 
 def parse_facts(text: str) -> dict[str, str]:
