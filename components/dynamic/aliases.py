@@ -18,13 +18,13 @@ def from_state(
     """Returns options for the dynamic resource ``name`` of the type ``noun``. If the state lacks
     its URN, it takes the place of the one resource that ``find`` returns."""
     read = program_state.reader()
-    own = pulumi.create_urn(name, f"pulumi-python:dynamic/cloudlet:{noun}", parent)
+    own_urn = pulumi.create_urn(name, f"pulumi-python:dynamic/cloudlet:{noun}", parent)
 
     async def alias() -> pulumi.Input[str]:
         saved = await in_thread(read)
-        urns = [it["urn"] for it in of_type(saved, noun)]
-        found = await find(saved) if urns and await own.future() not in urns else ()
-        return found[0]["urn"] if len(found) == 1 else own
+        urns = [resource["urn"] for resource in of_type(saved, noun)]
+        matches = await find(saved) if urns and await own_urn.future() not in urns else ()
+        return matches[0]["urn"] if len(matches) == 1 else own_urn
 
     # Pulumi unwraps the inner Output, which its types do not say.
     urn = cast("pulumi.Output[str]", pulumi.Output.from_input(alias()))

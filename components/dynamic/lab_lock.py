@@ -131,8 +131,8 @@ def begin(revision: Revision, stamps: Sequence[Stamp]) -> None:
 
 def lineage() -> str:
     """Returns the random id that identifies this run's Pulumi state; empty in a preview."""
-    own = shared(_RunStamp).stamp
-    return own.lineage if own else ""
+    stamp = shared(_RunStamp).stamp
+    return stamp.lineage if stamp else ""
 
 
 def stamp() -> None:

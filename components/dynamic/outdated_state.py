@@ -24,7 +24,7 @@ def lock_hosts(props: Mapping[str, Any], *, among: Container[str]) -> list[Host]
 def refuse(saved: Iterable[SavedResource], backend: str = "") -> None:
     """Locks the lab against other runs. Raises PhoneError if one of them has the lock, or if the
     lab has a change that these resources lack."""
-    for inputs in (it["inputs"] for it in of_type(saved, "RollCall")):
+    for inputs in (roll_call["inputs"] for roll_call in of_type(saved, "RollCall")):
         if isinstance(inputs.get(REVISION), dict):
             stamps = lab_lock.acquire(lock_hosts(inputs, among=inputs["phones"]), backend)
             lab_lock.refuse_old_state(Revision.from_inputs(inputs[REVISION]).unknown(stamps))

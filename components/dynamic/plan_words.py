@@ -64,7 +64,7 @@ def aspect_changes(aspect: str, old: Any, new: Any) -> Iterator[str]:
 def swarm_changes(olds: Mapping[str, Any], news: Mapping[str, Any]) -> Iterator[str]:
     """Yields preview lines for changed swarm settings, whose durations are nanosecond strings."""
     for key in ("heartbeat", "certificate_expiry"):
-        one, other = (int(each[key]) / SECOND for each in (olds, news))
+        one, other = (int(inputs[key]) / SECOND for inputs in (olds, news))
         yield from difference(f"{key.replace('_', ' ')} in seconds", one, other)
     yield from difference("task history", task_history(olds), task_history(news))
 
@@ -116,5 +116,5 @@ def _format_value(value: Any) -> str:
     if isinstance(value, float) and value.is_integer():
         return f"{value:.0f}"
     if isinstance(value, Sequence) and not isinstance(value, str):
-        return ", ".join(_format_value(each) for each in cast("Sequence[Any]", value)) or NOTHING
+        return ", ".join(_format_value(part) for part in cast("Sequence[Any]", value)) or NOTHING
     return str(value)

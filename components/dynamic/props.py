@@ -24,7 +24,7 @@ def with_present_names(stored: Any) -> Any:
     """Renames an older release's keys in a resource's properties from Pulumi's state, if a dict."""
     if not isinstance(stored, dict) or _RENAMED.keys().isdisjoint(cast("dict[str, Any]", stored)):
         return cast("Any", stored)
-    return {_RENAMED.get(key, key): it for key, it in cast("dict[str, Any]", stored).items()}
+    return {_RENAMED.get(key, key): value for key, value in cast("dict[str, Any]", stored).items()}
 
 
 class HostProps(TypedDict):

@@ -29,7 +29,7 @@ def warn() -> None:
         return
     file = Path(os.environ.get(CONFIG_FILE) or lab_folder() / f"Pulumi.{lab}.yaml")
     if (key := lab_key.read(file)).provider == "passphrase":
-        names = (re.sub(r"^[\w-]+:(secrets\.|stackSecrets\.)?", "", it) for it in key.secrets)
+        names = (re.sub(r"^[\w-]+:(secrets\.|stackSecrets\.)?", "", path) for path in key.secrets)
         pulumi.warn(
             f"{file.name} is encrypted with the simulated lab's public passphrase. Run "
             f"`{hint('passphrase', change=True, stack=lab)}`. If others may have the file, as from "

@@ -63,7 +63,11 @@ def state_of(urn: str) -> Sequence[saved_state.SavedResource]:
 
 
 def _check(run: Callable[[], Any], urn: str, provider: Any, olds: Any, news: Any) -> Any:
-    if provider.irreplaceable and not olds and any(it["urn"] == urn for it in state_of(urn)):
+    if (
+        provider.irreplaceable
+        and not olds
+        and any(resource["urn"] == urn for resource in state_of(urn))
+    ):
         lab = lab_of(urn)[1]
         raise CloudletError(
             f"{urn.rpartition('::')[2]} cannot be replaced, because it {provider.irreplaceable}. "
@@ -72,9 +76,11 @@ def _check(run: Callable[[], Any], urn: str, provider: Any, olds: Any, news: Any
         )
     # A replacement has a second `check`, without the old inputs.
     if urn not in shared(_Registered):
-        for it in provider.predecessors(olds, news, functools.partial(state_of, urn)):
-            if it["urn"] != urn:
-                old, new = (_component(one, news.get("service")) for one in (it["urn"], urn))
+        for predecessor in provider.predecessors(olds, news, functools.partial(state_of, urn)):
+            if predecessor["urn"] != urn:
+                old, new = (
+                    _component(one, news.get("service")) for one in (predecessor["urn"], urn)
+                )
                 raise CloudletError(identities.missing_alias(old, new))
     shared(_Registered)[urn] = None
     return run()
