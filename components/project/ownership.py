@@ -117,7 +117,9 @@ def _lineages(state: Iterable[SavedResource]) -> Iterator[str]:
     # A user's own program may have no RollCall.
     for resource in (*of_type(saved, "RollCall"), *of_type(saved, "Contact")):
         match resource:
-            case {"inputs": {"revision": {"lineage": str(it)}}} | {"outputs": {"lineage": str(it)}}:
-                yield it
+            case {"inputs": {"revision": {"lineage": str(lineage)}}}:
+                yield lineage
+            case {"outputs": {"lineage": str(lineage)}}:
+                yield lineage
             case _:
                 pass
