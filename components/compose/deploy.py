@@ -185,7 +185,7 @@ def _generic(node: YamlNode) -> tuple[str, ...]:
 def _placement(node: YamlNode) -> Placement:
     fields = node.fields({"constraints", "preferences", "max_replicas_per_node"})
     constraints: list[str] = []
-    for item in fields["constraints"].items() if "constraints" in fields else []:
+    for item in fields.read("constraints", YamlNode.items, ()):
         text = item.text()
         operators = [operator for operator in ("==", "!=") if operator in text]
         if not operators or not all(part.strip() for part in text.split(operators[0], 1)):
@@ -194,7 +194,7 @@ def _placement(node: YamlNode) -> Placement:
             )
         constraints.append(text)
     spread: list[str] = []
-    for item in fields["preferences"].items() if "preferences" in fields else []:
+    for item in fields.read("preferences", YamlNode.items, ()):
         by = item.fields({"spread"}).get("spread")
         if by is not None:
             spread.append(by.name())

@@ -64,7 +64,9 @@ def warn_of_device_access(keys: dict[str, YamlNode]) -> None:
 
 
 def _devices(node: YamlNode | None) -> Iterator[tuple[YamlNode, str, str]]:
-    for item in node.written_items() if node else ():
+    if not node:
+        return
+    for item in node.written_items():
         if item.is_mapping:
             keys = Fields(item.entries())
             source, target = (keys.read(key, YamlNode.text, "") for key in ("source", "target"))

@@ -102,7 +102,8 @@ def _inherits(name: str, value: str | None, variables: Mapping[str, str], place:
 
 def _from_files(node: YamlNode, variables: Mapping[str, str], read: Read) -> dict[str, _Placed]:
     assigned: dict[str, _Placed] = {}
-    for item in node.items() if node.is_list else [node]:
+    files = node.items() if node.is_list else [node]
+    for item in files:
         for name, value in _from_file(item, variables, read).items():
             item.report.mark(item.path, value)
             assigned[name] = (value, item)

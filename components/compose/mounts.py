@@ -87,7 +87,8 @@ def _short(node: YamlNode, known: Mapping[str, Volume]) -> Mount | None:
         return None
     read_only = no_copy = False
     propagation = None
-    for option in parts[2].split(",") if len(parts) == 3 else []:
+    options = parts[2].split(",") if len(parts) == 3 else []
+    for option in options:
         if option in ("ro", "rw"):
             read_only = option == "ro"
         elif option == "nocopy":

@@ -58,7 +58,8 @@ def warn_if_many(published: Sized, service: YamlNode) -> None:
 def placed(node: YamlNode) -> Iterator[tuple[Port, YamlNode]]:
     """Yields each port of one ``ports`` list, with the node that declares it."""
     for item in node.items():
-        for port in [_long(item)] if item.is_mapping else _short(item):
+        declared = [_long(item)] if item.is_mapping else _short(item)
+        for port in declared:
             yield port, item
 
 

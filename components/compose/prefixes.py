@@ -30,7 +30,9 @@ def check_environment(
     for name, places in entries.items():
         for place in places:
             wanted = place.entries().get(BEGINS_WITH)
-            for variable, starts in wanted.entries().items() if wanted else ():
+            if not wanted:
+                continue
+            for variable, starts in wanted.entries().items():
                 value = services[name].environment.get(variable, "")
                 if value and (wrong := missing_prefix(value.encode(), starts)):
                     _written(variable, places, starts).problem(wrong)

@@ -95,5 +95,6 @@ def _of_entries(key: str, entries: Mapping[str, tuple[str, YamlNode]]) -> Iterat
 def _below(node: YamlNode) -> Iterator[Inserted]:
     yield from node.report.inserted.get((node.report.source, node.path), ())
     if node.report.inserted and (node.is_mapping or node.is_list):
-        for child in node.entries().values() if node.is_mapping else node.items():
+        children = node.entries().values() if node.is_mapping else node.items()
+        for child in children:
             yield from _below(child)

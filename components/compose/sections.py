@@ -162,7 +162,9 @@ def appearances(parts: Sequence[Part], section: str) -> dict[str, list[YamlNode]
     """Returns each key of a top-level ``section`` with its YAML nodes from all compose files."""
     nodes_by_key: dict[str, list[YamlNode]] = {}
     for part in parts:
-        for key, node in part[section].entries().items() if section in part else ():
+        if section not in part:
+            continue
+        for key, node in part[section].entries().items():
             nodes_by_key.setdefault(key, []).append(node)
     return nodes_by_key
 

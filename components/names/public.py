@@ -91,8 +91,10 @@ def problems(
             yield f"{key}: a name with .local cannot be public; write cloudlet:domain"
         if names.is_shared:
             yield f"{key}: would open all named services; remove cloudlet:proxyNetwork: shared"
+        if target.force:
+            continue
         exposed_stacks = proxy.stacks_of([route for route in routes if route.name == name], stacks)
-        for spec in () if target.force else exposed_stacks:
+        for spec in exposed_stacks:
             for danger in _dangers(spec, secrets):
                 yield f"{key}: {spec.name} {danger}. To insist, write force: true beside public"
 

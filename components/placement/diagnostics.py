@@ -57,9 +57,11 @@ def warnings(spec: StackSpec, ingress: Ingress, nodes: Sequence[Node]) -> list[s
 
 def with_notes(stacks: Mapping[str, StackSpec], nodes: Collection[Node]) -> dict[str, StackSpec]:
     """Returns the stacks with a note for each group of volumes that keeps tasks together."""
+    if len(nodes) <= 1:
+        return dict(stacks)
     noted, services = dict(stacks), services_by_name(stacks)
     crowded: set[str] = set()
-    for group in volume_groups(stacks.values()) if len(nodes) > 1 else ():
+    for group in volume_groups(stacks.values()):
         spec = noted[group.stack]
         folders = {
             folder.volume: folder for folder in spec.data_folders if folder.volume in group.volumes
@@ -123,7 +125,9 @@ def writers_across_stacks(stacks: Collection[StackSpec], nodes: Sequence[Node]) 
     }
     writers: dict[str, list[tuple[str, Service]]] = {}
     for stack, service in services:
-        for source in storage.writable_sources(service) if wants_one_writer(service) else ():
+        if not wants_one_writer(service):
+            continue
+        for source in storage.writable_sources(service):
             if source not in not_local and not storage.is_private_name(source):
                 writers.setdefault(source, []).append((stack, service))
     for source, sharing in writers.items():
@@ -159,7 +163,9 @@ def _replicas_on_one_port(spec: StackSpec, ingress: Ingress) -> list[str]:
 
 
 def _misses_floating_address(spec: StackSpec, ingress: Ingress) -> Iterator[str]:
-    for service in _on_entry_phone(spec, ingress) if ingress.entry_moves else ():
+    if not ingress.entry_moves:
+        return
+    for service in _on_entry_phone(spec, ingress):
         if mounts_volume(service):
             reason = f"its volume is on {ingress.entry_phone}"
         elif is_single_task(service):

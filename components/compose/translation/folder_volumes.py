@@ -328,7 +328,9 @@ class FolderVolumes:
         """Returns the mount points inside a read-only volume, where Docker cannot make them."""
         points: dict[str, DiskEntry] = {}
         for use in uses:
-            for inner in self._inside(use) if use.read_only else ():
+            if not use.read_only:
+                continue
+            for inner in self._inside(use):
                 is_file = any(
                     text(config.entries(), "target") == f"{use.target}/{inner}"
                     for config in items(use.service, "configs")
@@ -371,7 +373,9 @@ class FolderVolumes:
         implied: list[PathUse] = []
         for parent in PurePosixPath(path).parents:
             inner = str(PurePosixPath(path).relative_to(parent))
-            for use in () if inner.startswith(("..", "~")) else self._uses.get(str(parent), ()):
+            if inner.startswith(("..", "~")):
+                continue
+            for use in self._uses.get(str(parent), ()):
                 target, taken = normalize_path(use.target, inner), self._targets[id(use.service)]
                 if target not in taken and not use.subpath:
                     taken.add(target)
