@@ -33,31 +33,31 @@ class _Activity:
 @contextmanager
 def busy() -> Generator[Work]:
     """Registers the ``with`` block as work in progress, for :func:`idle_seconds`."""
-    activity, own = shared(_Activity), Work()
-    activity.work.add(own)
+    activity, work = shared(_Activity), Work()
+    activity.work.add(work)
     try:
-        yield own
+        yield work
     finally:
-        activity.work.discard(own)
-        if not own.stuck:
+        activity.work.discard(work)
+        if not work.stuck:
             activity.work_ended = clock.now()
-            if own.server:
-                activity.started_servers.append((own.server, clock.now()))
+            if work.server:
+                activity.started_servers.append((work.server, clock.now()))
 
 
-def idle_seconds(own: Work) -> float:
+def idle_seconds(work: Work) -> float:
     """Returns the seconds since any operation but ``own`` was in progress; infinite if none was."""
     activity = shared(_Activity)
-    if any(other is not own and not other.stuck for other in list(activity.work)):
+    if any(other is not work and not other.stuck for other in list(activity.work)):
         return 0.0
     return clock.now() - activity.work_ended
 
 
-def seconds_since_needed_server(own: Work, spec: ServiceSpec) -> float:
+def seconds_since_needed_server(work: Work, spec: ServiceSpec) -> float:
     """Works like :func:`idle_seconds`, but only for what a service with ``spec`` may need."""
     activity = shared(_Activity)
     for other in list(activity.work):
-        if other is own or other.stuck:
+        if other is work or other.stuck:
             continue
         # A database may still wait for its image or its files.
         if other.server is None or may_need(spec, other.server):

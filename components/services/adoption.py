@@ -46,27 +46,27 @@ def network_spec(network: Network, conceal: Conceal) -> dict[str, Any]:
 
 def can_adopt(kind: str, item: Mapping[str, Any], wanted: Mapping[str, Any]) -> bool:
     """Returns whether the existing Docker object ``item`` matches ``wanted`` and can be reused."""
-    found: Mapping[str, Any] = item.get("Spec") or item
-    labels: dict[str, str] = found.get("Labels") or {}
+    spec: Mapping[str, Any] = item.get("Spec") or item
+    labels: dict[str, str] = spec.get("Labels") or {}
     stack = wanted["Labels"][NAMESPACE_LABEL]
-    if found["Name"] != wanted["Name"] or labels.get(NAMESPACE_LABEL) != stack:
+    if spec["Name"] != wanted["Name"] or labels.get(NAMESPACE_LABEL) != stack:
         return False
     if kind == "services":
-        return found["Mode"].keys() == wanted["Mode"].keys()
+        return spec["Mode"].keys() == wanted["Mode"].keys()
     if kind == "networks":
-        return _is_same_network(found, wanted)
+        return _is_same_network(spec, wanted)
     # Swarm never returns a secret's data. The name includes its hash, unless the file sets the
     # name.
-    return kind == "secrets" or found.get("Data", "") == wanted["Data"]
+    return kind == "secrets" or spec.get("Data", "") == wanted["Data"]
 
 
-def _is_same_network(found: Mapping[str, Any], wanted: Mapping[str, Any]) -> bool:
-    options: dict[str, str] = found.get("Options") or {}
-    ipam: Mapping[str, Any] = found.get("IPAM") or {}
+def _is_same_network(network: Mapping[str, Any], wanted: Mapping[str, Any]) -> bool:
+    options: dict[str, str] = network.get("Options") or {}
+    ipam: Mapping[str, Any] = network.get("IPAM") or {}
     pools: list[Mapping[str, Any]] = ipam.get("Config") or []
     subnets = {pool["Subnet"] for pool in wanted["IPAM"]["Config"]}
     return (
-        all(found.get(key) == wanted[key] for key in ("Driver", "Attachable", "Internal"))
+        all(network.get(key) == wanted[key] for key in ("Driver", "Attachable", "Internal"))
         and options | {_VXLAN: ""} == wanted["Options"] | {_VXLAN: ""}
         and subnets <= {pool["Subnet"] for pool in pools}
     )

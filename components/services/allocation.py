@@ -64,11 +64,18 @@ def await_new_networks(
 def explain(manager: Engine, spec: ServiceSpec, subnets: WantedSubnets) -> str:
     """Returns why the service's tasks stay in the state ``new``, and what to do."""
     networks, services = _networks(manager), manager.get("/services")
-    own = _used_by(spec, networks)
-    reasons = [*_missing_subnets(manager, own, networks, subnets), *_taken_ports(spec, services)]
+    used_networks = _used_by(spec, networks)
+    reasons = [
+        *_missing_subnets(manager, used_networks, networks, subnets),
+        *_taken_ports(spec, services),
+    ]
     if not reasons:
         tasks = manager.get("/tasks")
-        reasons = [_lacks_address(network) for network in own if _is_full(network, services, tasks)]
+        reasons = [
+            _lacks_address(network)
+            for network in used_networks
+            if _is_full(network, services, tasks)
+        ]
     return "\n".join(reasons) or (
         "cloudlet finds no cause in the service's networks or ports; look for `allocat` in "
         "Docker's log on the managers' leader"
@@ -82,10 +89,10 @@ def has_full_network(manager: Engine, spec: ServiceSpec) -> bool:
 
 
 def _used_by(spec: ServiceSpec, networks: Sequence[_Network]) -> list[_Network]:
-    own = _named(networks, _targets(spec))
+    used_networks = _named(networks, _targets(spec))
     if _mesh_ports(spec.get("EndpointSpec")):
-        own += [network for network in networks if network.is_ingress]
-    return own
+        used_networks += [network for network in networks if network.is_ingress]
+    return used_networks
 
 
 def _networks(manager: Engine) -> list[_Network]:
@@ -114,9 +121,12 @@ def _named(networks: Sequence[_Network], targets: set[str]) -> list[_Network]:
 
 
 def _missing_subnets(
-    manager: Engine, own: Sequence[_Network], networks: Sequence[_Network], subnets: WantedSubnets
+    manager: Engine,
+    used_networks: Sequence[_Network],
+    networks: Sequence[_Network],
+    subnets: WantedSubnets,
 ) -> Iterator[str]:
-    for network in own:
+    for network in used_networks:
         if network.is_allocated:
             continue
         if wanted := subnets.get(network.name):

@@ -331,7 +331,7 @@ def _without_nodes(
     if dropped and "Global" in service["Spec"]["Mode"]:
         counts = service.get("ServiceStatus", {})
         desired = counts.get("DesiredTasks", 0) - sum(
-            it["DesiredState"] == "running" for it in dropped
+            task["DesiredState"] == "running" for task in dropped
         )
         service = {**service, "ServiceStatus": {**counts, "DesiredTasks": desired}}
     return service, [task for task in tasks if task not in dropped]

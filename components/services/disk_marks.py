@@ -37,20 +37,22 @@ def mounts_of(spec: ServiceSpec) -> list[MountSpec]:
 
 def phone_paths(spec: ServiceSpec) -> dict[str, MountSpec]:
     """Returns the service's mounts that may be on a removable disk, by their host path."""
-    found: dict[str, MountSpec] = {}
-    for mount in (it for it in mounts_of(spec) if not is_mark(it)):
+    mounts_by_path: dict[str, MountSpec] = {}
+    for mount in (mount for mount in mounts_of(spec) if not is_mark(mount)):
         options = mount.get("VolumeOptions", {}).get("DriverConfig", {}).get("Options", {})
         path = mount.get("Source", "") if mount["Type"] == "bind" else ""
         if {"bind", "rbind"} & {*options.get("o", "").split(",")}:
             path = options.get("device", "")
         if may_be_on_disk(path):
-            found.setdefault(posixpath.normpath(path), mount)
-    return found
+            mounts_by_path.setdefault(posixpath.normpath(path), mount)
+    return mounts_by_path
 
 
 def mount_points(spec: ServiceSpec) -> set[str]:
     """Returns the mount points of the removable disks that a service's spec already requires."""
-    return {posixpath.dirname(it.get("Source", "")) for it in mounts_of(spec) if is_mark(it)}
+    return {
+        posixpath.dirname(mount.get("Source", "")) for mount in mounts_of(spec) if is_mark(mount)
+    }
 
 
 def with_marks(spec: ServiceSpec, points: Iterable[str]) -> ServiceSpec:
@@ -70,6 +72,6 @@ def with_marks(spec: ServiceSpec, points: Iterable[str]) -> ServiceSpec:
     if not marks and not mount_points(spec):
         return spec
     task = spec["TaskTemplate"]
-    mounts = [*(it for it in mounts_of(spec) if not is_mark(it)), *marks]
+    mounts = [*(mount for mount in mounts_of(spec) if not is_mark(mount)), *marks]
     container: ContainerSpec = {**task["ContainerSpec"], "Mounts": mounts}
     return {**spec, "TaskTemplate": {**task, "ContainerSpec": container}}

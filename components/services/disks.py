@@ -29,21 +29,21 @@ def guarded(manager: Engine, spec: ServiceSpec, running: ServiceSpec | None = No
     answers = _query_phones(manager, paths)
     points: set[str] = set()
     for index, path in enumerate(paths):
-        found = {phone: lines[index] for phone, lines in answers.items()}
-        own = disks_of(path, found, before)
-        points |= own
-        for line in () if own else _warnings(path, found):
+        lines_by_phone = {phone: lines[index] for phone, lines in answers.items()}
+        path_points = disks_of(path, lines_by_phone, before)
+        points |= path_points
+        for line in () if path_points else _warnings(path, lines_by_phone):
             echo_once(f"warning: {spec['Name']}: {line}")
     return disk_marks.with_marks(spec, points)
 
 
-def disks_of(path: str, found: Mapping[str, str], before: Collection[str]) -> set[str]:
+def disks_of(path: str, lines_by_phone: Mapping[str, str], before: Collection[str]) -> set[str]:
     """Returns the mount point of the disk that holds ``path``, as a set of at most one.
 
     ``found`` has each phone's output of ``disks.sh``. ``before`` has the mount points that the
     deployed service requires; they count even if not found, as a disk or its phone may be offline.
     """
-    lines = [line.partition(" ") for line in found.values()]
+    lines = [line.partition(" ") for line in lines_by_phone.values()]
     points = {point for word, _, point in lines if word in ("disk", "missing")}
     kept = {point for point in before if f"{path}/".startswith(f"{point}/")}
     if points <= kept:
@@ -54,8 +54,8 @@ def disks_of(path: str, found: Mapping[str, str], before: Collection[str]) -> se
     return points
 
 
-def _warnings(path: str, found: Mapping[str, str]) -> Iterator[str]:
-    words = {line.partition(" ")[0]: phone for phone, line in found.items()}
+def _warnings(path: str, lines_by_phone: Mapping[str, str]) -> Iterator[str]:
+    words = {line.partition(" ")[0]: phone for phone, line in lines_by_phone.items()}
     if phone := words.get("unmarked"):
         yield (
             f"{path} on {phone} is read-only, so cloudlet cannot mark that disk, and the service "
@@ -78,7 +78,7 @@ def _query_phones(manager: Engine, paths: Sequence[str]) -> dict[str, list[str]]
         with connect(host) as session:
             return run_script(session, SCRIPT, settings={"PATHS": "\n".join(paths)}).splitlines()
 
-    nodes = (it for it in nodes_by_id(manager).values() if it["Status"]["State"] != "down")
+    nodes = (node for node in nodes_by_id(manager).values() if node["Status"]["State"] != "down")
     hosts = {host.name: host for node in nodes if (host := host_of(name_of(node)))}
     answers = query_reachable(query, hosts)
     return {phone: lines for phone, lines in answers.items() if len(lines) == len(paths)}

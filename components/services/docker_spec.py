@@ -192,7 +192,7 @@ def _container(service: Service, image: Any, around: ServiceReferences) -> Conta
         CapabilityDrop=list(service.cap_drop),
         Ulimits=[
             {"Name": limit.name, "Soft": limit.soft, "Hard": limit.hard}
-            for limit in sorted(service.ulimits, key=lambda each: each.name)
+            for limit in sorted(service.ulimits, key=lambda limit: limit.name)
         ],
         OomScoreAdj=service.oom_score_adj,
     )
@@ -256,7 +256,7 @@ def _files(
             f"{kind}Name": objects[item.source][1],
             "File": {"Name": item.target, "UID": item.uid, "GID": item.gid, "Mode": item.mode},
         }
-        for item in sorted(items, key=lambda each: each.source)
+        for item in sorted(items, key=lambda file: file.source)
     ]
 
 
@@ -289,7 +289,9 @@ def _placement(service: Service) -> PlacementSpec:
     return _omit_empty(
         PlacementSpec(
             Constraints=[*placement.constraints, *map(home_constraint, service.pinned_volumes)],
-            Preferences=[{"Spread": {"SpreadDescriptor": each}} for each in placement.spread],
+            Preferences=[
+                {"Spread": {"SpreadDescriptor": descriptor}} for descriptor in placement.spread
+            ],
             MaxReplicas=placement.max_replicas_per_node,
         )
     )
@@ -297,7 +299,7 @@ def _placement(service: Service) -> PlacementSpec:
 
 def _resources(service: Service) -> ResourcesSpec:
     given = service.resources
-    generic = [each.partition("=") for each in given.reserve_generic]
+    generic = [resource.partition("=") for resource in given.reserve_generic]
     return _omit_empty(
         ResourcesSpec(
             Limits=_omit_empty(

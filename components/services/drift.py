@@ -216,8 +216,8 @@ def _strip_empty(value: Any, *, sort: bool) -> Any:
         plain = {key: _strip_empty(item, sort=sort) for key, item in items}
         return {key: item for key, item in plain.items() if item} or None
     if isinstance(value, list):
-        found = [_strip_empty(item, sort=sort) for item in cast("list[Any]", value)]
-        return sorted(found, key=_sort_key) if sort else found
+        stripped = [_strip_empty(item, sort=sort) for item in cast("list[Any]", value)]
+        return sorted(stripped, key=_sort_key) if sort else stripped
     return value or None
 
 

@@ -34,7 +34,7 @@ _TIMEOUT_SECONDS = 5.0
 def may_start_early(service: Service) -> bool:
     """Returns whether a new service's tasks may start before its rollout. They may not if they can
     end, as the rollout could rerun them, or may use a removable disk, which the rollout checks."""
-    paths = (it.volume_driver_options.get("device", it.source) for it in service.mounts)
+    paths = (mount.volume_driver_options.get("device", mount.source) for mount in service.mounts)
     if any(map(may_be_on_disk, paths)):
         return False
     always_restarts = service.restart.condition == "any" and not service.restart.max_attempts
@@ -86,7 +86,7 @@ class EarlyStarts:
         self, spec: StackSpec, access: Access, sent_images: pulumi.CustomResource | None
     ) -> None:
         self._networks, self._access = spec.networks, access
-        self._cleared = {each.name: Event() for each in spec.networks.values()}
+        self._cleared = {network.name: Event() for network in spec.networks.values()}
         self._has_images = Event()
         _set_when_known(self._has_images, sent_images.id if sent_images else "")
 
@@ -115,7 +115,7 @@ def start(props: Mapping[str, Any], after: Sequence[Event], cancelled: Event) ->
     deadline = Deadline(_TIMEOUT_SECONDS)
     with suppress(PhoneError), manager_of(props) as manager:
         while not cancelled.wait(_POLL_SECONDS) and not deadline.expired:
-            if all(each.is_set() for each in after):
+            if all(event.is_set() for event in after):
                 with suppress(EngineError):
                     update_service(manager, spec["Name"], marked, props["login"])
                     return

@@ -23,13 +23,13 @@ def await_releases(manager: Engine, spec: ServiceSpec) -> None:
     unchanged filler, which may only just start on a new phone."""
     if not wants_tasks(spec):
         return
-    for mount in (it for it in mounts_of(spec) if is_release(it.get("Source", ""))):
+    for mount in (mount for mount in mounts_of(spec) if is_release(mount.get("Source", ""))):
         if version := mount.get("VolumeOptions", {}).get("Subpath"):
-            for found in manager.get(
+            for filler in manager.get(
                 "/services", filters={"label": [f"{RELEASE_LABEL}={version}"]}
             ):
-                name, volume = found["Spec"]["Name"], mount.get("Source")
-                is_own = any(it.get("Source") == volume for it in mounts_of(found["Spec"]))
+                name, volume = filler["Spec"]["Name"], mount.get("Source")
+                is_own = any(filled.get("Source") == volume for filled in mounts_of(filler["Spec"]))
                 if is_own and not progress_of(manager, name).converged:
                     wait_converged(manager, name)
 
@@ -37,7 +37,7 @@ def await_releases(manager: Engine, spec: ServiceSpec) -> None:
 def read_only_advice(storage: Mapping[str, Any], failure: str) -> str:
     """Returns advice if a service has failed to write, and a mount without ``:ro`` is read-only."""
     folders = storage.get("folders", {}).items()
-    guessed = [name for name, it in folders if is_release(name) and "written" in it]
+    guessed = [name for name, folder in folders if is_release(name) and "written" in folder]
     if not guessed or "read-only file system" not in failure.lower():
         return ""
     return f"cloudlet mounts {', '.join(guessed)} read-only; to write there, add :rw to the mount"

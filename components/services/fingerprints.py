@@ -68,10 +68,10 @@ def content_name(content: Content) -> str:
 
 def fingerprint(content: Content) -> str:
     """Returns a short hash of the content. The hash is slow, to resist guessing of passwords."""
-    own = sorted((key, value) for key, value in content.labels.items() if key != NAMESPACE_LABEL)
+    pairs = sorted((key, value) for key, value in content.labels.items() if key != NAMESPACE_LABEL)
     if content.template_driver:
-        own.append(("", content.template_driver))
-    labels = json.dumps(own).encode() if own else b""
+        pairs.append(("", content.template_driver))
+    labels = json.dumps(pairs).encode() if pairs else b""
     return slow_hash((content.data or b"") + labels, content.name, 100_000)[:8]
 
 
@@ -175,20 +175,24 @@ def _first_fields(value: object) -> dict[str, Any]:
     if isinstance(value, Mapping):
         return dict(cast("Mapping[str, Any]", value))
     first = _FIRST_RELEASE[type(value).__name__].split()
-    own = {key: getattr(value, key) for key in first}
+    values_by_field = {key: getattr(value, key) for key in first}
     if isinstance(value, Logging):
-        own["driver"] = own["driver"] or "json-file"
+        values_by_field["driver"] = values_by_field["driver"] or "json-file"
     if isinstance(value, UpdatePolicy):
-        own["max_failure_ratio"] = round(own["max_failure_ratio"], 1)
-    return own
+        values_by_field["max_failure_ratio"] = round(values_by_field["max_failure_ratio"], 1)
+    return values_by_field
 
 
 def hashed_fields(value: Any) -> dict[str, Any]:
     """Returns the fields to hash of a dataclass from a parsed compose file, such as a Service."""
     first = _FIRST_RELEASE.get(type(value).__name__, "").split()
-    own = {item.name: getattr(value, item.name) for item in fields(value)}
+    values_by_field = {item.name: getattr(value, item.name) for item in fields(value)}
     defaults = {
         item.name: item.default if item.default_factory is MISSING else item.default_factory()
         for item in fields(value)
     }
-    return {key: own[key] for key in own if key in first or own[key] != defaults[key]}
+    return {
+        key: values_by_field[key]
+        for key in values_by_field
+        if key in first or values_by_field[key] != defaults[key]
+    }

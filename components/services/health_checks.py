@@ -70,8 +70,8 @@ class FailedCheck:
         return bool(lines) and all(_NOT_FOUND_BY_SHELL.search(line) for line in lines)
 
     def lines(self) -> list[str]:
-        found = [line.rstrip() for line in self.output.splitlines() if line.strip()]
-        return [line[:_MAX_LINE_LENGTH] for line in found[-_MAX_LINES:]]
+        lines = [line.rstrip() for line in self.output.splitlines() if line.strip()]
+        return [line[:_MAX_LINE_LENGTH] for line in lines[-_MAX_LINES:]]
 
 
 def seconds_to_install_check(service: Service) -> float | None:

@@ -97,7 +97,7 @@ def state_of(
         schedule, due = Schedule(cron=schedule.cron), 0
     last = _last_run(spec, tasks, down)
     results = _recorded(spec)
-    if last and last.has_ended and all(it.label != last.label for it in results):
+    if last and last.has_ended and all(run.label != last.label for run in results):
         results = [last, *results][:_KEPT_RESULTS]
     if results and (not last or last.has_ended):
         last = results[0]
@@ -107,7 +107,7 @@ def state_of(
         is_held=is_held(spec),
         last=last,
         results=results,
-        needs=[it.partition(":")[0] for it in spec["Labels"].get(NEEDS_LABEL, "").split()],
+        needs=[need.partition(":")[0] for need in spec["Labels"].get(NEEDS_LABEL, "").split()],
     )
 
 
@@ -140,7 +140,7 @@ def _recorded(spec: ServiceSpec) -> list[JobRun]:
 
 def record(spec: ServiceSpec, run: JobRun) -> bool:
     """Records a run whose task is about to go. Returns false if it was recorded before."""
-    if any(it.label == run.label for it in _recorded(spec)):
+    if any(recorded.label == run.label for recorded in _recorded(spec)):
         return False
     outcome = run.result if run.has_ended else "stopped"
     if code := re.search(r"exit \((\d+)", run.error):
@@ -228,4 +228,6 @@ def hold(spec: ServiceSpec) -> None:
 def release(spec: ServiceSpec) -> None:
     """Lets a held job run on its schedule again."""
     spec["Mode"] = {"Replicated": {"Replicas": 0}}
-    set_constraints(spec, [it for it in constraints_of(spec) if it != NOWHERE])
+    set_constraints(
+        spec, [constraint for constraint in constraints_of(spec) if constraint != NOWHERE]
+    )

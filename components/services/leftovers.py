@@ -51,7 +51,10 @@ def remove_leftover(
         known = await pulumi.Output.from_input(access.to_inputs()).future()
         if known is None:
             return
-        old = next((it for it in await in_thread(read_state) if it["urn"] == args.urn), None)
+        old = next(
+            (resource for resource in await in_thread(read_state) if resource["urn"] == args.urn),
+            None,
+        )
         # A new `name:` alone replaces a secret or config under its old URN.
         if old and kind != "services" and old["inputs"].get("name") == name:
             await in_thread(_refuse_replacement, kind, name, old["id"], known)
@@ -85,12 +88,12 @@ def deployed_services(manager: Engine, stack: str) -> list[str]:
     """Returns the names of a stack's services, except jobs and what a killed `up` may leave: a
     service that is still idle, or that was started early."""
     return sorted(
-        _name(it)
-        for it in manager.get("/services")
-        if _labels(it).get(NAMESPACE_LABEL) == stack
-        and EARLY_LABEL not in _labels(it)
-        and not stopping.is_job(it)
-        and (it["Spec"]["TaskTemplate"].get("Networks") or wants_tasks(it["Spec"]))
+        _name(service)
+        for service in manager.get("/services")
+        if _labels(service).get(NAMESPACE_LABEL) == stack
+        and EARLY_LABEL not in _labels(service)
+        and not stopping.is_job(service)
+        and (service["Spec"]["TaskTemplate"].get("Networks") or wants_tasks(service["Spec"]))
     )
 
 
@@ -145,7 +148,9 @@ def try_delete(manager: Engine, kind: str, item: Mapping[str, Any]) -> bool:
         # Docker returns a different status for a network that remains only on this phone.
         if error.status != 404 and "not found" not in error.reason:
             raise
-    return kind != "networks" or all(each["Id"] != docker_id for each in manager.get("/networks"))
+    return kind != "networks" or all(
+        network["Id"] != docker_id for network in manager.get("/networks")
+    )
 
 
 def _in_use_message(
@@ -172,12 +177,12 @@ def users_of(network: str, manager: Engine) -> list[str]:
 
 
 def _services_in(network: str, manager: Engine) -> list[ServiceObject]:
-    found: list[ServiceObject] = []
+    services: list[ServiceObject] = []
     for service in manager.get("/services"):
         networks = service["Spec"]["TaskTemplate"].get("Networks") or []
         if any(used["Target"] == network for used in networks):
-            found.append(service)
-    return found
+            services.append(service)
+    return services
 
 
 def _name(item: Mapping[str, Any]) -> str:

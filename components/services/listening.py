@@ -52,8 +52,8 @@ def parse_reports(output: str) -> dict[str, SocketReport]:
             # A login script may print other lines.
             case [container, hundredths, *words] if hundredths.removeprefix("-").isdecimal():
                 sockets = [_parse_socket(word) for word in words if _SOCKET.fullmatch(word)]
-                own = [socket for socket in sockets if socket.address != _DOCKER_DNS]
-                reports[container] = SocketReport(age=int(hundredths) / 100, sockets=own)
+                task_sockets = [socket for socket in sockets if socket.address != _DOCKER_DNS]
+                reports[container] = SocketReport(age=int(hundredths) / 100, sockets=task_sockets)
             case _:
                 continue
     return reports

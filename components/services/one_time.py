@@ -28,7 +28,7 @@ def has_ended_well(manager: Engine, task: str, node: str) -> bool:
             events = client.request("GET", "/events", query).splitlines()
     except PhoneError:
         return False
-    return [json.loads(it)["Actor"]["Attributes"].get("exitCode") for it in events] == ["0"]
+    return [json.loads(event)["Actor"]["Attributes"].get("exitCode") for event in events] == ["0"]
 
 
 def keep_ended(manager: Engine, name: str) -> None:

@@ -31,9 +31,9 @@ def remove_orphan(manager: Engine, kind: str, docker_id: str, *, name: str, make
     """
     if kind != "networks" and _is_defined(manager, kind, name, maker):
         filters = {"label": [f"{NAMESPACE_LABEL}={maker}"]}
-        own: list[dict[str, Any]] = manager.get(f"/{kind}", filters=filters)
+        stack_objects: list[dict[str, Any]] = manager.get(f"/{kind}", filters=filters)
         newer = re.compile(rf"{re.escape(name)}-[0-9a-f]{{8}}")
-        others = [item for item in own if item["ID"] != docker_id]
+        others = [item for item in stack_objects if item["ID"] != docker_id]
         if not any(newer.fullmatch(item["Spec"]["Name"]) for item in others):
             return False
     try:

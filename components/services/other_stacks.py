@@ -12,17 +12,17 @@ from components.project.program_terms import stack_setting
 def find_service(stacks: Mapping[str, StackSpec], mine: str, wanted: str) -> tuple[str, str] | None:
     """Returns the stack and full name of the service ``wanted``, if exactly one stack other than
     ``mine`` has it."""
-    found = _matching_services(stacks, mine, wanted)
-    return found[0] if len(found) == 1 else None
+    matches = _matching_services(stacks, mine, wanted)
+    return matches[0] if len(matches) == 1 else None
 
 
 def explain_not_found(stacks: Mapping[str, StackSpec], mine: str, wanted: str) -> str:
     """Returns why :func:`find_service` found no service, and what to write instead."""
     if several := [full for _, full in _matching_services(stacks, mine, wanted)]:
         return f"several stacks have a service of that name; write {one_of(several)}"
-    own = stacks[mine].services
+    own_services = stacks[mine].services
     others = (name for stack, spec in stacks.items() if stack != mine for name in spec.services)
-    near = misspelt(wanted, own) or misspelt(wanted, others)
+    near = misspelt(wanted, own_services) or misspelt(wanted, others)
     hint = f"did you mean {near}?" if near else "correct the name, or remove it"
     return f"no stack of the lab has this service; {hint}"
 
@@ -45,7 +45,7 @@ def _matching_services(
 def without_replacement(stacks: Mapping[str, StackSpec]) -> dict[tuple[str, str], str]:
     """Returns a warning wherever a stack cannot reach the service that ``x-cloudlet-replaced-by``
     names as a substitute for one of its own. The result is keyed by stack and substitute."""
-    found: dict[tuple[str, str], str] = {}
+    warnings: dict[tuple[str, str], str] = {}
     for name, spec in stacks.items():
         for replaced, by in spec.replaced.items():
             # A name with a dot or colon is an address, so the service may be outside of the lab.
@@ -53,23 +53,23 @@ def without_replacement(stacks: Mapping[str, StackSpec]) -> dict[tuple[str, str]
             if outside or by.service in spec.services:
                 continue
             if wrong := _unreachable(stacks, spec, by.service):
-                found[name, by.service] = (
+                warnings[name, by.service] = (
                     f"stacks.{name}: services.{replaced}.{REPLACED_BY}: {wrong[0]} the service "
                     f"{by.shown}; {wrong[1]}"
                 )
-    return found
+    return warnings
 
 
 def _unreachable(
     stacks: Mapping[str, StackSpec], spec: StackSpec, wanted: str
 ) -> tuple[str, str] | None:
     """Returns a problem and its fix, if the stack ``spec`` cannot reach the service ``wanted``."""
-    own = {name for service in spec.services.values() for name in _networks(spec, service)}
+    own_networks = {name for service in spec.services.values() for name in _networks(spec, service)}
     others = _matching_services(stacks, spec.name, wanted)
     for stack, full in others:
         other = stacks[stack]
         service = other.services[full.removeprefix(f"{stack}_")]
-        if own & {*_networks(other, service)}:
+        if own_networks & {*_networks(other, service)}:
             return None
     files = stack_setting(spec.name, "files")
     if others:

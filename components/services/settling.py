@@ -80,18 +80,18 @@ def services_lacking_tasks(
     ``services`` and ``tasks`` are the responses of ``GET /services?status=true`` and
     ``GET /tasks``. ``down`` has the ids of unreachable nodes.
     """
-    found: set[str] = set()
+    names: set[str] = set()
     grouped = tasks_by_service(tasks)
     for service in services:
         if not {"Replicated", "Global"} & service["Spec"]["Mode"].keys():
             continue
-        own = grouped[service["ID"]]
-        progress = assess(service, own, down)
+        service_tasks = grouped[service["ID"]]
+        progress = assess(service, service_tasks, down)
         # Not `progress.updating`, which is false if the update only waits for a phone that is down.
         is_updating = update_state(service) == "updating"
         is_blocked = is_updating or progress.stop_message or progress.waiting
         # During its restart delay, Swarm does not count a global service's task as desired.
-        restarts = any(restarts_within(task, SETTLE_TIMEOUT_SECONDS) for task in own)
+        restarts = any(restarts_within(task, SETTLE_TIMEOUT_SECONDS) for task in service_tasks)
         if not is_blocked and (restarts or progress.running < progress.desired):
-            found.add(service["Spec"]["Name"])
-    return found
+            names.add(service["Spec"]["Name"])
+    return names

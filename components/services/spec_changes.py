@@ -76,65 +76,67 @@ def legend(
     keys = sorted(key for owner, key in places.keys if owner == service.name)
     names = [name for owner, name in places.variables if owner == service.name]
     variables = variable_paths(plain, names)
-    versions = tuple(it.volume_subpath for it in service.mounts if is_release(it.source))
-    found = Legend(
+    versions = tuple(mount.volume_subpath for mount in service.mounts if is_release(mount.source))
+    legend = Legend(
         secret_paths=[*secret_paths(plain, service, secrets), *variables, *number_paths(keys)],
-        networks=[networks[it.network] for it in service.attachments],
+        networks=[networks[attachment.network] for attachment in service.attachments],
         # The filler of a folder's version has a new name after each edit.
-        depends_on=sorted(it for it in service.depends_on if not it.endswith(versions)),
+        depends_on=sorted(name for name in service.depends_on if not name.endswith(versions)),
         traced=True,
     )
     if keys:
-        found["secret_keys"] = keys
+        legend["secret_keys"] = keys
     if variables:
-        found["secret_variables"] = variables
+        legend["secret_variables"] = variables
     if places.names:
-        found["secret_names"] = sorted(places.names)
-    return found
+        legend["secret_names"] = sorted(places.names)
+    return legend
 
 
 def hides_replicas(*versions: Mapping[str, Any]) -> bool:
     """Returns whether the replica count is a secret in any of these inputs of a rollout."""
-    return any("deploy.replicas" in it.get("secret_keys", ()) for it in _legends(versions))
+    return any("deploy.replicas" in legend.get("secret_keys", ()) for legend in _legends(versions))
 
 
 def secret_names(*versions: Mapping[str, Any]) -> set[str]:
     """Returns the names that any of these inputs of rollouts lists as secret."""
-    return {name for it in _legends(versions) for name in it.get("secret_names", ())}
+    return {name for legend in _legends(versions) for name in legend.get("secret_names", ())}
 
 
 def without_names(lines: Iterable[str], names: Collection[str]) -> tuple[str, ...]:
     """Masks the result of :func:`secret_names` in messages."""
     masks = dict.fromkeys(filter(is_distinctive, names), SECRET)
-    return tuple(replace_words(it, masks) for it in lines)
+    return tuple(replace_words(line, masks) for line in lines)
 
 
 def _legends(versions: Iterable[Mapping[str, Any]]) -> Iterator[Legend]:
-    return (it["legend"] for it in versions if isinstance(it.get("legend"), dict))
+    return (inputs["legend"] for inputs in versions if isinstance(inputs.get("legend"), dict))
 
 
 def changes(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[SpecChange]:
     """Returns the service settings that differ between the old and new Pulumi inputs of a rollout.
     ``olds`` is empty for a new service."""
     new = _version(news, {})
-    ids = [it["Target"] for it in value_at(news["spec"], "networks") or ()]
+    ids = [network["Target"] for network in value_at(news["spec"], "networks") or ()]
     old = _version(olds, dict(zip(map(str, ids), new.networks, strict=True))) if olds else None
     if old:
         known: list[str] | object = news.get(KNOWN_SECRETS)
         old, new = _hide_both(old, new, cast("list[str]", known) if isinstance(known, list) else [])
     before, after = dict(old.settings()) if old else {}, dict(new.settings())
-    found = [*_image_change(old, new, news.get("image_name", ""))]
-    if found and "image" in new.keys:
-        found = [_change("image", SECRET, SECRET) if old else SpecChange("image", None, SECRET)]
+    differences = [*_image_change(old, new, news.get("image_name", ""))]
+    if differences and "image" in new.keys:
+        differences = [
+            _change("image", SECRET, SECRET) if old else SpecChange("image", None, SECRET)
+        ]
     for key in dict.fromkeys([*after, *before]):
         one, other = before.get(key), after.get(key)
         if key == "depends_on" and olds and "legend" not in olds:
             continue
         if one is None or other is None:
-            found.append(SpecChange((one or other or _UNSET).key, _shown(one), _shown(other)))
+            differences.append(SpecChange((one or other or _UNSET).key, _shown(one), _shown(other)))
         elif one.raw != other.raw:
-            found.append(_change(other.key, one.shown, other.shown))
-    return found
+            differences.append(_change(other.key, one.shown, other.shown))
+    return differences
 
 
 def exposed(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
@@ -154,7 +156,9 @@ def exposed(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
 def exposed_in(plain: Collection[str], news: Mapping[str, Any]) -> list[str]:
     """Returns the settings whose current secret is one of the ``plain`` texts. A variable's value
     counts without its name."""
-    secrets = {it for it in _recorded_secrets(news) if it in plain or it.split("=", 1)[-1] in plain}
+    secrets = {
+        text for text in _recorded_secrets(news) if text in plain or text.split("=", 1)[-1] in plain
+    }
     return [setting.key for _, setting in _version(news, {}).settings() if setting.texts & secrets]
 
 
@@ -193,7 +197,7 @@ class _ServiceVersion:
         for place in PLACES:
             yield from self._settings_of(place)
         if needs := ", ".join(self.depends_on):
-            shown = ", ".join(SECRET if it in self.names else it for it in self.depends_on)
+            shown = ", ".join(SECRET if name in self.names else name for name in self.depends_on)
             yield "depends_on", _Setting("depends_on", needs, shown, frozenset())
 
     def _settings_of(self, place: str) -> Iterator[tuple[str, _Setting]]:
@@ -204,7 +208,9 @@ class _ServiceVersion:
             read.append(text)
             return text
 
-        pairs = zip(*(settings(self.spec, it, [place]) for it in (note, self.show)), strict=True)
+        pairs = zip(
+            *(settings(self.spec, show, [place]) for show in (note, self.show)), strict=True
+        )
         for (raw_key, raw), (key, text) in pairs:
             shown = _REPEATED_HIDDEN.sub(HIDDEN, text)
             if key.startswith(("secrets ", "configs ")):
@@ -227,8 +233,8 @@ def _hide_both(
         removed, added = one.texts - other.texts, other.texts - one.texts
         if removed | added <= secret:
             continue
-        moved = [it for it in known if it not in other.raw]
-        has_moved = any(_has_word(text, it) for text in removed for it in moved)
+        moved = [password for password in known if password not in other.raw]
+        has_moved = any(_has_word(text, password) for text in removed for password in moved)
         # A command may have several secrets. After a rotation, its other words stay readable.
         gained = len(added & new.secret) - len(removed & old.secret)
         # An empty value is no secret, and shows that an env file is missing.
@@ -261,7 +267,7 @@ def _recorded_secrets(props: Mapping[str, Any]) -> frozenset[str]:
     hashes = cast("dict[str, str]", parts) if isinstance(parts, dict) else {}
     paths = props["legend"]["secret_paths"] if "legend" in props else doubtful_paths(spec, hashes)
     by_path = dict(texts(spec))
-    return frozenset(by_path[it] for it in paths if it in by_path)
+    return frozenset(by_path[path] for path in paths if path in by_path)
 
 
 def _version(props: Mapping[str, Any], network_names: Mapping[str, str]) -> _ServiceVersion:
@@ -272,7 +278,7 @@ def _version(props: Mapping[str, Any], network_names: Mapping[str, str]) -> _Ser
     secret = frozenset(text for path, text in texts(spec) if path in typed)
     doubtful = frozenset[str]() if _is_traced(props) else recorded | free_texts(spec)
     if known is None:
-        names = [network_names.get(it["Target"], it["Target"]) for it in attached]
+        names = [network_names.get(network["Target"], network["Target"]) for network in attached]
     else:
         names, secret = known["networks"], secret | recorded
     for network, name in zip(attached, names, strict=True):
@@ -284,8 +290,8 @@ def _version(props: Mapping[str, Any], network_names: Mapping[str, str]) -> _Ser
                 file[f"{kind}Name"] = NOT_KNOWN_YET
     needs = known["depends_on"] if known else []
     keys, paths, hidden = (
-        frozenset[str](props.get("legend", {}).get(it, ()))
-        for it in ("secret_keys", "secret_variables", "secret_names")
+        frozenset[str](props.get("legend", {}).get(key, ()))
+        for key in ("secret_keys", "secret_variables", "secret_names")
     )
     variables = frozenset(text.partition("=")[0] for path, text in texts(spec) if path in paths)
     return _ServiceVersion(spec, names, needs, secret, doubtful, keys, variables, hidden)
@@ -304,7 +310,7 @@ def _image_change(
         yield SpecChange("image", None, other.partition("@")[0] or NOT_KNOWN_YET)
         return
     one = _image(old, str(before))
-    tags = [it.partition("@")[0] for it in (one, other)]
+    tags = [image.partition("@")[0] for image in (one, other)]
     if other and tags[0] != tags[1]:
         yield SpecChange("image", *tags)
     else:

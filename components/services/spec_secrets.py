@@ -31,12 +31,14 @@ def secret_paths(spec: ServiceSpec, service: Service, secrets: Collection[str]) 
     """Returns the key paths, such as ``/Labels/a``, of the strings in a service's spec that have
     one of its marked secrets, or one of ``secrets``."""
     marks = service.secret_marks
-    marked = {path for it in marks if it.key != "environment" for path in _marked_paths(spec, it)}
-    marked.update(variable_paths(spec, {it.entry for it in marks if it.key == "environment"}))
+    marked = {
+        path for mark in marks if mark.key != "environment" for path in _marked_paths(spec, mark)
+    }
+    marked.update(variable_paths(spec, {mark.entry for mark in marks if mark.key == "environment"}))
     return [
         path
         for path, text in texts(spec)
-        if path in marked or any(contains(text, it) for it in secrets)
+        if path in marked or any(contains(text, secret) for secret in secrets)
     ]
 
 
@@ -47,7 +49,9 @@ def number_paths(keys: Collection[str]) -> list[str]:
 
 def variable_paths(spec: ServiceSpec, names: Collection[str]) -> list[str]:
     """Returns the paths of the environment variables with these names."""
-    return [path for path, it in _texts_of(spec, ["environment"]) if it.partition("=")[0] in names]
+    return [
+        path for path, text in _texts_of(spec, ["environment"]) if text.partition("=")[0] in names
+    ]
 
 
 def _marked_paths(spec: ServiceSpec, mark: SecretMark) -> list[str]:
@@ -55,12 +59,14 @@ def _marked_paths(spec: ServiceSpec, mark: SecretMark) -> list[str]:
         return []
     if mark.entry:
         return [f"{_path_of(mark.key)}/{mark.entry}"]
-    own = dict(_texts_of(spec, [mark.key]))
+    texts_by_path = dict(_texts_of(spec, [mark.key]))
     value = mark.value.strip().casefold()
-    found = [path for path, text in own.items() if value in text.casefold()]
-    if mark.key in _SPLIT and (not found or re.search(r"""[\s'"\\]""", value)):
-        return [*own]
-    return found or [path for path, text in own.items() if text and text.casefold() in value]
+    paths = [path for path, text in texts_by_path.items() if value in text.casefold()]
+    if mark.key in _SPLIT and (not paths or re.search(r"""[\s'"\\]""", value)):
+        return [*texts_by_path]
+    return paths or [
+        path for path, text in texts_by_path.items() if text and text.casefold() in value
+    ]
 
 
 def typed_paths(spec: ServiceSpec) -> set[str]:
@@ -68,7 +74,7 @@ def typed_paths(spec: ServiceSpec) -> set[str]:
     option before them."""
     words = pairwise(_texts_of(spec, ("entrypoint", "command", "healthcheck")))
     return {
-        *(path for (_, one), (path, it) in words if typed_passwords.follows_option(one, it)),
+        *(path for (_, one), (path, word) in words if typed_passwords.follows_option(one, word)),
         *(path for path, text in texts(spec) if typed_passwords.is_password(path, text)),
     }
 
@@ -86,7 +92,9 @@ def encrypted(
         if isinstance(value, str):
             is_secret = path in chosen or typed_passwords.masked(value) != value
             return encrypt(value) if is_secret else value
-        if type(value) in (int, float) and any(f"{path}/".startswith(f"{it}/") for it in paths):
+        if type(value) in (int, float) and any(
+            f"{path}/".startswith(f"{parent}/") for parent in paths
+        ):
             return encrypt(value)
         return value
 
@@ -100,15 +108,15 @@ def mapped(value: Any, change: Callable[[str, Any], object], path: str = "") -> 
         return {key: mapped(inner[key], change, f"{path}/{key}") for key in inner}
     if isinstance(value, list):
         items = enumerate(cast("list[Any]", value))
-        return [mapped(it, change, f"{path}/{at}") for at, it in items]
+        return [mapped(child, change, f"{path}/{at}") for at, child in items]
     return change(path, value)
 
 
 def free_texts(spec: ServiceSpec) -> set[str]:
     """Returns the strings under the compose keys that commonly get a secret variable."""
-    options = (text for path, text in texts(spec) if any(it in path for it in _OPTIONS))
-    found = _texts_of(spec, _MODEL_VALUES)
-    return {*options, *(text for path, text in found if not path.endswith(IMAGE_LABEL))}
+    options = (text for path, text in texts(spec) if any(option in path for option in _OPTIONS))
+    model_texts = _texts_of(spec, _MODEL_VALUES)
+    return {*options, *(text for path, text in model_texts if not path.endswith(IMAGE_LABEL))}
 
 
 def _texts_of(spec: ServiceSpec, keys: Collection[str]) -> Iterator[tuple[str, str]]:
@@ -172,7 +180,7 @@ _MODEL_VALUES: Final[Mapping[str, Callable[[Any], object]]] = {
         lambda value: value,
     ),
     "sysctls": dict,
-    "environment": lambda variables: dict(it.partition("=")[::2] for it in variables),
+    "environment": lambda variables: dict(variable.partition("=")[::2] for variable in variables),
     "deploy.labels": lambda labels: {key: labels[key] for key in labels if key != IMAGE_LABEL},
     "healthcheck": _healthcheck,
     "logging": lambda driver: Logging(driver=driver["Name"], options=driver.get("Options", {})),

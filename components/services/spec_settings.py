@@ -107,10 +107,14 @@ def _map(key: str, values: Mapping[str, str], show: Show) -> Settings:
 
 
 def _service_labels(_key: str, values: Mapping[str, str], show: Show) -> Settings:
-    own = (SCHEDULE_LABEL, TIMEZONE_LABEL, TIMEOUT_LABEL, NEEDS_LABEL, OWNER_STOPPED_LABEL)
-    yield from ((it.removeprefix("cloudlet."), show(values[it])) for it in own if it in values)
+    own_labels = (SCHEDULE_LABEL, TIMEZONE_LABEL, TIMEOUT_LABEL, NEEDS_LABEL, OWNER_STOPPED_LABEL)
+    yield from (
+        (label.removeprefix("cloudlet."), show(values[label]))
+        for label in own_labels
+        if label in values
+    )
     derived = (TIMETABLE_LABEL, GUARDED_LABEL, PERIODIC_LABEL, RESULTS_LABEL)
-    written = {name: values[name] for name in values.keys() - {*own, *derived}}
+    written = {name: values[name] for name in values.keys() - {*own_labels, *derived}}
     yield from _map("deploy.labels", written, show)
 
 
@@ -178,9 +182,9 @@ def _files(key: str, items: list[Mapping[str, Any]], show: Show) -> Settings:
 def _networks(key: str, networks: list[AttachmentSpec], show: Show) -> Settings:
     yield key, ", ".join(sorted(network["Target"] for network in networks))
     for network in networks:
-        own = f"{key}.{network['Target']}"
-        yield from _plain(f"{own}.aliases", network.get("Aliases", []), show)
-        yield from _map(f"{own}.driver_opts", network.get("DriverOpts", {}), show)
+        prefix = f"{key}.{network['Target']}"
+        yield from _plain(f"{prefix}.aliases", network.get("Aliases", []), show)
+        yield from _map(f"{prefix}.driver_opts", network.get("DriverOpts", {}), show)
 
 
 def _logging(key: str, driver: DriverSpec, show: Show) -> Settings:
@@ -197,14 +201,18 @@ def _resources(_key: str, resources: ResourcesSpec, _show: Show) -> Settings:
                 cpus = f"{amount / 10**9:.9f}".rstrip("0").rstrip(".")
                 texts = {"cpus": cpus, "memory": format_exact_size(amount)}
                 yield prefix + key, texts.get(key, str(amount))
-        for generic in (it["DiscreteResourceSpec"] for it in given.get("GenericResources", ())):
+        for generic in (
+            resource["DiscreteResourceSpec"] for resource in given.get("GenericResources", ())
+        ):
             yield f"{prefix}generic {generic['Kind']}", str(generic["Value"])
 
 
 def _placement(_key: str, placement: PlacementSpec, show: Show) -> Settings:
     constraints = strip_home_constraints(placement.get("Constraints", ()))
-    yield from _plain("constraints", [it for it in constraints if it != NOWHERE], show)
-    spread = [it["Spread"]["SpreadDescriptor"] for it in placement.get("Preferences", ())]
+    yield from _plain("constraints", [rule for rule in constraints if rule != NOWHERE], show)
+    spread = [
+        preference["Spread"]["SpreadDescriptor"] for preference in placement.get("Preferences", ())
+    ]
     yield from _plain("preferences.spread", spread, show)
     if limit := placement.get("MaxReplicas"):
         yield "max_replicas_per_node", str(limit)

@@ -37,11 +37,11 @@ class StackOrder:
 
     def with_needs(self, stack: str) -> tuple[str, ...]:
         """Returns the stack's direct and indirect dependencies in order, then the stack."""
-        found = {stack}
+        needed = {stack}
         for name in reversed(self.order):
-            if name in found:
-                found.update(self.needs.get(name, ()))
-        return tuple(name for name in self.order if name in found)
+            if name in needed:
+                needed.update(self.needs.get(name, ()))
+        return tuple(name for name in self.order if name in needed)
 
 
 def arrange(stacks: Mapping[str, StackSpec]) -> StackOrder:
@@ -71,13 +71,13 @@ def arrange(stacks: Mapping[str, StackSpec]) -> StackOrder:
     lacking = without_replacement(stacks)
     warnings = [*lacking.values()]
     for name, service, wanted in _dependencies(stacks):
-        found = find_service(stacks, name, wanted)
+        match = find_service(stacks, name, wanted)
         start = f"stacks.{name}: services.{service}.depends_on: cloudlet does not wait for {wanted}"
-        if found is None:
+        if match is None:
             if (name, wanted) not in lacking:
                 warnings.append(f"{start}, because {explain_not_found(stacks, name, wanted)}")
             continue
-        other, full = found
+        other, full = match
         if _dependency_path(needs, other, name):
             warnings.append(f"{start}, because the stack {other} needs the stack {name} first")
             continue
@@ -99,7 +99,7 @@ def closest_name(name: str, known: Sequence[str]) -> str:
     Many people write ``proxy`` for the network ``proxy`` of the stack ``edge``, but Swarm calls it
     ``edge_proxy``.
     """
-    if prefixed := [each for each in known if each.endswith(f"_{name}")]:
+    if prefixed := [candidate for candidate in known if candidate.endswith(f"_{name}")]:
         return prefixed[0]
     return misspelt(name, known)
 

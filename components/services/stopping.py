@@ -150,9 +150,13 @@ def await_no_tasks(manager: Engine, spec: ServiceSpec) -> None:
     """Waits until a stopped service has no task on a reachable phone. Raises PhoneError."""
 
     def has_ended() -> bool:
-        up = {key for key, it in nodes_by_id(manager).items() if it["Status"]["State"] != "down"}
+        up = {
+            key for key, node in nodes_by_id(manager).items() if node["Status"]["State"] != "down"
+        }
         tasks = manager.get("/tasks", filters={"service": [spec["Name"]]})
-        return not any(it["Status"]["State"] in ALIVE and it.get("NodeID") in up for it in tasks)
+        return not any(
+            task["Status"]["State"] in ALIVE and task.get("NodeID") in up for task in tasks
+        )
 
     missed_stops.repeat(manager, spec["Name"])
     seconds = _grace_seconds(spec["TaskTemplate"]) + 60
@@ -204,7 +208,7 @@ def stop_containers(hosts: Sequence[Host], grace: Mapping[str, float]) -> None:
         for host, containers in zip(hosts, map_all(_containers, hosts), strict=True)
         for task, container in containers.items()
     ]
-    map_all(lambda it: _stop(*it), running)
+    map_all(lambda arguments: _stop(*arguments), running)
 
 
 def _grace_seconds(task_spec: TaskSpec) -> float:
@@ -216,8 +220,8 @@ def _containers(host: Host) -> dict[str, str]:
     """Returns the ids of this phone's running task containers, by task id."""
     try:
         with engine(host) as phone:
-            found = phone.get("/containers/json", filters={"label": [TASK_LABEL]})
-            return {each["Labels"][TASK_LABEL]: each["Id"] for each in found}
+            containers = phone.get("/containers/json", filters={"label": [TASK_LABEL]})
+            return {container["Labels"][TASK_LABEL]: container["Id"] for container in containers}
     except PhoneError as error:
         echo_once(str(error))
         return {}

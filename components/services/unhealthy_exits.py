@@ -49,7 +49,9 @@ def mark(
         node = task.get("NodeID", "")
         if task["ID"] not in answers and node in hosts:
             by_node.setdefault(node, []).append(task)
-    jobs = {node: partial(_ask, hosts[node], own, answers) for node, own in by_node.items()}
+    jobs = {
+        node: partial(_ask, hosts[node], suspects, answers) for node, suspects in by_node.items()
+    }
     gather(jobs, seconds)
     for task in chain(*by_node.values()):
         answers.setdefault(task["ID"], False)

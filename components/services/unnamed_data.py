@@ -21,7 +21,7 @@ class UnnamedData:
 def parse(text: str) -> list[UnnamedData]:
     """Reads the lines about anonymous volumes that ``tasks.sh`` prints."""
     rows = (line.split(" ", 4) for line in text.split("\n") if line.startswith("unnamed "))
-    return [UnnamedData(service=it[1], image=it[2], volume=it[3], path=it[4]) for it in rows]
+    return [UnnamedData(service=row[1], image=row[2], volume=row[3], path=row[4]) for row in rows]
 
 
 def advice(data: UnnamedData) -> str:

@@ -14,7 +14,7 @@ from .disk_marks import mounts_of
 def image_warnings(spec: ServiceSpec, *, can_update: bool) -> Iterator[str]:
     """Yields the preview's warning for an image change, if the service writes to a local volume."""
     volumes = sorted(
-        {it.get("Source", "") for it in mounts_of(spec) if _is_written_local_volume(it)}
+        {mount.get("Source", "") for mount in mounts_of(spec) if _is_written_local_volume(mount)}
     )
     if not volumes:
         return
@@ -39,7 +39,9 @@ def _is_written_local_volume(mount: MountSpec) -> bool:
             target=mount["Target"],
             volume_driver=driver.get("Name"),
             # A preview may not know an option that has a secret.
-            volume_driver_options={key: str(it) for key, it in driver.get("Options", {}).items()},
+            volume_driver_options={
+                key: str(option) for key, option in driver.get("Options", {}).items()
+            },
         )
     )
 

@@ -129,7 +129,9 @@ def progress_of(manager: Engine, name: str, *, ignores_update: bool = False) -> 
     is_held_up = progress.updating and progress.running == progress.desired
     # Without the nodes, a dead phone's task seems to be stopping, which hides a port conflict.
     conflicts = [task["Status"].get("Err", "") for task in tasks if has_port_conflict(task)]
-    if not is_held_up and not any(_UNAVAILABLE in it for it in (progress.waiting, *conflicts)):
+    if not is_held_up and not any(
+        _UNAVAILABLE in message for message in (progress.waiting, *conflicts)
+    ):
         return progress
     nodes = manager.get("/nodes")
     absent = {node["ID"] for node in nodes if not has_joined(node)}
@@ -137,8 +139,8 @@ def progress_of(manager: Engine, name: str, *, ignores_update: bool = False) -> 
 
 
 def _with_task_counts(manager: Engine, name: str) -> ServiceObject:
-    found = manager.get("/services", status=True, filters={"name": [name]})
-    return next(item for item in found if item["Spec"]["Name"] == name)
+    services = manager.get("/services", status=True, filters={"name": [name]})
+    return next(item for item in services if item["Spec"]["Name"] == name)
 
 
 def rollout_timeout() -> float:
