@@ -26,8 +26,8 @@ class BesideLab:
         self.joined.append(stack)
         for phone in self.swarm.phones.values() if self.swarm else ():
             ports = phone.args.open_ports
-            own = host_routes.proxied_ports(stack.routes, str(phone.args.address))
-            ports = replace(ports, proxied=tuple(sorted({*ports.proxied, *own})))
+            stack_ports = host_routes.proxied_ports(stack.routes, str(phone.args.address))
+            ports = replace(ports, proxied=tuple(sorted({*ports.proxied, *stack_ports})))
             phone.args = replace(phone.args, open_ports=ports)
 
 

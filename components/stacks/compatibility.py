@@ -102,20 +102,24 @@ def problems(props: _Props) -> list[str]:
     mix 32-bit and 64-bit phones but would, or whose phones cannot encrypt its network. Skips values
     that a preview does not know."""
     nodes = _nodes(props)
-    found = [*_word_size_problems(props), *_encryption_problems(props)]
+    errors = [*_word_size_problems(props), *_encryption_problems(props)]
     for key, service, platforms in _with_known_platforms(props):
         placement, built = _placement(service), service.get("built", False)
         if why := incompatibility(service["image"], platforms, placement, nodes, built=built):
-            found.append(f"{key}: {why}")
-    return found
+            errors.append(f"{key}: {why}")
+    return errors
 
 
 def warnings(props: _Props) -> list[str]:
     """Returns a warning for each service whose image may not run on some of its phones."""
     return [
         f"{key}: {why}"
-        for key, it, platforms in _with_known_platforms(props)
-        if (why := compatibility_warning(it["image"], platforms, _placement(it), _nodes(props)))
+        for key, service, platforms in _with_known_platforms(props)
+        if (
+            why := compatibility_warning(
+                service["image"], platforms, _placement(service), _nodes(props)
+            )
+        )
     ]
 
 

@@ -28,10 +28,12 @@ def for_change(old: ServiceSpec, new: ServiceSpec, image: str) -> Iterator[str]:
             service=service.service, image=image or service.image, mounts=mounts | other
         )
         findings = check([planned], deployed, dict.fromkeys(service.mounts, VolumeState())).findings
-        for line in version_messages.describe([it for it in findings if isinstance(it, Downgrade)]):
+        for line in version_messages.describe(
+            [finding for finding in findings if isinstance(finding, Downgrade)]
+        ):
             yield f"warning: {line}"
-        for it in (it for it in findings if isinstance(it, Abandoned)):
+        for abandoned in (finding for finding in findings if isinstance(finding, Abandoned)):
             yield (
-                f"warning: {it.service} leaves its data in {it.old}, and starts empty if "
-                f"{it.volume} is new. {version_messages.keep_volume(it)}"
+                f"warning: {abandoned.service} leaves its data in {abandoned.old}, and starts "
+                f"empty if {abandoned.volume} is new. {version_messages.keep_volume(abandoned)}"
             )

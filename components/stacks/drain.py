@@ -45,8 +45,8 @@ class DrainProvider(Provider):
                 stopping.drain(manager, _props["service_id"])
             # A job has no docker.Service that would delete it, even after a failed rollout. Check
             # the mode first, because a service may have taken the job's name by now.
-            elif stopping.is_job(found := inspect_service(manager, _id)):
-                stopping.remove(manager, found["ID"])
+            elif stopping.is_job(service := inspect_service(manager, _id)):
+                stopping.remove(manager, service["ID"])
 
 
 class Drain(Resource, module="cloudlet", name="Drain"):

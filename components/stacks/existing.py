@@ -52,19 +52,19 @@ def adoption(spec: StackSpec, swarm: Swarm) -> pulumi.Output[Adoption]:
         swarm_id = await swarm.init.id.future()
         if await is_taken_over.future():
             return Adoption(recorded={}, adopts_others=True)
-        found = from_state(spec, saved, swarm_id)
-        if found is None:
+        decision = from_state(spec, saved, swarm_id)
+        if decision is None:
             return Adoption(recorded={}, adopts_others=False, is_swarm_unknown=not swarm_id)
-        new = [it for it in _services(spec) if ("services", it) not in found.recorded]
-        if found.adopts_others or not new or pulumi.runtime.is_dry_run():
-            return found
+        new = [name for name in _services(spec) if ("services", name) not in decision.recorded]
+        if decision.adopts_others or not new or pulumi.runtime.is_dry_run():
+            return decision
         # The memberships may first have to repair the swarm.
-        await asyncio.gather(*(it.future() for it in swarm.node_ids.values()))
+        await asyncio.gather(*(node_id.future() for node_id in swarm.node_ids.values()))
         access = await pulumi.Output.from_input(swarm.access.to_inputs()).future()
         running = await in_thread(_deployed, spec.name, new, access) if access else []
         if running:
             pulumi.info(f"{spec.name}: taking over the running {', '.join(running)}")
-        return replace(found, adopts_others=bool(running))
+        return replace(decision, adopts_others=bool(running))
 
     return pulumi.Output.from_input(decide())
 
@@ -73,28 +73,38 @@ def from_state(
     spec: StackSpec, saved: Sequence[SavedResource], swarm_id: str | None
 ) -> Adoption | None:
     """Returns what the state decides; ``None`` if ``saved`` is not the state of this swarm."""
-    if not any(it.get("id") == swarm_id for it in of_type(saved, "SwarmInit")):
+    if not any(resource.get("id") == swarm_id for resource in of_type(saved, "SwarmInit")):
         return None
-    created = [(_KINDS[it["type"]], it["inputs"]) for it in saved if it["type"] in _KINDS]
+    created = [
+        (_KINDS[resource["type"]], resource["inputs"])
+        for resource in saved
+        if resource["type"] in _KINDS
+    ]
     recorded = {(kind, str(inputs.get("name"))): False for kind, inputs in created}
     for noun in ("TemplatedContent", "TakenOver"):
-        for inputs in (it["inputs"] for it in of_type(saved, noun)):
+        for inputs in (resource["inputs"] for resource in of_type(saved, noun)):
             if inputs["swarm_id"] == swarm_id:
                 recorded[inputs["kind"], inputs["name"]] = noun == "TakenOver"
     # A run that was killed may have adopted only some of them.
-    own = [("services", it) for it in _services(spec)]
-    own += [("networks", it.name) for it in spec.networks.values() if not it.external]
-    return Adoption(recorded=recorded, adopts_others=any(map(recorded.get, own)))
+    objects = [("services", name) for name in _services(spec)]
+    objects += [
+        ("networks", network.name) for network in spec.networks.values() if not network.external
+    ]
+    return Adoption(recorded=recorded, adopts_others=any(map(recorded.get, objects)))
 
 
 def _services(spec: StackSpec) -> list[str]:
     # A job has only a rollout, which always adopts it.
-    return [f"{spec.name}_{key}" for key, it in spec.services.items() if "job" not in it.mode]
+    return [
+        f"{spec.name}_{key}" for key, service in spec.services.items() if "job" not in service.mode
+    ]
 
 
 def _deployed(stack: str, services: Collection[str], access: Mapping[str, Any]) -> list[str]:
     try:
         with manager_of(access) as manager:
-            return [it for it in leftovers.deployed_services(manager, stack) if it in services]
+            return [
+                name for name in leftovers.deployed_services(manager, stack) if name in services
+            ]
     except PhoneError as error:
         raise pulumi.RunError(str(error)) from None

@@ -56,15 +56,15 @@ class ExternalProvider(Provider):
         return CheckResult(for_saved_plan(news), [])
 
     def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
-        found = super().diff(_id, _olds, _news)
-        if found.changes or not _news.get("maker"):
+        diff = super().diff(_id, _olds, _news)
+        if diff.changes or not _news.get("maker"):
             # An object that was removed from the lab config still exists while a stack uses it.
-            return found
+            return diff
         made, name = _news.get("made"), _news.get("made_name")
         if isinstance(made, Unknown) or made != _olds["docker_id"] or name != _id:
             echo_once(f"{_news['key']}: the stack {_news.get('maker')} creates a new one")
             return DiffResult(changes=True, replaces=["made_name"] if name != _id else [])
-        return found
+        return diff
 
     def create(self, props: _Inputs) -> CreateResult:
         name = props.get("made_name") or props["object"]
@@ -76,13 +76,13 @@ class ExternalProvider(Provider):
     def read(self, id_: str, props: _Outputs) -> ReadResult:
         try:
             with manager_of(props) as manager:
-                found = look_up(manager, props["kind"], id_)
+                docker_id = look_up(manager, props["kind"], id_)
         except PhoneError as error:
             echo(str(error))
             return ReadResult(id_, dict(props))
-        if found is None:
+        if docker_id is None:
             return ReadResult(None, {})
-        return ReadResult(id_, {**props, "docker_id": found})
+        return ReadResult(id_, {**props, "docker_id": docker_id})
 
     def delete(self, _id: str, _props: _Outputs) -> None:
         if _props.get("maker"):
@@ -144,21 +144,26 @@ def _resolve(props: _Inputs) -> dict[str, Any]:
         return {**kept, "docker_id": props.get("made")}
     kind, name = props["kind"], props["object"]
     with manager_of(props) as manager:
-        found = look_up(manager, kind, name)
+        docker_id = look_up(manager, kind, name)
         meant = (
             ""
-            if found
+            if docker_id
             else props.get("meant") or closest_name(name, _existing_objects(manager, kind))
         )
-        if found is None and kind == "networks" and name not in PREDEFINED_NETWORKS and not meant:
-            found = _create_network(manager, name)
-    if found is None:
+        if (
+            docker_id is None
+            and kind == "networks"
+            and name not in PREDEFINED_NETWORKS
+            and not meant
+        ):
+            docker_id = _create_network(manager, name)
+    if docker_id is None:
         one = kind.removesuffix("s")
         raise PhoneError(
             f"{props['key']} is external, and the swarm has no {one} called {name}; "
             f"{_did_you_mean(meant)}correct the name, or create it: {_create_command(props)}"
         )
-    return {**kept, "docker_id": found}
+    return {**kept, "docker_id": docker_id}
 
 
 def _did_you_mean(meant: str) -> str:

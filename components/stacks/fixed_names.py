@@ -71,7 +71,7 @@ def problems(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
     """Returns an error for each new content under an old name, from the resource's inputs."""
     before: dict[str, _ContentProps] = olds.get("contents", {})
     return [
-        new_content(news["stack"], each["key"], name.partition("/")[2])
-        for name, each in news["contents"].items()
-        if name in before and before[name]["fingerprint"] != each["fingerprint"]
+        new_content(news["stack"], content["key"], name.partition("/")[2])
+        for name, content in news["contents"].items()
+        if name in before and before[name]["fingerprint"] != content["fingerprint"]
     ]

@@ -89,10 +89,10 @@ class KeptNetwork(Resource, module="cloudlet", name="KeptNetwork"):
             args: pulumi.ResourceTransformArgs,
         ) -> pulumi.ResourceTransformResult | None:
             # The id is unknown in a preview.
-            found = await self.docker_id.future()
-            if not found:
+            docker_id = await self.docker_id.future()
+            if not docker_id:
                 return None
-            args.opts.import_ = found
+            args.opts.import_ = docker_id
             return pulumi.ResourceTransformResult(props=args.props, opts=args.opts)
 
         return transform

@@ -104,7 +104,7 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
     )
     secrets = frozenset(source.variables[key] for key in given.get("secrets", ()))
     keys = (phone.args.host.key_file for phone in swarm.phones.values())
-    private = lab_images.private_files(source.root, (it for it in keys if not is_output(it)))
+    private = lab_images.private_files(source.root, (key for key in keys if not is_output(key)))
     around = Surroundings(
         root=source.root,
         layout=layout,
@@ -115,14 +115,14 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
         hostnames=lab.hostnames,
     )
     try:
-        found = load_stacks([wanted], around)
-        spec = found.specs[name]
+        loaded = load_stacks([wanted], around)
+        spec = loaded.specs[name]
         contexts = lab_images.contexts({name: source.files[0]}, {name: spec}, source.root, private)
     except ComposeError as error:
         raise pulumi.RunError("\n".join(placeholders.explain(error.problems))) from None
-    lab.join(found)
+    lab.join(loaded)
     record_in_code([name])
-    for line in (*found.warnings, *lab_images.warnings(contexts)):
+    for line in (*loaded.warnings, *lab_images.warnings(contexts)):
         pulumi.warn(placeholders.in_words(line))
     return {
         "spec": spec,
@@ -134,7 +134,9 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
         "secret_values": secrets,
         "registry": registry,
         "contexts": contexts.get(name, {}),
-        "registry_auth": {host: _header(host, *it) for host, it in given.get("logins", {}).items()},
+        "registry_auth": {
+            host: _header(host, *login) for host, login in given.get("logins", {}).items()
+        },
     }
 
 
@@ -152,10 +154,12 @@ def _load(source: StackSource, given: Mapping[str, Any], placeholders: Placehold
     registry: Registry | None = given.get("registry")
     spec = source.load(builds=registry is not None)
     if transform := given.get("transform_service"):
-        spec = replace(spec, services={key: transform(it) for key, it in spec.services.items()})
+        spec = replace(
+            spec, services={key: transform(service) for key, service in spec.services.items()}
+        )
     if problems := [*placeholders.problems(spec)]:
         raise pulumi.RunError(placeholders.in_words("\n".join(problems)))
-    if registry and any(it.build for it in spec.services.values()):
+    if registry and any(service.build for service in spec.services.values()):
         _check_pulls(spec, given["swarm"], registry)
     return spec
 
@@ -165,8 +169,10 @@ def _check_pulls(spec: StackSpec, swarm: Swarm, registry: Registry) -> None:
     built service runs already, the phones' own ``daemon.json`` allows that."""
     lacking = [
         name
-        for name, it in swarm.phones.items()
-        if not any(map(registry.place.is_in, it.args.docker_config.get("insecure-registries", ())))
+        for name, phone in swarm.phones.items()
+        if not any(
+            map(registry.place.is_in, phone.args.docker_config.get("insecure-registries", ()))
+        )
     ]
     if not lacking:
         return
@@ -174,9 +180,10 @@ def _check_pulls(spec: StackSpec, swarm: Swarm, registry: Registry) -> None:
         f"stacks.{spec.name}: {', '.join(lacking)} could not pull the built images; write "
         f"registry={registry.place} for each Phone"
     )
-    built = [f"{spec.name}_{key}" for key, it in spec.services.items() if it.build]
+    built = [f"{spec.name}_{key}" for key, service in spec.services.items() if service.build]
     if all(
-        it["inputs"]["service"] not in built for it in of_type(program_state.reader()(), "Rollout")
+        rollout["inputs"]["service"] not in built
+        for rollout in of_type(program_state.reader()(), "Rollout")
     ):
         raise pulumi.RunError(message)
     pulumi.warn(message)
@@ -192,7 +199,9 @@ def _source(
         ("secrets", given.get("secrets", {})),
     ):
         # These choose the files and the services.
-        check_plain(f"Stack.{kind}", {it: values[it] for it in values if it.startswith("COMPOSE_")})
+        check_plain(
+            f"Stack.{kind}", {key: values[key] for key in values if key.startswith("COMPOSE_")}
+        )
         for key, value in values.items():
             argument = f"stacks.{name}.{kind}.{key}"
             variables[key] = (placeholders.add if is_output(value) else as_text)(argument, value)
@@ -215,7 +224,9 @@ def _image_mounts(
     if "compose" not in given:
         return ImageMounts()
     logins = {
-        host: it for host, it in given.get("logins", {}).items() if not any(map(is_output, it))
+        host: login
+        for host, login in given.get("logins", {}).items()
+        if not any(map(is_output, login))
     }
     storage: StorageArgs = given["swarm"].args.storage or StorageArgs()
     mounts = planning.image_mounts(
@@ -236,17 +247,19 @@ def _files(given: Mapping[str, Any]) -> list[Path]:
     if len(keys) != 1 or not given[key := keys[0]]:
         raise ArgumentTypeError("Stack needs either the argument file or the argument compose")
     files: list[Path] = []
-    for each in [given[key]] if isinstance(given[key], str | Path) else given[key]:
-        check_plain("Stack", {key: each})
-        path = fields.from_root(Path.cwd(), str(each))
-        if not (found := fields.compose_files(path) if key == "compose" else [path]):
+    for written in [given[key]] if isinstance(given[key], str | Path) else given[key]:
+        check_plain("Stack", {key: written})
+        path = fields.from_root(Path.cwd(), str(written))
+        if not (compose_files := fields.compose_files(path) if key == "compose" else [path]):
             raise pulumi.RunError(
-                f"Stack.compose: {each} is no compose file, and no folder with one"
+                f"Stack.compose: {written} is no compose file, and no folder with one"
             )
-        files += found
+        files += compose_files
     return files
 
 
 def _header(host: str, user: pulumi.Input[str], password: pulumi.Input[str]) -> pulumi.Output[str]:
     login = pulumi.Output.all(user, password)
-    return pulumi.Output.secret(login.apply(lambda it: registry_login.header(host, *it)))
+    return pulumi.Output.secret(
+        login.apply(lambda credentials: registry_login.header(host, *credentials))
+    )

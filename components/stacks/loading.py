@@ -79,7 +79,7 @@ def load_stacks(
     routed = (
         hostnames.route(loaded, layout) if hostnames else Routed(specs=adapted(loaded, (), layout))
     )
-    own = [it for it in routed.routes if it.service in services_by_name(loaded)]
+    own_routes = [route for route in routed.routes if route.service in services_by_name(loaded)]
     proxied = _with_ports(loaded) - _with_ports(routed.specs)
     placed = layout.place(routed.specs, proxied, around.earlier.values())
     imports = review(placed, around.root)
@@ -100,8 +100,8 @@ def load_stacks(
         raise ComposeError(secret_places.masked((*read.warnings, *errors), loaded.values()))
     warnings = [
         *read.warnings,
-        *(line for it in loaded.values() for line in one_machine.warnings(it, own)),
-        *login.lost_protection(names, own, loaded),
+        *(line for spec in loaded.values() for line in one_machine.warnings(spec, own_routes)),
+        *login.lost_protection(names, own_routes, loaded),
         *routed.warnings,
         *imports.warnings,
         *protection.warnings(placed, around.stores),
@@ -111,17 +111,17 @@ def load_stacks(
     if around.shares_dns_port:
         specs = dns_port.on_spare_port(specs)
     if hostnames:
-        specs = {name: hostnames.with_hosts(it) for name, it in specs.items()}
+        specs = {name: hostnames.with_hosts(spec) for name, spec in specs.items()}
     owners = {
         line: name
-        for name, it in placed.items()
-        for line in secret_places.masked(it.warnings, loaded.values())
+        for name, spec in placed.items()
+        for line in secret_places.masked(spec.warnings, loaded.values())
     }
     return LabStacks(
         specs=secret_places.with_masked_notes(specs),
         routes=[*routed.routes],
         warnings=repeats.merged(secret_places.masked(warnings, loaded.values()), owners),
-        unprotected=login.unprotected(names, own, loaded),
+        unprotected=login.unprotected(names, own_routes, loaded),
     )
 
 
@@ -142,19 +142,19 @@ def _load(
     """Returns the valid stacks with their images' volumes, and the messages about all stacks."""
     written: dict[str, StackSpec] = {}
     loaded: dict[str, StackSpec] = {}
-    found = Review()
+    messages = Review()
     for stack in wanted:
         name, folder = stack.source.name, stack.source.files[0].parent
         try:
-            found.warnings += stack.source.unused(stack.variables)
+            messages.warnings += stack.source.unused(stack.variables)
             written[name] = stack.load()
             loaded[name] = around.mounts.add(written[name], around.lock.of(name), folder)
         except ComposeError as error:
-            found.problems += error.problems
-    own = check(written)
-    found.problems += own.problems
-    found.warnings += own.warnings
-    return loaded, found
+            messages.problems += error.problems
+    checked = check(written)
+    messages.problems += checked.problems
+    messages.warnings += checked.warnings
+    return loaded, messages
 
 
 def _with_ports(specs: Specs) -> set[str]:

@@ -25,8 +25,8 @@ class _Watched:
     async def compare(self, args: pulumi.ResourceTransformArgs) -> None:
         if args.type_ != _TYPE or args.name not in self.inputs:
             return
-        given, found = await _known(self.inputs[args.name]), await _known(args.props)
-        if changed := [*_differences(given, found)]:
+        given, transformed = await _known(self.inputs[args.name]), await _known(args.props)
+        if changed := [*_differences(given, transformed)]:
             pulumi.warn(
                 f"{given['name']}: a transform changes {', '.join(changed)} of the docker.Service "
                 f"{args.name}, but the running service gets its spec from the compose files alone. "
@@ -73,12 +73,12 @@ async def _known(value: Any) -> Any:
     if is_rpc_secret(value):
         return await _known(value["value"])
     if isinstance(value, list):
-        return [await _known(it) for it in cast("list[Any]", value)]
+        return [await _known(child) for child in cast("list[Any]", value)]
     if isinstance(value, Unknown):
         return None
     if not isinstance(value, str | int | float | None):
         entries = cast("Mapping[str, Any]", value if isinstance(value, Mapping) else vars(value))
-        return {_camel_case(key): await _known(it) for key, it in entries.items()}
+        return {_camel_case(key): await _known(child) for key, child in entries.items()}
     return value
 
 
@@ -87,10 +87,10 @@ def _camel_case(key: str) -> str:
     return first + "".join(map(str.title, others))
 
 
-def _differences(given: Any, found: Any, path: str = "") -> Iterator[str]:
-    if isinstance(given, dict) and isinstance(found, dict):
-        one, other = cast("dict[str, Any]", given), cast("dict[str, Any]", found)
+def _differences(given: Any, transformed: Any, path: str = "") -> Iterator[str]:
+    if isinstance(given, dict) and isinstance(transformed, dict):
+        one, other = cast("dict[str, Any]", given), cast("dict[str, Any]", transformed)
         for key in sorted({*one, *other}):
             yield from _differences(one.get(key), other.get(key), f"{path}.{key}")
-    elif given != found:
+    elif given != transformed:
         yield path.removeprefix(".")

@@ -24,7 +24,7 @@ def print_if_new(spec: StackSpec, placeholders: Placeholders) -> pulumi.Input[st
     text = json.dumps([spec.notes, spec.services, contents], sort_keys=True, default=_plain)
     digest = mark_of(spec.name, text.encode())
     saved = of_type(program_state.if_readable() or (), "Compatibility")
-    if all(it.get("inputs", {}).get("noted") != digest for it in saved):
+    if all(resource.get("inputs", {}).get("noted") != digest for resource in saved):
         for line in spec.notes:
             pulumi.info(placeholders.in_words(line))
     # A saved plan may come from a computer with other notes.

@@ -45,14 +45,14 @@ class Placeholders:
         text = f"output{hashlib.sha256(argument.encode()).hexdigest()[:12]}"
         self._arguments[text] = argument
         self._outputs[text] = pulumi.Output.from_input(value).apply(
-            lambda it: as_text(argument, it)
+            lambda resolved: as_text(argument, resolved)
         )
         return text
 
     def used_in(self, value: object) -> list[str]:
         """Returns the placeholders in a text, or in a part of the compose model."""
         whole = " ".join(text for _, text in _texts(value)).lower() if self._outputs else ""
-        return [it for it in self._outputs if it in whole]
+        return [placeholder for placeholder in self._outputs if placeholder in whole]
 
     def fill(self, value: T) -> T | pulumi.Output[T]:
         """Returns a text or a part of the compose model with the Outputs' values, as a secret;
@@ -65,13 +65,17 @@ class Placeholders:
 
         def walk(value: Any, key: str) -> Any:
             if isinstance(value, pulumi.Output):
-                return cast("pulumi.Output[Any]", value).apply(lambda it: self._fill(it, key))
+                return cast("pulumi.Output[Any]", value).apply(
+                    lambda resolved: self._fill(resolved, key)
+                )
             if isinstance(value, list):
-                return [walk(it, key) for it in cast("list[Any]", value)]
+                return [walk(child, key) for child in cast("list[Any]", value)]
             if isinstance(value, dict):
                 return {
-                    at: walk(it, at if at in _TEMPLATED and isinstance(it, list | dict) else key)
-                    for at, it in cast("dict[str, Any]", value).items()
+                    at: walk(
+                        child, at if at in _TEMPLATED and isinstance(child, list | dict) else key
+                    )
+                    for at, child in cast("dict[str, Any]", value).items()
                 }
             return self._fill(value, key)
 
@@ -80,14 +84,21 @@ class Placeholders:
     def _fill(self, value: T, key: str) -> T | pulumi.Output[T]:
         if not (used := self.used_in(value)):
             return value
-        known = pulumi.Output.all(**{it: self._outputs[it] for it in used})
-        return pulumi.Output.secret(known.apply(lambda it: cast(T, _filled(value, it, key))))
+        known = pulumi.Output.all(
+            **{placeholder: self._outputs[placeholder] for placeholder in used}
+        )
+        return pulumi.Output.secret(
+            known.apply(lambda values: cast(T, _filled(value, values, key)))
+        )
 
     def known(self, texts: Iterable[str], source: object) -> list[pulumi.Input[str]]:
         """Applies :meth:`resolve` to those ``texts`` that need only the Outputs of ``source``."""
-        own = {*self.used_in(source)}
-        needs = ((it, self.used_in(it)) for it in texts)
-        return [self.resolve(it) if used and own.issuperset(used) else it for it, used in needs]
+        available = {*self.used_in(source)}
+        needs = ((text, self.used_in(text)) for text in texts)
+        return [
+            self.resolve(text) if used and available.issuperset(used) else text
+            for text, used in needs
+        ]
 
     def with_mask(self, text: str, mask: str) -> str:
         """Replaces each placeholder in a text by ``mask``."""
@@ -98,27 +109,31 @@ class Placeholders:
         with its placeholders, so that the preview can still show a resource for it."""
         known = await pulumi.Output.from_input(self.fill(value)).future()
         if known is None and not pulumi.runtime.is_dry_run():
-            names = ", ".join(self._arguments[it] for it in self.used_in(value))
+            names = ", ".join(self._arguments[placeholder] for placeholder in self.used_in(value))
             raise pulumi.RunError(f"{names} has no value, because its resource was not deployed")
         return value if known is None else known
 
     def problems(self, spec: StackSpec) -> Iterator[str]:
         """Yields an error for each Output whose value cloudlet needs before it is known."""
-        found = replace(spec, warnings=(), notes=(), secret_values=frozenset())
+        bare_spec = replace(spec, warnings=(), notes=(), secret_values=frozenset())
         refused = {
-            it: path
-            for path, text in (_texts(found) if self._outputs else ())
-            for it in self.used_in(text)
+            placeholder: path
+            for path, text in (_texts(bare_spec) if self._outputs else ())
+            for placeholder in self.used_in(text)
             if not _is_open(path, text, spec)
         }
-        for it, path in refused.items():
+        for placeholder, path in refused.items():
             place = ".".join(path[:2])
-            yield f"{it} is an Output, but decides how {place} is deployed; {_ADVICE}"
+            yield f"{placeholder} is an Output, but decides how {place} is deployed; {_ADVICE}"
 
     def explain(self, problems: Iterable[str]) -> Iterator[str]:
         """Yields the loader's errors, and adds the cause if one names an Output's argument."""
         for line in problems:
-            named = [name for it, name in self._arguments.items() if name in line or it in line]
+            named = [
+                name
+                for placeholder, name in self._arguments.items()
+                if name in line or placeholder in line
+            ]
             yield self.in_words(line)
             if named:
                 yield f"{max(named, key=len)} is an Output, which is known too late here; {_ADVICE}"
@@ -170,23 +185,28 @@ def _texts(value: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[tuple[str, 
 
 def _filled(value: Any, known: Mapping[str, str], key: str = "") -> Any:
     if key in _TEMPLATED:
-        known = {it: literal(text) for it, text in known.items()}
+        known = {placeholder: literal(text) for placeholder, text in known.items()}
     if isinstance(value, str):
-        for it, text in known.items():
-            value = value.replace(it, text)
+        for placeholder, text in known.items():
+            value = value.replace(placeholder, text)
         return value
     if isinstance(value, bytes):
         return _filled(value.decode(errors="surrogateescape"), known).encode(
             errors="surrogateescape"
         )
     if is_dataclass(value) and not isinstance(value, type):
-        own = {it.name: _filled(getattr(value, it.name), known, it.name) for it in fields(value)}
-        return replace(value, **own)
+        filled_fields = {
+            field.name: _filled(getattr(value, field.name), known, field.name)
+            for field in fields(value)
+        }
+        return replace(value, **filled_fields)
     if isinstance(value, Mapping):
         entries = cast("Mapping[str, Any]", value).items()
         # A text's key is the user's own, such as a label named `environment`.
-        return {at: _filled(it, known, "" if isinstance(it, str) else at) for at, it in entries}
+        return {
+            at: _filled(child, known, "" if isinstance(child, str) else at) for at, child in entries
+        }
     for kind in (list, tuple, frozenset):
         if isinstance(value, kind):
-            return cast(Any, kind)(_filled(it, known) for it in cast("Iterable[Any]", value))
+            return cast(Any, kind)(_filled(child, known) for child in cast("Iterable[Any]", value))
     return value

@@ -114,14 +114,14 @@ class RolloutProvider(Provider):
     def diff(self, _id: str, _olds: RolloutOutputs, _news: RolloutInputs) -> DiffResult:
         """Compares a service's old and new inputs. Each new run of `cloudlet update` counts as a
         change, because that command stops services without recording it in Pulumi's state."""
-        found = super().diff(_id, _olds, _news)
-        found.changes = found.changes or rollout_changes.is_new_attempt(_olds, _news)
+        diff = super().diff(_id, _olds, _news)
+        diff.changes = diff.changes or rollout_changes.is_new_attempt(_olds, _news)
         if has_spec(_news) and (volumes := renewal.wanted(_news["spec"])):
             echo_once(f"{_news['service']}: renewing {', '.join(volumes)}")
-            found.changes = True
-        if found.replaces:
+            diff.changes = True
+        if diff.replaces:
             rollout_plan.replaced_inputs(_news["service"], recorded_inputs)
-        return found
+        return diff
 
     def reasons(self, olds: RolloutOutputs, news: RolloutInputs) -> Iterable[str]:
         names = secret_names(recorded_inputs() or olds, news)
@@ -290,7 +290,7 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
             opts=pulumi.ResourceOptions.merge(opts, args.moved("Drain", drain_name)),
         )
         inputs, secret_inputs = inputs_of(args)
-        own = pulumi.ResourceOptions(
+        rollout_opts = pulumi.ResourceOptions(
             depends_on=[self.drain],
             # This also encrypts the outputs of an unchanged rollout, without an update.
             additional_secret_outputs=["spec", *secret_inputs],
@@ -298,7 +298,7 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
             # the changes instead.
             hide_diffs=["spec", *secret_inputs],
         )
-        opts = pulumi.ResourceOptions.merge(opts, own.merge(args.moved("Rollout", name)))
+        opts = pulumi.ResourceOptions.merge(opts, rollout_opts.merge(args.moved("Rollout", name)))
         super().__init__(RolloutProvider(), name, inputs, opts)
         self.running_id = self.docker_id if args.job else self.service_id
 

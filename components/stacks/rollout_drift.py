@@ -17,12 +17,12 @@ from .rollout_props import DRIFTED_KEYS, RolloutInputs, RolloutOutputs, has_spec
 def drifted_keys(props: RolloutOutputs, running: ServiceSpec) -> list[str]:
     """Returns a service's compose keys that changed outside of cloudlet, except ``replicas``."""
     if "spec" in props:
-        found = changed_keys(whole_numbers(props["spec"]), running)
+        keys = changed_keys(whole_numbers(props["spec"]), running)
     elif "spec" in (inputs := recorded_inputs()):
-        found = changed_since_first_release(whole_numbers(inputs["spec"]), running)
+        keys = changed_since_first_release(whole_numbers(inputs["spec"]), running)
     else:
-        found = []
-    return [key for key in found if key != "deploy.mode"]
+        keys = []
+    return [key for key in keys if key != "deploy.mode"]
 
 
 def plan_lines(olds: RolloutOutputs, news: RolloutInputs) -> Iterable[str]:

@@ -55,18 +55,18 @@ def problems(olds: Props, news: Props) -> list[str]:
 
 def in_words(olds: Props, news: Props) -> str:
     """Describes a service's planned changes in one line, for Pulumi's own display."""
-    found = describe(olds, {spec_changes.KNOWN_SECRETS: [*run_log.stack_secrets()], **news})
-    if len(found["changes"]) == 1 and found["changes"][0][0] == "stopped":
-        return "stops" if found["changes"][0][2] else "starts again"
+    plan = describe(olds, {spec_changes.KNOWN_SECRETS: [*run_log.stack_secrets()], **news})
+    if len(plan["changes"]) == 1 and plan["changes"][0][0] == "stopped":
+        return "stops" if plan["changes"][0][2] else "starts again"
     if has_spec(news) and writers.is_filler(news["spec"]):
         # Its command is cloudlet's own script, and its labels are checksums.
         return "checks the folder's files on the phone again"
     changes = [
         words
-        for key, old, new in found["changes"]
+        for key, old, new in plan["changes"]
         for words in plan_words.difference(str(key), _quoted(old), _quoted(new))
     ]
-    return "; ".join([*found["remarks"], *changes]) or "a new definition; no task restarts"
+    return "; ".join([*plan["remarks"], *changes]) or "a new definition; no task restarts"
 
 
 def data_messages(olds: Any, news: Any) -> Iterator[str]:
@@ -102,7 +102,12 @@ def _plain_texts(service_id: str | None) -> set[str]:
     service's whole definition in that resource."""
     urn = getattr(current_call()[1], "urn", "")
     saved = targeting.state_of(urn) if urn and service_id else ()
-    return {text for it in saved if it.get("id") == service_id for _, text in texts(it)}
+    return {
+        text
+        for resource in saved
+        if resource.get("id") == service_id
+        for _, text in texts(resource)
+    }
 
 
 def replaced_inputs(service: str, read: Callable[[], Props]) -> Props:

@@ -27,12 +27,12 @@ MARK = "restart_mark"
 
 def dependencies(service: Service, spec: StackSpec) -> list[str]:
     """Returns the services whose change restarts this one, also by restarting one between them."""
-    found, pending = set[str](), [service]
+    names, pending = set[str](), [service]
     while pending:
-        new = {*pending.pop().depends_on_restart} - found
+        new = {*pending.pop().depends_on_restart} - names
         pending += (spec.services[name] for name in new)
-        found |= new
-    return sorted(found)
+        names |= new
+    return sorted(names)
 
 
 def inputs(digests: Mapping[str, pulumi.Input[str]]) -> dict[str, Any]:

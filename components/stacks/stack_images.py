@@ -65,7 +65,7 @@ class Images:
         image = self._scope.placeholders.fill(service.image)
         if isinstance(image, str) or not self._registry_auth:
             return header_for(service.image, self._registry_auth)
-        return image.apply(lambda it: header_for(it, self._registry_auth))
+        return image.apply(lambda name: header_for(name, self._registry_auth))
 
     def shown_name(self, service: Service) -> str:
         """Returns the image's name and tag for the plan; empty if it is built or secret."""
@@ -110,8 +110,8 @@ class Images:
         return [
             LockedImages(
                 f"{self._scope.name}-locked-images",
-                images=[self._scope.conceal(each) for each in references],
-                logins=[header_for(each, self._registry_auth) for each in references],
+                images=[self._scope.conceal(reference) for reference in references],
+                logins=[header_for(reference, self._registry_auth) for reference in references],
                 phones=list(self._swarm.hosts.values()),
                 access=self._swarm.access,
                 opts=pulumi.ResourceOptions(parent=self._scope.parent, depends_on=[self._swarm]),
@@ -122,7 +122,9 @@ class Images:
         """Creates the resource that removes the stack's old images from the phones. When the whole
         lab is destroyed, the lab's setting `cleanup` decides instead whether images are removed."""
         swarm, known = self._swarm, pulumi.Output.all(*self.references.values())
-        digests = known.apply(lambda names: sorted({it.partition("@")[2] for it in names} - {""}))
+        digests = known.apply(
+            lambda names: sorted({name.partition("@")[2] for name in names} - {""})
+        )
         inputs = {"stack": self._stack, "digests": digests, **swarm.access.to_inputs()}
         opts = pulumi.ResourceOptions(
             self._scope.parent, depends_on=[swarm], deleted_with=swarm.end
@@ -160,17 +162,17 @@ class Images:
         assert build is not None
         # The platforms are known before the build, so an unsupported phone prevents the build.
         platforms = self._platforms(users, build)
-        content = {key: each.data or b"" for key, each in build.secrets.items()}
+        content = {key: secret.data or b"" for key, secret in build.secrets.items()}
         secrets = {
             key: pulumi.Output.secret(base64.b64encode(data).decode())
             for key, data in content.items()
         }
         marked = marked_values(users, "build")
         args = {
-            key: pulumi.Output.secret(self._scope.conceal(it))
-            if secrets_in([it], marked)
-            else self._scope.conceal(it)
-            for key, it in build.args.items()
+            key: pulumi.Output.secret(self._scope.conceal(argument))
+            if secrets_in([argument], marked)
+            else self._scope.conceal(argument)
+            for key, argument in build.args.items()
         }
         hidden = [
             *secrets_in(build.args.values(), self._scope.secret_values | marked),
@@ -184,7 +186,7 @@ class Images:
                 repository=repository(self._stack, owner),
                 context=self._contexts[owner],
                 build=build,
-                users=[f"{self._stack}_{it.name}" for it in users],
+                users=[f"{self._stack}_{service.name}" for service in users],
                 args=args,
                 secrets=secrets,
                 hidden=pulumi.Output.secret(hidden) if hidden else [],
@@ -201,14 +203,18 @@ class Images:
     def _platforms(self, users: Sequence[Service], build: Build) -> pulumi.Input[list[str]]:
         def chosen(nodes: list[dict[str, Any]]) -> list[str]:
             known = [Node(**node) for node in nodes]
-            found = [platforms_to_build(build, it.placement, known) for it in users]
-            if idle := [it for it in found[0][1] if all(it in unused for _, unused in found)]:
+            choices = [platforms_to_build(build, user.placement, known) for user in users]
+            if idle := [
+                platform
+                for platform in choices[0][1]
+                if all(platform in unused for _, unused in choices)
+            ]:
                 pulumi.warn(
                     f"stacks.{self._stack}: services.{users[0].name}.build.platforms: no phone "
                     f"of the lab has {', '.join(idle)}. To build less, remove this platform from "
                     "the list"
                 )
-            return [*dict.fromkeys(it for platforms, _ in found for it in platforms)]
+            return [*dict.fromkeys(platform for platforms, _ in choices for platform in platforms)]
 
         decided = pulumi.Output.from_input(self._swarm.nodes).apply(chosen)
         # Platforms in the compose file are known before any phone's processor is.

@@ -111,4 +111,4 @@ class StackLinks:
 
     def awaited(self, stack: str, service: Service) -> list[pulumi.Resource]:
         wanted = self.awaited_names(stack, service)
-        return [self._running[each] for each in wanted if each in self._running]
+        return [self._running[name] for name in wanted if name in self._running]

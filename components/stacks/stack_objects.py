@@ -43,7 +43,9 @@ class StackObjects:
         self.before_services += scope.links.offer(
             scope.name, spec, parent=scope.parent, swarm=scope.swarm, made=made
         )
-        known = made | {key: (it.docker_id, it.id) for key, it in checks.externals.items()}
+        known = made | {
+            key: (external.docker_id, external.id) for key, external in checks.externals.items()
+        }
         self.references = ServiceReferences(
             stack=spec.name,
             networks={key: known["networks", key][0] for key in spec.networks},

@@ -48,7 +48,7 @@ class StackScope:
     @cached_property
     def is_taken_over(self) -> pulumi.Output[bool]:
         """Whether the stack ran before the Pulumi state had it."""
-        return self.adoption.apply(lambda it: it.adopts_others)
+        return self.adoption.apply(lambda adoption: adoption.adopts_others)
 
     def text(self, written: str) -> pulumi.Input[str]:
         """Returns a text of the compose file as a resource's input."""

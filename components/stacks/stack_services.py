@@ -62,8 +62,8 @@ class StackServices:
         self._volume_labels, self._update = volume_labels, update
         spec = scope.spec
         self._network_names = {key: network.name for key, network in spec.networks.items()}
-        references = {f"{spec.name}_{key}": it for key, it in images.references.items()}
-        self._gates = {key: [it] for key, it in gate(references).items()} if gate else {}
+        references = {f"{spec.name}_{key}": image for key, image in images.references.items()}
+        self._gates = {key: [guard] for key, guard in gate(references).items()} if gate else {}
         self._known_secrets = sorted((scope.secret_values | secret_marks.searchable(spec)) - {""})
         self._started: dict[str, _Dependency] = {}
         self._digests: dict[str, pulumi.Output[str]] = {}
@@ -93,7 +93,7 @@ class StackServices:
             ),
         )
         scope.links.runs(full, rollout)
-        if any(service.name in each.depends_on_started for each in scope.spec.services.values()):
+        if any(service.name in other.depends_on_started for other in scope.spec.services.values()):
             self._started[service.name] = when_started(
                 rollout,
                 rollout.drain,
@@ -200,13 +200,13 @@ class StackServices:
             file_digest=digest,
             restart_inputs=rollout_restarts.inputs(restarting),
             first_digest=resolved.apply(
-                lambda it: first_spec_digest(replace(it[0], image=it[1]), it[2:])
+                lambda values: first_spec_digest(replace(values[0], image=values[1]), values[2:])
             ),
             parts=pulumi.Output.all(filled, *contents).apply(
-                lambda it: spec_parts(it[0], it[1:], scope.secret_values)
+                lambda values: spec_parts(values[0], values[1:], scope.secret_values)
             ),
             until_done=any(
-                service.name in it.depends_on_done for it in scope.spec.services.values()
+                service.name in other.depends_on_done for other in scope.spec.services.values()
             ),
             login=self._images.login(service),
             access=scope.swarm.access,

@@ -120,8 +120,8 @@ class Succession:
         """Returns what the stack's ``Compatibility`` must record before a network is deleted."""
 
         def find(_planned: object) -> list[str] | None:
-            plan, own = self._plans.networks, self._spec.networks.values()
-            new = [made for made in own if not made.external and made.name not in plan.current]
+            plan, networks = self._plans.networks, self._spec.networks.values()
+            new = [made for made in networks if not made.external and made.name not in plan.current]
             return sorted({old.docker_id for made in new for old in plan.candidates(made)}) or None
 
         return self._output.apply(find)
@@ -175,9 +175,9 @@ class Succession:
         return await pulumi.Output.from_input(self._swarm.access.to_inputs()).future() or {}
 
     async def _volumes_predecessors(self) -> set[str]:
-        own = services_by_name({self._spec.name: self._spec})
+        services = services_by_name({self._spec.name: self._spec})
         steps = (await self._future).services.handovers
-        return {step.predecessor for step in steps if step.volumes and step.successor in own}
+        return {step.predecessor for step in steps if step.volumes and step.successor in services}
 
     async def _plan(self) -> _Plans:
         swarm = self._swarm
@@ -248,14 +248,14 @@ def _props(plans: _Plans, service: str) -> HandoverProps | None:
     plan = plans.services
     if not (plan.handovers or plans.forced or plans.networks.removed):
         return None
-    own = [step for step in plan.handovers if step.successor == service]
+    steps = [step for step in plan.handovers if step.successor == service]
     stops_first = plan.stops_first(service)
     declared = services_by_name(plans.specs)
     return HandoverProps(
-        stops=[step.predecessor for step in own if not step.may_stay],
-        may_stop=[step.predecessor for step in own if step.may_stay],
-        volumes=sorted({volume for step in own for volume in step.volumes}),
-        staying=[step.predecessor for step in own if step.predecessor in declared],
+        stops=[step.predecessor for step in steps if not step.may_stay],
+        may_stop=[step.predecessor for step in steps if step.may_stay],
+        volumes=sorted({volume for step in steps for volume in step.volumes}),
+        staying=[step.predecessor for step in steps if step.predecessor in declared],
         compose_stacks=plans.compose_stacks,
         stops_first=stops_first,
         pauses=stops_first or service in plans.detached,
@@ -264,8 +264,8 @@ def _props(plans: _Plans, service: str) -> HandoverProps | None:
 
 
 def _in_words(plans: _Plans, spec: StackSpec) -> Iterator[str]:
-    own = services_by_name({spec.name: spec})
-    yield from (step.in_words() for step in plans.services.handovers if step.successor in own)
+    services = services_by_name({spec.name: spec})
+    yield from (step.in_words() for step in plans.services.handovers if step.successor in services)
     for network in spec.networks.values():
         if not network.external:
             yield from plans.networks.in_words(network)
