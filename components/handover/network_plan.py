@@ -74,11 +74,11 @@ class NetworkPlan:
     def resource_name(self, network: Network, stem: str, suffix: str) -> tuple[str, list[str]]:
         """Returns a name for the network's resource, and its aliases. The usual name is ``stem``
         and ``suffix``, but a removed network or another current one may still have it."""
-        own = self.current.get(network.name)
-        taken = {old.resource for old in (*self.removed, *self.current.values()) if old != own}
+        current = self.current.get(network.name)
+        taken = {old.resource for old in (*self.removed, *self.current.values()) if old != current}
         names = (f"{stem}-{number}{suffix}" if number else stem + suffix for number in count())
         name = next(name for name in names if name not in taken)
-        return name, [own.urn] if own and own.resource != name else []
+        return name, [current.urn] if current and current.resource != name else []
 
 
 def endangered(saved: Saved) -> set[str]:
@@ -91,7 +91,7 @@ def endangered(saved: Saved) -> set[str]:
 def plan(saved: Saved, stacks: Collection[StackSpec], gone: Collection[str] = ()) -> NetworkPlan:
     """Compares one swarm's ``saved`` resources with the networks of all its stacks. ``gone`` has
     the ids of networks that no longer exist."""
-    own = [*saved_networks(saved)]
+    networks = [*saved_networks(saved)]
     current: dict[str, SavedNetwork] = {}
     made: set[str] = set()
     used: set[str] = set()
@@ -101,14 +101,16 @@ def plan(saved: Saved, stacks: Collection[StackSpec], gone: Collection[str] = ()
                 used.add(network.name)
                 continue
             made.add(network.name)
-            rivals = [old for old in own if _conflicts(old, network) and old.docker_id not in gone]
+            rivals = [
+                old for old in networks if _conflicts(old, network) and old.docker_id not in gone
+            ]
             newest = max((old.created for old in rivals), default="")
             for old in rivals:
                 if old.created == newest and _is_same(old, stack.name, key, network):
                     current[network.name] = old
     staying = {old.docker_id for old in current.values()}
-    known = {old.docker_id for old in own}
-    removed = [old for old in own if old not in current.values()]
+    known = {old.docker_id for old in networks}
+    removed = [old for old in networks if old not in current.values()]
     removed += [old for old in _external_networks(saved) if old.docker_id not in known | staying]
     return NetworkPlan(
         current=current, removed=[old for old in removed if old.name not in used - made]

@@ -172,7 +172,7 @@ def _needed(record: _Record | None, wanted: Claims) -> Claims:
 
 
 def _not_empty(by_service: Mapping[str, Claims]) -> list[tuple[str, Claims]]:
-    return [(name, own) for name, own in sorted(by_service.items()) if own != Claims()]
+    return [(name, claims) for name, claims in sorted(by_service.items()) if claims != Claims()]
 
 
 def _handovers(

@@ -75,8 +75,10 @@ class ServiceHandover:
     @property
     def has_old_version(self) -> bool:
         """Whether a service that ran before is stopped until this rollout ends."""
-        own = held_spec.record_of(self._held_spec) if self._held_spec else None
-        return any(record["was_running"] for record in (own, *self._stopped.values()) if record)
+        held_record = held_spec.record_of(self._held_spec) if self._held_spec else None
+        return any(
+            record["was_running"] for record in (held_record, *self._stopped.values()) if record
+        )
 
     def stop_predecessors(self) -> None:
         self._stop(self._props.get("stops", ()))
