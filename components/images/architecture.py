@@ -78,7 +78,11 @@ def platforms_to_build(
     """
     if build.platforms:
         processors = [node.architecture for node in nodes]
-        unused = [each for each in build.platforms if not any(runs(p, each) for p in processors)]
+        unused = [
+            platform
+            for platform in build.platforms
+            if not any(runs(p, platform) for p in processors)
+        ]
         return list(build.platforms), unused
     eligible = candidates(placement, nodes) or nodes
     return sorted({platform_of(node.architecture) for node in eligible}), []
@@ -92,19 +96,21 @@ def platform_of(node: str) -> str:
 def digests_by_platform(index: Mapping[str, Any]) -> dict[str, str]:
     """Maps each platform in an image index to the digest of its manifest."""
     listed = index.get("manifests", [])
-    return {platform_name(each.get("platform") or {}): each["digest"] for each in listed}
+    return {
+        platform_name(manifest.get("platform") or {}): manifest["digest"] for manifest in listed
+    }
 
 
 def choose_platforms(platforms: Iterable[str], builds: Collection[str]) -> list[str]:
     """Returns the image platform that each node platform pulls: itself, or an older ARM variant."""
-    found: list[str] = []
+    chosen: list[str] = []
     for wanted in platforms:
         named = wanted.rpartition("/")[2] if wanted.count("/") > 1 else ""
         newest = 8 if wanted == "linux/arm64" else int(named.removeprefix("v") or 0)
         older = [f"linux/arm/v{n}" for n in range(newest, 4, -1)]
-        fitting = (each for each in (wanted, *older) if each in builds)
-        found += [each for each in [next(fitting, None)] if each is not None]
-    return list(dict.fromkeys(found))
+        fitting = (platform for platform in (wanted, *older) if platform in builds)
+        chosen += [platform for platform in [next(fitting, None)] if platform is not None]
+    return list(dict.fromkeys(chosen))
 
 
 def mixed_word_sizes(placement: Placement, nodes: Sequence[Node]) -> str:

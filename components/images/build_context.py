@@ -79,8 +79,10 @@ def find(build: Build, beside: Path, private: PrivateFiles | None = None) -> Con
             f'there is no file "{build.dockerfile}" in "{build.context}"; write this file, or '
             "write the name of your file under dockerfile:"
         )
-    own = dockerfile.with_name(f"{dockerfile.name}.dockerignore")
-    ignore = next((each for each in (own, folder / ".dockerignore") if each.is_file()), None)
+    specific_ignore = dockerfile.with_name(f"{dockerfile.name}.dockerignore")
+    ignore = next(
+        (file for file in (specific_ignore, folder / ".dockerignore") if file.is_file()), None
+    )
     try:
         context = _survey(build, folder, dockerfile, ignore, private or PrivateFiles())
         problem = _mistake(dockerfile, build.target)
@@ -128,20 +130,22 @@ def _survey(
 ) -> Context:
     recipe = _content(dockerfile)
     keys, of_lab = _inside(folder, private.keys), _inside(folder, private.of_lab)
-    files = {path: it for path, it in _entries(folder, _ignored(ignore)) if path not in keys}
-    modes = {path: it.lstat().st_mode for path, it in files.items()}
-    contents = {path: _content_of(it, modes[path]) for path, it in files.items()}
+    files = {path: file for path, file in _entries(folder, _ignored(ignore)) if path not in keys}
+    modes = {path: file.lstat().st_mode for path, file in files.items()}
+    contents = {path: _content_of(file, modes[path]) for path, file in files.items()}
     head = [_FORMAT, build.dockerfile, build.target, _hash_args(build.args), *sorted(build.secrets)]
 
     def digest(counted: Mapping[str, int], *options: str) -> str:
-        found = hashlib.sha256(json.dumps([*head, *options]).encode() + recipe)
+        checksum = hashlib.sha256(json.dumps([*head, *options]).encode() + recipe)
         for path, mode in sorted(counted.items()):
-            found.update(f"{path}\0{_kind(mode)}".encode(errors="surrogateescape") + contents[path])
-        return found.hexdigest()
+            checksum.update(
+                f"{path}\0{_kind(mode)}".encode(errors="surrogateescape") + contents[path]
+            )
+        return checksum.hexdigest()
 
     usual = _with_usual_umasks(modes, dockerfile.stat().st_mode)
     # The first `update` may create the lock file's folder.
-    skipped = of_lab | {it.rpartition("/")[0] for it in of_lab}
+    skipped = of_lab | {path.rpartition("/")[0] for path in of_lab}
     counted = {path: mode for path, mode in usual[0].items() if path not in skipped}
     secrets = _inside(folder, private.secrets)
     return Context(
@@ -154,23 +158,25 @@ def _survey(
         withheld=(f"**/{_STATE_FOLDER}", *map(literal, sorted(keys | of_lab))),
         exposed=tuple(
             literal(path)
-            for path, it in sorted(files.items())
-            if stat.S_ISREG(modes[path]) and (path in secrets or _SECRET_NAME.fullmatch(it.name))
+            for path, file in sorted(files.items())
+            if stat.S_ISREG(modes[path]) and (path in secrets or _SECRET_NAME.fullmatch(file.name))
         ),
     )
 
 
 def _inside(folder: Path, files: Iterable[Path]) -> set[str]:
     """Returns the paths within ``folder`` of those files whose content lies there."""
-    top, real = folder.resolve(), (Path(os.path.realpath(it)) for it in files)
-    return {it.relative_to(top).as_posix() for it in real if it.is_relative_to(top)}
+    top, real = folder.resolve(), (Path(os.path.realpath(file)) for file in files)
+    return {file.relative_to(top).as_posix() for file in real if file.is_relative_to(top)}
 
 
 def _with_usual_umasks(modes: Mapping[str, int], sample: int) -> list[dict[str, int]]:
     """Returns the ``modes`` as each usual umask would have made them. ``sample`` is the mode of an
     ordinary file. A mode that does not fit that file's umask, 022 or 002 was chosen, and stays."""
-    own = ~sample & 0o066 | (~sample & 0o044) >> 2
-    unmasked = {full & ~umask: full for full in (0o666, 0o777) for umask in (own, 0o022, 0o002)}
+    sample_umask = ~sample & 0o066 | (~sample & 0o044) >> 2
+    unmasked = {
+        full & ~umask: full for full in (0o666, 0o777) for umask in (sample_umask, 0o022, 0o002)
+    }
     return [
         {
             path: mode & ~0o777 | full & ~umask if (full := unmasked.get(mode & 0o777)) else mode
@@ -196,7 +202,7 @@ def _entries(
     """
     user_files.check_folder_depth(folder, inside.count("/"))
     with os.scandir(folder) as entries:
-        for entry in (it for it in entries if it.name != _STATE_FOLDER):
+        for entry in (entry for entry in entries if entry.name != _STATE_FOLDER):
             path = f"{inside}{entry.name}"
             is_ignored, matches = ignored.match(path, above)
             below: list[tuple[str, Path]] = []

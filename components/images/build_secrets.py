@@ -19,7 +19,9 @@ _BUILDER_VARIABLE = re.compile(
 def secrets_in(texts: Iterable[str], secrets: Collection[str]) -> list[str]:
     """Returns the ``secrets`` that occur in any of the texts, sorted."""
     known = list(texts)
-    return [each for each in sorted(secrets) if each and any(each in text for text in known)]
+    return [
+        secret for secret in sorted(secrets) if secret and any(secret in text for text in known)
+    ]
 
 
 def problems(spec: StackSpec, secrets: Collection[str]) -> list[str]:

@@ -52,7 +52,7 @@ class BuildRequest:
     hidden: Sequence[str] = field(default=(), repr=False)
 
     def is_hidden(self, text: str) -> bool:
-        return any(each in text for each in self.hidden if each)
+        return any(secret in text for secret in self.hidden if secret)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -109,12 +109,14 @@ def _has_requested_platforms(manifest: str, platforms: Sequence[str]) -> bool:
     """
     shown = capture(["buildah", "manifest", "inspect", manifest])
     try:
-        listed = [each["platform"] for each in json.loads(shown.stdout)["manifests"]]
+        listed = [build["platform"] for build in json.loads(shown.stdout)["manifests"]]
     except (ValueError, KeyError):
         return True
-    found = ["/".join(filter(None, map(each.get, _PLATFORM))) for each in listed]
+    built_platforms = ["/".join(filter(None, map(platform.get, _PLATFORM))) for platform in listed]
     # arm64 and arm64/v8 are the same platform.
-    return sorted(each.replace("arm64/v8", "arm64") for each in found) == sorted(platforms)
+    return sorted(platform.replace("arm64/v8", "arm64") for platform in built_platforms) == sorted(
+        platforms
+    )
 
 
 def _buildah_build(request: BuildRequest, manifest: str, folder: Path) -> list[str]:
@@ -142,8 +144,8 @@ def _buildah_build(request: BuildRequest, manifest: str, folder: Path) -> list[s
     ]
 
 
-def _write_ignore(file: Path, own: Path | None, request: BuildRequest) -> None:
-    text = own.read_bytes() if own and own.is_file() else b""
+def _write_ignore(file: Path, user_ignore: Path | None, request: BuildRequest) -> None:
+    text = user_ignore.read_bytes() if user_ignore and user_ignore.is_file() else b""
     # The last line that matches decides.
     file.write_bytes(b"\n".join([text, *map(os.fsencode, request.withheld), b""]))
 

@@ -21,13 +21,13 @@ def for_docker(folder: Path, logins: Mapping[str, str]) -> dict[str, str]:
     """
     if not logins:
         return {}
-    own = _docker_config_folder()
+    user_folder = _docker_config_folder()
     generated = folder / "docker"
     generated.mkdir(mode=0o700)
-    for entry in own.iterdir() if own.is_dir() else ():
+    for entry in user_folder.iterdir() if user_folder.is_dir() else ():
         if entry.name != _CONFIG:
             (generated / entry.name).symlink_to(entry)
-    config = _merged(_read(own / _CONFIG), logins)
+    config = _merged(_read(user_folder / _CONFIG), logins)
     # For a registry with an empty helper, Docker reads the login from this file, even if other
     # logins are in a password store.
     config["credHelpers"] |= dict.fromkeys(docker_config(logins)["auths"], "")
@@ -40,8 +40,8 @@ def for_buildah(folder: Path, logins: Mapping[str, str]) -> list[str]:
     if not logins:
         return []
     file = folder / "auth.json"
-    own = [config for config in map(_read, _buildah_auth_files()) if config]
-    _write(file, _merged(own[0] if own else {}, logins))
+    user_configs = [config for config in map(_read, _buildah_auth_files()) if config]
+    _write(file, _merged(user_configs[0] if user_configs else {}, logins))
     return [f"--authfile={file}"]
 
 
@@ -63,17 +63,17 @@ def _buildah_auth_files() -> list[Path]:
 def _merged(config: dict[str, Any], logins: Mapping[str, str]) -> dict[str, Any]:
     generated = docker_config(logins)["auths"]
     helpers = {
-        key: each for key, each in config.get("credHelpers", {}).items() if key not in generated
+        key: helper for key, helper in config.get("credHelpers", {}).items() if key not in generated
     }
     return {**config, "auths": {**config.get("auths", {}), **generated}, "credHelpers": helpers}
 
 
 def _read(file: Path) -> dict[str, Any]:
     try:
-        found: object = json.loads(file.read_text(encoding="utf-8"))
+        config: object = json.loads(file.read_text(encoding="utf-8"))
     except (OSError, ValueError):
         return {}
-    return cast("dict[str, Any]", found) if isinstance(found, dict) else {}
+    return cast("dict[str, Any]", config) if isinstance(config, dict) else {}
 
 
 def _write(file: Path, config: Mapping[str, Any]) -> None:

@@ -94,13 +94,13 @@ def _mask(hidden: Iterable[str]) -> Callable[[str], str]:
 
 def emulation_hint(platforms: Sequence[str], builder_name: str) -> str:
     """Returns how to install emulators for ``platforms``; empty if all of them are native."""
-    foreign = [each for each in platforms if not runs(machine.machine(), each)]
+    foreign = [platform for platform in platforms if not runs(machine.machine(), platform)]
     if not foreign:
         return ""
     if builder_name == BUILDAH and shutil.which("apt-get"):
         how = "sudo apt-get install qemu-user-static"
     else:
-        processors = sorted({each.split("/")[1] for each in foreign})
+        processors = sorted({platform.split("/")[1] for platform in foreign})
         how = f"docker run --privileged --rm tonistiigi/binfmt --install {','.join(processors)}"
     return (
         f"This computer cannot run programs for {', '.join(foreign)}, which a RUN line needs. "

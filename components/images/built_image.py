@@ -82,13 +82,13 @@ class BuiltImageProvider(Provider):
     def update(self, _id: str, _olds: _Outputs, _news: BuildProps) -> UpdateResult:
         before = [_olds["tag"], *_olds["earlier"]][:_KEPT_BUILDS]
         # `update` has pushed its build already, and its rollback needs the very image that ran.
-        found = rebuilt_at(_olds) != rebuilt_at(_news) and existing_build(_news, before)
-        if not found and rebuilt_at(_news) < rebuilt_at(_olds):
+        existing = rebuilt_at(_olds) != rebuilt_at(_news) and existing_build(_news, before)
+        if not existing and rebuilt_at(_news) < rebuilt_at(_olds):
             echo(
                 f"warning: {_news['stack']}: {_news['service']}: the registry has no build of "
                 "these files from before the update, so the new one may keep the newer base image"
             )
-        return UpdateResult(found or build_and_push(_news, before))
+        return UpdateResult(existing or build_and_push(_news, before))
 
     def read(self, id_: str, props: _Outputs) -> ReadResult:
         wanted = props["reference"].rpartition("@")[2]
@@ -186,8 +186,8 @@ def rebuild(
     reference = build_and_push(props, [saved["tag"], *saved["earlier"]], remedy)["reference"]
     with open_registry(props) as (_, api):
         old, new = (
-            api.image_ids(props["repository"], it.partition("@")[2])
-            for it in (saved["reference"], reference)
+            api.image_ids(props["repository"], image.partition("@")[2])
+            for image in (saved["reference"], reference)
         )
     return "" if old == new else reference
 

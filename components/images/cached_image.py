@@ -101,12 +101,14 @@ def _fetch(props: _Props) -> None:
 def _blobs(api: RegistryApi, repository: str, digest: str, platforms: Sequence[str]) -> list[str]:
     index = api.manifest(repository, digest)
     available = digests_by_platform(index)
-    wanted = {available[each] for each in choose_platforms(platforms, available)}
+    wanted = {available[platform] for platform in choose_platforms(platforms, available)}
     manifests = (
-        [api.manifest(repository, each) for each in sorted(wanted)] if available else [index]
+        [api.manifest(repository, build_digest) for build_digest in sorted(wanted)]
+        if available
+        else [index]
     )
-    found = (blob for each in manifests for blob in (each["config"], *each["layers"]))
-    return list(dict.fromkeys(blob["digest"] for blob in found))
+    blobs = (blob for manifest in manifests for blob in (manifest["config"], *manifest["layers"]))
+    return list(dict.fromkeys(blob["digest"] for blob in blobs))
 
 
 def _await_blobs(session: Session, port: int, repository: str, blobs: Sequence[str]) -> None:
@@ -134,4 +136,4 @@ def _poll_cache(session: Session, blobs: Sequence[str]) -> tuple[list[str], str]
     if done.status != 0:
         raise PhoneError(f"{session.host.name}: {done.stderr.strip() or 'no answer'}")
     *missing, size = done.stdout.splitlines()
-    return [f"sha256:{each}" for each in missing], size
+    return [f"sha256:{digest}" for digest in missing], size

@@ -30,15 +30,15 @@ class DeclaredVolumes:
     def cached(self, image: str) -> list[str] | None:
         """Returns the last answer for the image, without any request."""
         try:
-            return [str(it) for it in json.loads(self._file(image).read_bytes())]
+            return [str(path) for path in json.loads(self._file(image).read_bytes())]
         except (OSError, TypeError, ValueError):
             return None
 
     def query(self, image: str) -> list[str] | None:
         """Returns the image's paths; ``None`` if no registry answers, or ever has."""
         tagged, _, digest = familiar(image).partition("@")
-        if digest and (found := self.cached(image)) is not None:
-            return found
+        if digest and (cached_paths := self.cached(image)) is not None:
+            return cached_paths
         name = untagged(tagged)
         for base, repository in endpoints(name, self._mirror):
             if base in self._unreachable:
@@ -58,8 +58,8 @@ class DeclaredVolumes:
 
     def _fetch(self, source: Upstream, name: str, tag: str, digest: str) -> list[str]:
         digest = digest or source.digest(tag)
-        if digest and (found := self.cached(f"{name}@{digest}")) is not None:
-            return found
+        if digest and (cached_paths := self.cached(f"{name}@{digest}")) is not None:
+            return cached_paths
         image = configuration(source, digest or tag)
         paths: list[str] = (
             sorted(image["config"].get("Volumes") or ()) if image.get("config") else []

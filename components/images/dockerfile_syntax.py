@@ -27,13 +27,13 @@ class VariableTooLongError(CloudletError):
 
 def directives(text: str) -> dict[str, str]:
     """Returns the ``# name=value`` lines at the top, in their order and in lower case."""
-    found: dict[str, str] = {}
+    values_by_name: dict[str, str] = {}
     for line in _lines(text):
         match = _DIRECTIVE.fullmatch(line.strip().lower())
         if match is None:
             break
-        found[match["name"]] = match["value"]
-    return found
+        values_by_name[match["name"]] = match["value"]
+    return values_by_name
 
 
 def escape_character(text: str) -> str:

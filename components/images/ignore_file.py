@@ -63,7 +63,7 @@ class IgnorePatterns:
 
 def parse(text: str) -> IgnorePatterns:
     """Parses the text of a ``.dockerignore``. Raises IgnoreError."""
-    found: list[_Pattern] = []
+    patterns: list[_Pattern] = []
     for number, line in enumerate(text.removeprefix("\ufeff").split("\n"), start=1):
         # For Docker, a line is a comment only if # is its first character.
         written = "" if line.startswith("#") else line.strip()
@@ -76,10 +76,10 @@ def parse(text: str) -> IgnorePatterns:
                 )
             # No file in the context can have this name.
             if pattern not in (".", "/"):
-                found.append(_Pattern(_compile(pattern.removeprefix("!")), is_exception))
+                patterns.append(_Pattern(_compile(pattern.removeprefix("!")), is_exception))
         except IgnoreError as error:
             raise IgnoreError(f'line {number}: "{one_line(written)}" {error}') from None
-    return IgnorePatterns(tuple(found))
+    return IgnorePatterns(tuple(patterns))
 
 
 def literal(path: str) -> str:
@@ -117,7 +117,7 @@ def _expression(pattern: str) -> Iterator[str]:
                 )
             inside = letters[0][1:-1]
             sign, inside = ("^", inside[1:]) if inside[0] == "^" else ("", inside)
-            inside = _ESCAPED.sub(lambda each: re.escape(each[0][-1]), inside)
+            inside = _ESCAPED.sub(lambda match: re.escape(match[0][-1]), inside)
             yield f"[{sign}{inside}]"
             position = letters.end()
             continue

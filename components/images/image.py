@@ -58,8 +58,8 @@ class ImageProvider(Provider):
 
     def predecessors(self, olds: object, news: _Inputs, state: Callable[[], Saved], /) -> Saved:
         # Otherwise a refused rename would leave a newer digest for the next `up`.
-        found = in_swarm(() if olds else state(), "Image", news["swarm_id"])
-        return [it for it in found if it["inputs"].get("key") == news["key"]]
+        images = in_swarm(() if olds else state(), "Image", news["swarm_id"])
+        return [image for image in images if image["inputs"].get("key") == news["key"]]
 
     def create(self, props: _Inputs) -> CreateResult:
         return CreateResult(props["image"], _running_version(props) or _resolve(props))
@@ -151,11 +151,11 @@ def _running_version(props: _Inputs) -> dict[str, Any] | None:
         return None
     with manager_of(props) as manager:
         services = manager.get("/services", filters={"name": [running]})
-    for spec in (each["Spec"] for each in services if each["Spec"]["Name"] == running):
+    for spec in (service["Spec"] for service in services if service["Spec"]["Name"] == running):
         reference: str = spec["TaskTemplate"]["ContainerSpec"]["Image"]
         if familiar(reference.partition("@")[0]) == familiar(props["image"]):
-            found = _resolve({**props, "image": reference})
-            return {**found, "image": props["image"], "reference": reference}
+            outputs = _resolve({**props, "image": reference})
+            return {**outputs, "image": props["image"], "reference": reference}
     return None
 
 
@@ -163,14 +163,14 @@ def _resolve(props: _Inputs) -> dict[str, Any]:
     tagged = familiar(props["image"])
     kept = {key: value for key, value in props.items() if key != "auth"}
     try:
-        found = cached(
+        resolved = cached(
             ("image", props["swarm_id"], tagged),
             lambda: _look_up_digest(props, tagged),
             CACHE_SECONDS,
         )
     except ImageNotFoundError as error:
         raise PhoneError(f"{props['key']}: {error}") from None
-    return {**kept, **found}
+    return {**kept, **resolved}
 
 
 def _look_up_digest(props: _Inputs, tagged: str) -> dict[str, Any]:
@@ -232,9 +232,9 @@ def _deduplicate(reason: str) -> str:
 
 def _local_platforms(manager: Engine, image: str) -> list[str]:
     try:
-        found = manager.get(f"/images/{image}/json")
+        details = manager.get(f"/images/{image}/json")
     except EngineError:
         return []
     return [
-        platform_name({key.lower(): found.get(key) for key in ("Os", "Architecture", "Variant")})
+        platform_name({key.lower(): details.get(key) for key in ("Os", "Architecture", "Variant")})
     ]

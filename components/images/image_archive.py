@@ -30,7 +30,9 @@ def content(
 ) -> Iterator[bytes]:
     """Yields an archive of the image with only these ``layers``, which ``read`` gets by digest."""
     files = [_member(name, len(data), [data]) for name, data in _files(build, config).items()]
-    blobs = (_member(_path(it["digest"]), it["size"], read(it["digest"])) for it in layers)
+    blobs = (
+        _member(_path(layer["digest"]), layer["size"], read(layer["digest"])) for layer in layers
+    )
     return tar_pieces(chain(files, blobs))
 
 

@@ -74,7 +74,12 @@ def _phones(nodes: list[NodeObject]) -> Iterator[tuple[Host, Node]]:
 
 def _needed(services: list[ServiceObject], node: Node) -> Iterator[str]:
     """Yields the image digests that the node may need, also after a rollback or a volume move."""
-    for spec in (spec for it in services for spec in (it["Spec"], it.get("PreviousSpec")) if spec):
+    for spec in (
+        spec
+        for service in services
+        for spec in (service["Spec"], service.get("PreviousSpec"))
+        if spec
+    ):
         constraints = strip_home_constraints(constraints_of(spec))
         if candidates(Placement(constraints=constraints), [node]) != []:
             yield spec["TaskTemplate"]["ContainerSpec"]["Image"].partition("@")[2]

@@ -35,13 +35,18 @@ def look_up(
     """Returns the facts of the images that it finds. The phones come first, because Docker Hub
     counts each lookup as a pull. Without ``registries``, it asks only the phones."""
     # A tag alone may mean a different image by now.
-    pinned = {it for it in images if "@" in it}
-    found: dict[str, ImageFacts] = {}
-    for own in query_reachable(partial(_on_phone, pinned), hosts if pinned else {}).values():
-        found |= own
+    pinned = {image for image in images if "@" in image}
+    facts_by_image: dict[str, ImageFacts] = {}
+    for phone_facts in query_reachable(
+        partial(_on_phone, pinned), hosts if pinned else {}
+    ).values():
+        facts_by_image |= phone_facts
     if registries:
-        found |= {it: _in_any_registry(it, registries) for it in sorted(pinned - found.keys())}
-    return found
+        facts_by_image |= {
+            image: _in_any_registry(image, registries)
+            for image in sorted(pinned - facts_by_image.keys())
+        }
+    return facts_by_image
 
 
 def in_registry(upstream: Upstream, digest: str) -> ImageFacts:
@@ -55,9 +60,9 @@ def configuration(upstream: Upstream, digest: str) -> dict[str, Any]:
     try:
         manifest = parsed(upstream.get(f"manifests/{digest}")[1])
         builds = {
-            platform_name(each["platform"]): each["digest"]
-            for each in manifest.get("manifests") or ()
-            if is_described(each.get("platform") or {})
+            platform_name(build["platform"]): build["digest"]
+            for build in manifest.get("manifests") or ()
+            if is_described(build.get("platform") or {})
         }
         if builds:
             chosen = builds.get("linux/arm64") or builds[min(builds)]
@@ -68,13 +73,13 @@ def configuration(upstream: Upstream, digest: str) -> dict[str, Any]:
 
 
 def _on_phone(images: Collection[str], host: Host) -> dict[str, ImageFacts]:
-    found: dict[str, ImageFacts] = {}
+    facts_by_image: dict[str, ImageFacts] = {}
     with engine(host) as client:
         for image in images:
             with suppress(EngineError):
                 details = client.get(f"/images/{image}/json")
-                found[image] = facts_of(details.get("Created"), details.get("Config"))
-    return found
+                facts_by_image[image] = facts_of(details.get("Created"), details.get("Config"))
+    return facts_by_image
 
 
 def _in_any_registry(image: str, registries: Registries) -> ImageFacts:

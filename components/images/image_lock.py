@@ -68,7 +68,7 @@ def load(text: str, *, source: str) -> dict[object, Any]:
 
 def entries(written: Mapping[object, object], *, source: str) -> dict[str, Locked]:
     """Validates and converts the lock file's entries from their YAML form. Raises LockError."""
-    found: dict[str, Locked] = {}
+    lock: dict[str, Locked] = {}
     for key, entry in written.items():
         known = cast("dict[str, Any]", entry) if isinstance(entry, dict) else {}
         digest, platforms = known.get("digest"), known.get("platforms")
@@ -85,16 +85,16 @@ def entries(written: Mapping[object, object], *, source: str) -> dict[str, Locke
         if image and ("@" in image or not is_reference(image)):
             raise LockError(f"{source}: {key}: image must be a name with a tag; {remedy()}")
         builds = tuple(str(build) for build in cast("list[object]", platforms))
-        found[str(key)] = Locked(digest=digest, platforms=builds, image=image)
-    return found
+        lock[str(key)] = Locked(digest=digest, platforms=builds, image=image)
+    return lock
 
 
 def document(lock: Lock) -> dict[str, Any]:
     """Converts the lock file's entries to their YAML form, sorted by image."""
     return {
-        key: ({"image": it.image} if it.image else {})
-        | {"digest": it.digest, "platforms": list(it.platforms)}
-        for key, it in sorted(lock.items())
+        key: ({"image": locked.image} if locked.image else {})
+        | {"digest": locked.digest, "platforms": list(locked.platforms)}
+        for key, locked in sorted(lock.items())
     }
 
 

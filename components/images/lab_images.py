@@ -51,7 +51,7 @@ def private_files(root: Path, keys: Iterable[Path | str], *of_lab: Path) -> Priv
     """Returns the files of the project in ``root`` that no build gets, with the SSH ``keys``."""
     named = filter(None, [*keys, os.environ.get("PULUMI_CONFIG_PASSPHRASE_FILE")])
     return PrivateFiles(
-        keys=[root / Path(it).expanduser() for it in named],
+        keys=[root / Path(file).expanduser() for file in named],
         of_lab=[*root.glob("Pulumi.*.yaml"), *root.glob("stacks/*.lock.yml"), *of_lab],
     )
 
@@ -65,9 +65,9 @@ def contexts(
 ) -> dict[str, dict[str, Context]]:
     """Returns the build contexts by stack and service. ``files`` has each stack's first compose
     file, and ``rebuilt`` comes from the lock file. Raises ComposeError with all errors."""
-    found: dict[str, dict[str, Context]] = {}
+    contexts_by_stack: dict[str, dict[str, Context]] = {}
     problems: list[str] = []
-    secrets = [files[name].parent / it for name in stacks for it in stacks[name].secret_files]
+    secrets = [files[name].parent / file for name in stacks for file in stacks[name].secret_files]
     private = replace(private or private_files(root, ()), secrets=secrets)
     for name, spec in stacks.items():
         for key, (service, *_) in users_by_build(spec.services).items():
@@ -78,7 +78,7 @@ def contexts(
             except build_context.ContextError as error:
                 problems.append(f"{portable(first, root)}: services.{key}.build: {error}")
                 continue
-            found.setdefault(name, {})[key] = replace(
+            contexts_by_stack.setdefault(name, {})[key] = replace(
                 context,
                 folder=Path(portable(context.folder, root)),
                 dockerfile=Path(portable(context.dockerfile, root)),
@@ -87,16 +87,17 @@ def contexts(
             )
     if problems:
         raise compose.ComposeError(tuple(problems))
-    return found
+    return contexts_by_stack
 
 
-def warnings(found: Mapping[str, Mapping[str, Context]]) -> Iterator[str]:
+def warnings(contexts_by_stack: Mapping[str, Mapping[str, Context]]) -> Iterator[str]:
     """Yields a warning for each stack whose build contexts have secret files."""
-    for stack, own in found.items():
+    for stack, stack_contexts in contexts_by_stack.items():
         places = {
-            f"{', '.join(it.exposed)} into {it.ignore or it.folder / '.dockerignore'}"
-            for it in own.values()
-            if it.exposed
+            f"{', '.join(context.exposed)} into "
+            f"{context.ignore or context.folder / '.dockerignore'}"
+            for context in stack_contexts.values()
+            if context.exposed
         }
         if places:
             yield one_line(

@@ -47,7 +47,9 @@ class StackLock:
 
     def at_stage(self, spec: StackSpec, update: Update) -> Self:
         """Returns a copy with the images and builds that may run at the update's stage."""
-        rebuilt = {key: it for key, it in {**self.rebuilt, **update.build_times}.items() if it}
+        rebuilt = {
+            key: time for key, time in {**self.rebuilt, **update.build_times}.items() if time
+        }
         return replace(self.with_versions(spec, update.versions), rebuilt=rebuilt)
 
     def with_versions(self, spec: StackSpec, versions: Versions) -> Self:
@@ -71,7 +73,7 @@ class LockFile:
 
     @property
     def rebuilt(self) -> dict[str, int]:
-        return {key: it for own in self.stacks.values() for key, it in own.rebuilt.items()}
+        return {key: time for lock in self.stacks.values() for key, time in lock.rebuilt.items()}
 
     def own(self, stack: str) -> StackLock:
         return self.stacks.get(stack, StackLock())
@@ -79,8 +81,8 @@ class LockFile:
     def of(self, stack: str) -> Lock:
         return {**self.shared, **self.own(stack).images}
 
-    def with_own(self, stack: str, own: StackLock) -> Self:
-        return replace(self, stacks={**self.stacks, stack: own})
+    def with_own(self, stack: str, lock: StackLock) -> Self:
+        return replace(self, stacks={**self.stacks, stack: lock})
 
 
 def read(text: str, *, source: str) -> LockFile:
@@ -88,7 +90,7 @@ def read(text: str, *, source: str) -> LockFile:
     document = image_lock.load(text, source=source)
     try:
         written: dict[object, Any] = document.pop(STACKS, None) or {}
-        stacks = {str(name): _stack_lock(own, source) for name, own in written.items()}
+        stacks = {str(name): _stack_lock(lock, source) for name, lock in written.items()}
     except (AttributeError, KeyError, OverflowError, TypeError, ValueError):
         raise image_lock.LockError(
             f"{source}: {STACKS}: is damaged; revert your edit, or {image_lock.remedy()}"
@@ -100,15 +102,15 @@ def write(file: LockFile) -> str:
     """Serializes a lock file as YAML."""
     stacks = {
         name: _omit_empty(
-            images=image_lock.document(own.images),
-            update=own.update and _update_document(own.update),
-            lastUpdate=own.last_update and _update_document(own.last_update),
-            undone=own.undone,
-            rebuilt={**own.rebuilt},
-            failed=image_lock.document(own.failed),
-            heldBack=own.is_held_back,
+            images=image_lock.document(lock.images),
+            update=lock.update and _update_document(lock.update),
+            lastUpdate=lock.last_update and _update_document(lock.last_update),
+            undone=lock.undone,
+            rebuilt={**lock.rebuilt},
+            failed=image_lock.document(lock.failed),
+            heldBack=lock.is_held_back,
         )
-        for name, own in sorted(file.stacks.items())
+        for name, lock in sorted(file.stacks.items())
     }
     return image_lock.write(file.shared, _omit_empty(**{STACKS: stacks}))
 
@@ -119,9 +121,9 @@ def unfinished(stack: str, update: Update) -> str:
     return f"the update of {stack} has not ended{stopped}; `{hint('update', app=stack)}` ends it"
 
 
-def held_back(stack: str, own: StackLock) -> str:
+def held_back(stack: str, lock: StackLock) -> str:
     """Returns the message about the failed versions that unattended runs skip."""
-    names = ", ".join(sorted({version.name() for version in own.failed.values()}))
+    names = ", ".join(sorted({version.name() for version in lock.failed.values()}))
     return (
         f"{stack} was rolled back from {names}, which is not tried again automatically; "
         f"`{hint('update', app=stack)}` tries it"
@@ -135,10 +137,10 @@ def warnings(file: LockFile, specs: Mapping[str, StackSpec], *, source: str) -> 
 
     missing: set[str] = set()
     for name, spec in specs.items():
-        images, own = lab_images.pulled_images({name: spec}), file.own(name)
+        images, lock = lab_images.pulled_images({name: spec}), file.own(name)
         missing |= image_lock.missing(file.of(name), images)
-        for image in sorted(map(familiar, images)) if own.update is None else ():
-            runs = own.images[image].name(image) if image in own.images else image
+        for image in sorted(map(familiar, images)) if lock.update is None else ():
+            runs = lock.images[image].name(image) if image in lock.images else image
             if runs != image.partition("@")[0] and not tag_versions.is_newer(runs, image):
                 yield (
                     f"lock: {name} runs {runs} in place of {image}, because it was rolled back to "
@@ -171,7 +173,7 @@ def _rebuilt(written: dict[str, Any]) -> dict[str, int]:
 
 def _update(written: dict[str, Any], source: str) -> Update:
     def names(key: str) -> list[str]:
-        return [str(it) for it in written.get(key, ())]
+        return [str(name) for name in written.get(key, ())]
 
     def phones(key: str) -> dict[str, str]:
         return {str(volume): str(phone) for volume, phone in written.get(key, {}).items()}

@@ -58,7 +58,9 @@ class LockedImages(Resource, module="cloudlet", name="LockedImages"):
 
 def _check_images(props: _Inputs) -> dict[str, Any]:
     images = zip(props["images"], props["logins"], strict=True)
-    lines = map_all(lambda it: _problem(props, *it), images, REGISTRY_LIMIT)
+    lines = map_all(
+        lambda image_and_login: _problem(props, *image_and_login), images, REGISTRY_LIMIT
+    )
     if any(lines):
         raise CloudletError("\n".join(filter(None, lines)))
     return {"images": props["images"]}

@@ -36,6 +36,10 @@ def for_platforms(
     if "config" in top.document:
         return dict.fromkeys(platforms, top)
     available = digests_by_platform(top.document)
-    chosen = {each: own for each in platforms for own in choose_platforms([each], available)}
-    fetched = {own: read(source, available[own]) for own in set(chosen.values())}
-    return {each: fetched[own] for each, own in chosen.items()}
+    chosen = {
+        platform: build
+        for platform in platforms
+        for build in choose_platforms([platform], available)
+    }
+    fetched = {build: read(source, available[build]) for build in set(chosen.values())}
+    return {platform: fetched[build] for platform, build in chosen.items()}

@@ -81,7 +81,10 @@ def existing_build(props: BuildProps, earlier: list[str]) -> dict[str, Any] | No
     """Returns the resource's outputs if the registry already has an image of the same files, as
     after a lost Pulumi state. A rebuild would change the digest, and restart the service."""
     with open_registry(props) as (_, api):
-        for tag in (_tag(props, it) for it in (props["digest"], *props.get("former", ()))):
+        for tag in (
+            _tag(props, context_digest)
+            for context_digest in (props["digest"], *props.get("former", ()))
+        ):
             if digest := api.digest(props["repository"], tag):
                 return _outputs(props, tag, digest, earlier)
     return None

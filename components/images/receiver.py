@@ -61,9 +61,12 @@ class Receiver:
                 self.platform = platform_of(client.get("/info")["Architecture"])
                 for image in client.get("/images/json"):
                     known: list[str] = image.get("RepoDigests") or []
-                    self._images |= {image["Id"], *(each.rpartition("@")[2] for each in known)}
-                    found = client.get(f"/images/{image['Id']}/json")
-                    self._layers |= {*_chains(found["RootFS"].get("Layers") or [])}
+                    self._images |= {
+                        image["Id"],
+                        *(reference.rpartition("@")[2] for reference in known),
+                    }
+                    details = client.get(f"/images/{image['Id']}/json")
+                    self._layers |= {*_chains(details["RootFS"].get("Layers") or [])}
         except PhoneError:
             return False
         return True

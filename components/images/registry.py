@@ -72,11 +72,11 @@ class RegistryProvider(Provider):
         if _olds["serves"] != _news["serves"]:
             what = f"{_news['name']}: the lab's registry {_olds['serves']}"
             echo_once(f"{what}; {repair_hint()}")
-        found = super().diff(_id, _olds, _news)
+        diff = super().diff(_id, _olds, _news)
         if _news["phone"] == {**_olds["phone"], "name": _news["name"]}:
             # A renamed phone keeps its images.
-            found.replaces = []
-        return found
+            diff.replaces = []
+        return diff
 
     def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:
         if olds["name"] != news["name"]:
@@ -225,17 +225,17 @@ def _name_servers(session: Session) -> list[str]:
 def _state(client: Engine, props: _Props, name_servers: list[str]) -> str:
     """Describes how the registry's container has drifted; returns ``_SERVES`` if it has not."""
     try:
-        found = client.get(f"/containers/{CONTAINER}/json")
+        details = client.get(f"/containers/{CONTAINER}/json")
     except EngineError as error:
         if error.status == 404:
             return "is missing"
         raise
-    if not found["State"]["Running"]:
+    if not details["State"]["Running"]:
         return "is stopped"
-    labels: dict[str, str] = found["Config"]["Labels"] or {}
+    labels: dict[str, str] = details["Config"]["Labels"] or {}
     if labels.get(DIGEST_LABEL) != container(props)["Labels"][DIGEST_LABEL]:
         return "was changed"
-    if sorted(found["HostConfig"].get("Dns") or []) != sorted(name_servers):
+    if sorted(details["HostConfig"].get("Dns") or []) != sorted(name_servers):
         return "uses other name servers than its phone"
     return _SERVES
 

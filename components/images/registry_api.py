@@ -53,7 +53,7 @@ class RegistryApi:
     def image_ids(self, repository: str, index: str) -> set[str]:
         """Returns the id of each platform's image, which does not depend on compression."""
         builds = self.manifest(repository, index)["manifests"]
-        return {self.manifest(repository, it["digest"])["config"]["digest"] for it in builds}
+        return {self.manifest(repository, build["digest"])["config"]["digest"] for build in builds}
 
     def tags(self, repository: str) -> list[str]:
         status, _, body = self._request("GET", f"/v2/{repository}/tags/list", (200, 404))
@@ -69,7 +69,7 @@ class RegistryApi:
             digest = self.digest(repository, tag)
             if digest is not None:
                 builds = self.manifest(repository, tag).get("manifests", [])
-                digests = {digest, *(each["digest"] for each in builds)}
+                digests = {digest, *(build["digest"] for build in builds)}
                 (used if tag in kept else unused).update(digests)
         for digest in sorted(unused - used):
             self._request("DELETE", _manifest(repository, digest), (202, 404))
@@ -152,6 +152,6 @@ def _blob(tar: tarfile.TarFile, digest: str) -> IO[bytes]:
 
 
 def _member(tar: tarfile.TarFile, name: str) -> IO[bytes]:
-    found = tar.extractfile(name)
-    assert found is not None, name
-    return found
+    file = tar.extractfile(name)
+    assert file is not None, name
+    return file

@@ -56,10 +56,10 @@ def facts_of(created: object, settings: Mapping[str, Any] | None) -> ImageFacts:
     labels: Mapping[str, str] = (settings or {}).get("Labels") or {}
     variables: list[str] = (settings or {}).get("Env") or []
     # The application's variables follow those of its base image.
-    pairs = (it.partition("=") for it in reversed(variables))
+    pairs = (variable.partition("=") for variable in reversed(variables))
     texts = {_LABEL: labels.get(_LABEL, "")}
     texts |= {key: text for key, _, text in pairs if _VARIABLE.fullmatch(key)}
-    versions = [(key, it[1]) for key, text in texts.items() if (it := _NUMBERS.match(text))]
+    versions = [(key, match[1]) for key, text in texts.items() if (match := _NUMBERS.match(text))]
     return ImageFacts(built=_unix_time(created), versions=dict(versions[:_MAX_VERSIONS]))
 
 
@@ -67,13 +67,13 @@ def is_same_application(one: str, other: str) -> bool:
     """Whether the images differ at most in tag, digest, and the registry that serves them."""
     if not one or not other:
         return False
-    short, long = sorted((one, other), key=lambda it: len(_path(it)))
+    short, long = sorted((one, other), key=lambda image: len(_path(image)))
     is_mirrored = registry_of(short) != registry_of(long)
     return _path(short) == _path(long) or (is_mirrored and _path(long).endswith(f"/{_path(short)}"))
 
 
 def compare(
-    one: str, other: str, own: ImageFacts = NO_FACTS, others: ImageFacts = NO_FACTS
+    one: str, other: str, facts: ImageFacts = NO_FACTS, others: ImageFacts = NO_FACTS
 ) -> Order:
     """Returns how the image ``one``, with the facts ``own``, relates to ``other``."""
     if "@" in one and one.partition("@")[2] == other.partition("@")[2]:
@@ -83,16 +83,16 @@ def compare(
     tags = tag_of(one), tag_of(other)
     by_version = _by_tags(*tags)
     if by_version is Order.UNKNOWN:
-        by_version = _by_declared(tags, own, others)
+        by_version = _by_declared(tags, facts, others)
     # Variants of a version are built in any order. But nightly builds share a tag and a version.
     is_rebuilt = by_version is Order.SAME and tags[0] == tags[1]
-    has_dates = own.built and others.built and own.built != others.built
-    if has_dates and not any(map(_numbers, tags)) and _may_be_inherited(own, others):
-        by_date = Order.NEWER if own.built > others.built else Order.OLDER
+    has_dates = facts.built and others.built and facts.built != others.built
+    if has_dates and not any(map(_numbers, tags)) and _may_be_inherited(facts, others):
+        by_date = Order.NEWER if facts.built > others.built else Order.OLDER
         return by_date if by_version in (by_date, Order.UNKNOWN) else Order.UNKNOWN
     if not has_dates or not (by_version is Order.UNKNOWN or is_rebuilt):
         return by_version
-    if own.built > others.built:
+    if facts.built > others.built:
         return Order.NEWER
     is_variant = tags[0] != tags[1] and _numbers(tags[0]) == _numbers(tags[1]) != ()
     return Order.UNKNOWN if is_variant else Order.OLDER
@@ -111,25 +111,27 @@ def _by_tags(one: str, other: str) -> Order:
     return Order.SAME if is_exact and _numbers(one) == _numbers(other) else Order.UNKNOWN
 
 
-def _by_declared(tags: tuple[str, str], own: ImageFacts, others: ImageFacts) -> Order:
+def _by_declared(tags: tuple[str, str], facts: ImageFacts, others: ImageFacts) -> Order:
     """Compares the versions inside two images. These may be a base image's, so a label or variable
     counts only if it agrees with a tag. If no tag has a version, only a changed label counts."""
     tagged = [*map(_numbers, tags)]
-    for key in (key for key in own.versions if key in others.versions):
-        first, second = declared = _numbers(own.versions[key]), _numbers(others.versions[key])
-        agrees = all(it[: len(tag)] == tag for it, tag in zip(declared, tagged, strict=True))
+    for key in (key for key in facts.versions if key in others.versions):
+        first, second = declared = _numbers(facts.versions[key]), _numbers(others.versions[key])
+        agrees = all(
+            version[: len(tag)] == tag for version, tag in zip(declared, tagged, strict=True)
+        )
         if agrees and first != second and (any(tagged) or key == _LABEL):
             return Order.OLDER if first < second else Order.NEWER
         # A single number may agree by chance.
-        if agrees and (any(len(it) > 1 for it in tagged) or all(tagged)):
+        if agrees and (any(len(version) > 1 for version in tagged) or all(tagged)):
             return Order.SAME
     return Order.UNKNOWN
 
 
 def _may_be_inherited(*facts: ImageFacts) -> bool:
     """Whether the images' version labels may count different things."""
-    labels = [it.versions.get(_LABEL, "") for it in facts]
-    return len({it.count(".") for it in labels}) > 1 or any(map(_UBUNTU.fullmatch, labels))
+    labels = [image_facts.versions.get(_LABEL, "") for image_facts in facts]
+    return len({label.count(".") for label in labels}) > 1 or any(map(_UBUNTU.fullmatch, labels))
 
 
 def _numbers(tag: str) -> tuple[int, ...]:

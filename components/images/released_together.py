@@ -42,9 +42,9 @@ def groups(spec: StackSpec, held: Collection[str] = ()) -> list[list[str]]:
             ties.setdefault((publisher, _release(image)), set()).add(key)
     merged: list[set[str]] = []
     for tie in ties.values():
-        linked = [it for it in merged if it & tie]
-        merged = [*(it for it in merged if it not in linked), tie.union(*linked)]
-    return sorted(sorted(it) for it in merged if len(it) > 1)
+        linked = [group for group in merged if group & tie]
+        merged = [*(group for group in merged if group not in linked), tie.union(*linked)]
+    return sorted(sorted(group) for group in merged if len(group) > 1)
 
 
 def agree(
@@ -52,7 +52,7 @@ def agree(
 ) -> dict[str, str]:
     """Returns the image that each member of a group gets, from its ``present`` image and the
     ``newest`` one that it could get alone."""
-    if all(tag_of(newest[key]) == tag_of(it) for key, it in present.items()):
+    if all(tag_of(newest[key]) == tag_of(image) for key, image in present.items()):
         return dict(newest if have_all_moved(present, newest, source) else present)
     lowest = min(newest.values(), key=_release)
 
@@ -73,7 +73,7 @@ def have_all_moved(
     present: Mapping[str, str], newest: Mapping[str, str], source: ReleaseSource
 ) -> bool:
     """Whether tags such as ``release`` point to one release. An exact tag is only rebuilt."""
-    floating = [key for key, it in newest.items() if not _is_exact(it)]
+    floating = [key for key, image in newest.items() if not _is_exact(image)]
     moved = [key for key in floating if newest[key] != present[key]]
     if not moved or len({newest[key] for key in floating}) == 1:
         return True

@@ -129,14 +129,14 @@ def _builds(
     top = manifests.read(source, reference)
     chosen = manifests.for_platforms(source, top, platforms)
     builds = {
-        each.digest: PlatformImage(
+        manifest.digest: PlatformImage(
             top=top.digest,
-            manifest=each,
-            config=source.get(f"blobs/{each.document['config']['digest']}")[1],
+            manifest=manifest,
+            config=source.get(f"blobs/{manifest.document['config']['digest']}")[1],
         )
-        for each in chosen.values()
+        for manifest in chosen.values()
     }
-    return {platform: builds[each.digest] for platform, each in chosen.items()}
+    return {platform: builds[manifest.digest] for platform, manifest in chosen.items()}
 
 
 def _claim_layers(

@@ -49,12 +49,12 @@ class SentImagesProvider(Provider):
     def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
         more = _due_images(_olds, _news)
         if more:
-            names = ", ".join(each["image"] for each in more)
+            names = ", ".join(transfer["image"] for transfer in more)
             echo_once(f"images: your computer sends {names} to phones that lack it")
         return DiffResult(changes=bool(more) or REPLACED in _olds)
 
     def create(self, props: _Inputs) -> CreateResult:
-        _send(props, [each for each in props["images"] if each["phones"]])
+        _send(props, [transfer for transfer in props["images"] if transfer["phones"]])
         return CreateResult("images", {"images": props["images"]})
 
     def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
@@ -65,14 +65,14 @@ class SentImagesProvider(Provider):
 def _due_images(olds: _Outputs, news: _Inputs) -> list[_ImageProps]:
     """Returns the images that are new or that a replaced phone needs, with their target phones."""
     # Prefer the recorded inputs: the outputs lack an image if a run had nothing to send.
-    known = {each["image"] for each in (recorded_inputs() or olds)["images"]}
+    known = {transfer["image"] for transfer in (recorded_inputs() or olds)["images"]}
     due: list[_ImageProps] = []
-    for each in news["images"]:
-        phones = each["phones"]
-        if each["image"] in known:
+    for transfer in news["images"]:
+        phones = transfer["phones"]
+        if transfer["image"] in known:
             phones = [phone for phone in phones if phone in olds.get(REPLACED, ())]
         if phones:
-            due.append({**each, "phones": phones})
+            due.append({**transfer, "phones": phones})
     return due
 
 
@@ -91,8 +91,8 @@ class SentImages(Resource, module="cloudlet", name="SentImages"):
     ) -> None:
         inputs = {
             "images": [
-                {"image": each.image, "phones": list(each.phones), "tasks": each.tasks}
-                for each in images
+                {"image": transfer.image, "phones": list(transfer.phones), "tasks": transfer.tasks}
+                for transfer in images
             ],
             "logins": dict(logins),
             "phones": list(phones),
@@ -102,9 +102,9 @@ class SentImages(Resource, module="cloudlet", name="SentImages"):
 
 
 def _send(props: _Inputs, images: Sequence[_ImageProps]) -> None:
-    names = [each["image"] for each in images]
+    names = [transfer["image"] for transfer in images]
     arrivals.expect(names)
-    hosts = [Host.from_inputs(each) for each in props["phones"]]
+    hosts = [Host.from_inputs(phone) for phone in props["phones"]]
     receivers = {host.name: Receiver(host) for host in hosts}
     try:
         if not images or not _is_on_same_network(hosts):
@@ -112,12 +112,12 @@ def _send(props: _Inputs, images: Sequence[_ImageProps]) -> None:
         logins = props["logins"]
         wanted = [
             ImageTransfer(
-                image=each["image"],
-                phones=each["phones"],
-                tasks=int(each["tasks"]),
-                login=logins.get(each["image"], ""),
+                image=transfer["image"],
+                phones=transfer["phones"],
+                tasks=int(transfer["tasks"]),
+                login=logins.get(transfer["image"], ""),
             )
-            for each in images
+            for transfer in images
         ]
         with busy():
             send(wanted, receivers, props["mirror"])

@@ -21,34 +21,36 @@ _NO_SKIPPING = re.compile(r"mongo(db)?|gitlab-[ce]e|rabbitmq|qdrant")
 _FIRST_OF_8 = re.compile(r"mysql|percona")
 
 
-def length(repository: str, own: Version, others: Sequence[Version]) -> int:
+def length(repository: str, current: Version, others: Sequence[Version]) -> int:
     """Returns how many leading numbers of the version ``own`` identify its release series, such as
     1 for PostgreSQL 16.2. ``others`` are the versions that the repository offers."""
-    if own.is_date:
+    if current.is_date:
         return 0
-    major, count = own.numbers[0], len(own.numbers)
+    major, count = current.numbers[0], len(current.numbers)
     # PostgreSQL's 16.2 is an exact version, but 2.10 is not if there is a 2.9.1. In php8.2, the
     # number is not the application's.
-    has_patches = any(len(it.numbers) > 2 and it.numbers[0] == major for it in others)
-    is_open = count == 2 and (has_patches or own.prefix[-1:].isalpha())
+    has_patches = any(len(other.numbers) > 2 and other.numbers[0] == major for other in others)
+    is_open = count == 2 and (has_patches or current.prefix[-1:].isalpha())
     is_old_postgres = _matches(re.compile("postgres(ql)?"), repository) and major < 10
-    if is_open or is_old_postgres or major == 0 or own.begins_with_year:
+    if is_open or is_old_postgres or major == 0 or current.begins_with_year:
         return min(count, 2)
     return min(count, 2) if _matches(_MINOR_IS_SERIES, repository) else 1
 
 
-def following(repository: str, own: Version, later: Sequence[Version], size: int) -> list[Version]:
+def following(
+    repository: str, current: Version, later: Sequence[Version], size: int
+) -> list[Version]:
     """Returns the newest version of each release series after ``own``, in upgrade order.
 
     ``later`` lists newer versions, highest first. The first ``size`` numbers identify a series.
     """
-    newest = [next(group) for _, group in groupby(later, lambda it: it.numbers[:size])]
-    if own.begins_with_year or _matches(_NO_SKIPPING, repository):
+    newest = [next(group) for _, group in groupby(later, lambda version: version.numbers[:size])]
+    if current.begins_with_year or _matches(_NO_SKIPPING, repository):
         return newest[::-1]
 
     def upgrade_order(version: Version) -> tuple[int, tuple[int, ...]]:
         major, *rest = version.numbers
-        rises = own.numbers[0] < major == 8 and _matches(_FIRST_OF_8, repository)
+        rises = current.numbers[0] < major == 8 and _matches(_FIRST_OF_8, repository)
         return major, tuple(number if rises else -number for number in rest)
 
     return sorted(newest, key=upgrade_order)

@@ -87,10 +87,10 @@ def parse(tag: str) -> Version | None:
             variant=_WITH_COMMIT.sub("-#", rest),
             is_date=True,
         )
-    found = _NUMBERED.fullmatch(tag)
-    if not found or _ONLY_COMMIT.fullmatch(tag):
+    numbered = _NUMBERED.fullmatch(tag)
+    if not numbered or _ONLY_COMMIT.fullmatch(tag):
         return None
-    prefix, numbers, rest = _without_v(found[1]), _numbers(found[2]), found[3]
+    prefix, numbers, rest = _without_v(numbered[1]), _numbers(numbered[2]), numbered[3]
     stage = _RELEASED
     if early := _PRERELEASE.match(rest):
         stage = (_STAGES[(early[1] or early[3]).lower()], *_numbers(early[2] or early[4] or ""))
@@ -104,7 +104,9 @@ def parse(tag: str) -> Version | None:
         prefix=prefix,
         numbers=numbers,
         stage=stage,
-        variant=_SYSTEM.sub("#", _BUILD.sub(lambda it: it[0].removesuffix(it[1]) + "#", rest)),
+        variant=_SYSTEM.sub(
+            "#", _BUILD.sub(lambda match: match[0].removesuffix(match[1]) + "#", rest)
+        ),
         build=tuple(map(int, _BUILD.findall(rest))),
         system=_numbers(" ".join(map("".join, _SYSTEM.findall(rest)))),
         is_date=bool(commits) and len(numbers) == 3 and 2000 <= numbers[0] < 2100,
@@ -132,15 +134,15 @@ def is_lower(image: str, other: str) -> bool:
     ``16-alpine`` is lower than ``17.2``. ``17`` is not, because it may mean any 17.x."""
     if (both := _versions(image, other)) is None:
         return False
-    own, later = both
-    is_same_kind = (own.prefix, own.is_date) == (later.prefix, later.is_date)
-    return (is_same_kind and later.is_above(own)) or is_newer(other, image)
+    version, later = both
+    is_same_kind = (version.prefix, version.is_date) == (later.prefix, later.is_date)
+    return (is_same_kind and later.is_above(version)) or is_newer(other, image)
 
 
 def _versions(image: str, other: str) -> tuple[Version, Version] | None:
-    own, second = parse(tag_of(image)), parse(tag_of(other))
+    first, second = parse(tag_of(image)), parse(tag_of(other))
     is_same = untagged(familiar(image)) == untagged(familiar(other))
-    return (own, second) if own and second and is_same else None
+    return (first, second) if first and second and is_same else None
 
 
 def _without_v(prefix: str) -> str:

@@ -63,8 +63,8 @@ def endpoints(name: str, mirror: str | None, hub: str = HUB) -> Iterator[tuple[s
     """
     mirrors = [mirror.rstrip("/")] if mirror else []
     if host := registry_of(name):
-        own = (each for each in mirrors if each.partition("://")[2] == host)
-        yield next(own, f"https://{host}"), name.removeprefix(f"{host}/")
+        matching_mirrors = (url for url in mirrors if url.partition("://")[2] == host)
+        yield next(matching_mirrors, f"https://{host}"), name.removeprefix(f"{host}/")
         return
     for base in (*mirrors, hub):
         yield base, name if "/" in name else f"library/{name}"
@@ -96,22 +96,22 @@ class Upstream:
 
     def digest(self, tag: str) -> str:
         """Returns the tag's current digest. Docker Hub does not count this request as a pull."""
-        found = self._request(f"manifests/{tag}", lambda response: response.headers, "HEAD")
-        return found.get("Docker-Content-Digest", "")
+        headers = self._request(f"manifests/{tag}", lambda response: response.headers, "HEAD")
+        return headers.get("Docker-Content-Digest", "")
 
     def tags(self) -> list[str]:
         """Returns all tags of the repository. Docker Hub does not count this as a pull."""
-        found: list[str] = []
+        tags: list[str] = []
         query = f"n={_TAGS_PER_PAGE}"
         for _ in range(_MAX_PAGES):
             headers, body = self.get(f"tags/list?{query}")
-            found += parsed(body).get("tags") or ()
+            tags += parsed(body).get("tags") or ()
             # Cloudflare's registry leaves out the angle brackets.
             link = re.match(r"\s*<?([^\s<>;]+)", headers.get("Link", ""))
             if not link:
-                return found
+                return tags
             query = urlsplit(link[1]).query
-        raise RefusedError(f"lists more than {len(found)} tags")
+        raise RefusedError(f"lists more than {len(tags)} tags")
 
     def download(self, digest: str, file: SupportsWrite[bytes]) -> None:
         self._request(f"blobs/{digest}", lambda response: shutil.copyfileobj(response, file))
@@ -168,7 +168,7 @@ class Upstream:
         if "service" in parameters:
             query["service"] = parameters["service"]
         address = f"{parameters['realm']}?{urlencode(query)}"
-        response = parsed(self._open(address, basic, lambda each: each.read()))
+        response = parsed(self._open(address, basic, lambda reply: reply.read()))
         return f"Bearer {response.get('token') or response.get('access_token') or ''}"
 
     def _describe_error(self, error: urllib.error.HTTPError) -> str:

@@ -75,8 +75,8 @@ def choose(
     images whose build date is known, and earlier."""
     tag = tag_of(image)
     current = VersionChoice(tag=tag, digest=image.partition("@")[2] or repository.digest(tag))
-    if own := parse(tag):
-        chooser = _Chooser(untagged(familiar(image)), own, current, repository)
+    if version := parse(tag):
+        chooser = _Chooser(untagged(familiar(image)), version, current, repository)
         choice = chooser.choose(built_before)
     else:
         choice = _follow_tag(current, repository)
@@ -96,9 +96,13 @@ def _too_new(tag: str) -> str:
 
 def version_of(digest: str, repository: TagSource) -> tuple[int, ...]:
     """Returns the numbers of the most exact tag with this digest; empty if no recent tag has it."""
-    versions = (it for it in map(parse, repository.tags()) if it and len(it.numbers) > 1)
-    recent = sorted(versions, key=lambda it: it.order, reverse=True)[:_MAX_DIGEST_LOOKUPS]
-    return next((it.numbers for it in recent if repository.digest(it.tag) == digest), ())
+    versions = (
+        version for version in map(parse, repository.tags()) if version and len(version.numbers) > 1
+    )
+    recent = sorted(versions, key=lambda version: version.order, reverse=True)[:_MAX_DIGEST_LOOKUPS]
+    return next(
+        (version.numbers for version in recent if repository.digest(version.tag) == digest), ()
+    )
 
 
 def _follow_tag(current: VersionChoice, repository: TagSource) -> VersionChoice:
@@ -115,24 +119,28 @@ def _follow_tag(current: VersionChoice, repository: TagSource) -> VersionChoice:
 def _is_older(digest: str, other: str, repository: TagSource, by: timedelta | None = None) -> bool:
     if digest == other or (other_date := repository.created(other)) is None:
         return False
-    own = repository.created(digest)
-    return own is not None and own + (by or timedelta()) < other_date
+    date = repository.created(digest)
+    return date is not None and date + (by or timedelta()) < other_date
 
 
 class _Chooser:
     def __init__(
-        self, name: str, own: Version, current: VersionChoice, repository: TagSource
+        self, name: str, running: Version, current: VersionChoice, repository: TagSource
     ) -> None:
-        self._name, self._own, self._current, self._repository = name, own, current, repository
+        self._name, self._own, self._current, self._repository = name, running, current, repository
         self._tags = frozenset(repository.tags())
         versions = filter(None, map(parse, self._tags))
         self._versions = sorted(
-            (it for it in versions if (it.prefix, it.is_date) == (own.prefix, own.is_date)),
+            (
+                version
+                for version in versions
+                if (version.prefix, version.is_date) == (running.prefix, running.is_date)
+            ),
             key=self._preference,
             reverse=True,
         )
-        self._size = series.length(name, own, self._versions)
-        self._higher = [it for it in self._versions if self._is_higher(it)]
+        self._size = series.length(name, running, self._versions)
+        self._higher = [version for version in self._versions if self._is_higher(version)]
         self._limit = self._stable() if self._higher else None
 
     def choose(self, built_before: datetime | None) -> VersionChoice:
@@ -191,22 +199,24 @@ class _Chooser:
         return self._next_variant(chosen)
 
     def _preference(self, version: Version) -> tuple[object, ...]:
-        own = self._own
-        is_spelt_alike = version.tag.startswith(f"{own.prefix}v") == own.tag.startswith(
-            f"{own.prefix}v"
+        running = self._own
+        is_spelt_alike = version.tag.startswith(f"{running.prefix}v") == running.tag.startswith(
+            f"{running.prefix}v"
         )
         return (
-            *(version.numbers, version.stage, version.variant == own.variant, version.build),
-            *(version.system == own.system, version.system, is_spelt_alike, version.tag),
+            *(version.numbers, version.stage, version.variant == running.variant, version.build),
+            *(version.system == running.system, version.system, is_spelt_alike, version.tag),
         )
 
     def _is_higher(self, version: Version) -> bool:
-        own = self._own
-        if version.is_prerelease and not (own.is_prerelease and version.numbers == own.numbers):
+        running = self._own
+        if version.is_prerelease and not (
+            running.is_prerelease and version.numbers == running.numbers
+        ):
             return False
-        if version.form == own.form:
-            return version.order > own.order
-        return version.is_above(own)
+        if version.form == running.form:
+            return version.order > running.order
+        return version.is_above(running)
 
     def _is_in_series(self, version: Version) -> bool:
         return version.numbers[: self._size] == self._own.numbers[: self._size]
@@ -224,27 +234,31 @@ class _Chooser:
             elif version or not _is_older(digest, self._current.digest, self._repository):
                 return limit
         in_use = (
-            it
-            for it in passed
-            if not _is_older(it.digest, self._current.digest, self._repository, _ABANDONED)
+            limit
+            for limit in passed
+            if not _is_older(limit.digest, self._current.digest, self._repository, _ABANDONED)
         )
         return next(in_use, None)
 
     def _stable_tags(self) -> list[str]:
-        own = self._own
-        if own.prefix not in _PLAIN_PREFIXES:
+        running = self._own
+        if running.prefix not in _PLAIN_PREFIXES:
             # LinuxServer has develop-1.2.3 with develop, and arm64v8-1.2.3 with arm64v8-latest.
-            wanted = [f"{own.prefix}latest", own.prefix.removesuffix("-")]
+            wanted = [f"{running.prefix}latest", running.prefix.removesuffix("-")]
         else:
             wanted = [
-                word + own.variant if word + own.variant in self._tags else word
+                word + running.variant if word + running.variant in self._tags else word
                 for word in _STABLE_TAGS
             ]
             # If these are behind the running version, a variant or a major version may have a tag.
-            wanted += [own.variant.removeprefix("-"), f"{own.numbers[0]}", f"v{own.numbers[0]}"]
+            wanted += [
+                running.variant.removeprefix("-"),
+                f"{running.numbers[0]}",
+                f"v{running.numbers[0]}",
+            ]
             if not self._tags & {*wanted[: len(_STABLE_TAGS)]}:
                 return []
-        return [tag for tag in wanted if tag in self._tags and tag != own.tag]
+        return [tag for tag in wanted if tag in self._tags and tag != running.tag]
 
     def _version_of(self, digest: str) -> Version | None:
         firsts: dict[object, Version] = {}
@@ -252,7 +266,9 @@ class _Chooser:
             if version.variant in (self._own.variant, ""):
                 firsts.setdefault((version.numbers, version.stage, version.variant), version)
         tried = [*firsts.values()][:_MAX_DIGEST_LOOKUPS]
-        return next((it for it in tried if self._repository.digest(it.tag) == digest), None)
+        return next(
+            (version for version in tried if self._repository.digest(version.tag) == digest), None
+        )
 
     def _is_ahead(self, version: Version) -> bool:
         limit = self._limit
@@ -271,7 +287,11 @@ class _Chooser:
         images built after it are skipped too."""
         repository, doubt = self._repository, ""
         limit = self._limit if self._limit and not self._limit.version else None
-        existing = ((it, digest) for it in candidates if (digest := repository.digest(it.tag)))
+        existing = (
+            (version, digest)
+            for version in candidates
+            if (digest := repository.digest(version.tag))
+        )
         for count, (version, digest) in enumerate(existing):
             if count == MAX_DATE_LOOKUPS:
                 return None, (
@@ -298,58 +318,67 @@ class _Chooser:
 
     def _same_tag(self) -> VersionChoice:
         """Chooses the digest to which the running tag now points, unless it is a prerelease."""
-        own, current = self._own, self._current
-        if (digest := self._repository.digest(own.tag)) not in ("", current.digest):
-            size = len(own.numbers)
+        running, current = self._own, self._current
+        if (digest := self._repository.digest(running.tag)) not in ("", current.digest):
+            size = len(running.numbers)
             inside = [
-                it
-                for it in self._versions
-                if it.variant == own.variant and len(it.numbers) > size
-                if it.numbers[:size] == own.numbers
+                version
+                for version in self._versions
+                if version.variant == running.variant and len(version.numbers) > size
+                if version.numbers[:size] == running.numbers
             ]
             if any(
-                it.is_prerelease and self._repository.digest(it.tag) == digest for it in inside[:1]
+                version.is_prerelease and self._repository.digest(version.tag) == digest
+                for version in inside[:1]
             ):
-                return replace(current, remark=f"{own.tag} now points to a prerelease")
+                return replace(current, remark=f"{running.tag} now points to a prerelease")
         return _follow_tag(current, self._repository)
 
     def _other_variants(self, allowed: Sequence[Version], best: Version) -> list[Version]:
         """Returns at most one version above the chosen one (``best``) in the same release series,
         whose tag suffix names another version of the base image or of a dependency."""
-        own = self._own
+        running = self._own
         return [
-            it
-            for it in allowed
-            if self._is_in_series(it) and it.is_above(best) and it.variant != own.variant
-            if len(it.numbers) == len(own.numbers) and _family(it) == _family(own)
+            version
+            for version in allowed
+            if self._is_in_series(version)
+            and version.is_above(best)
+            and version.variant != running.variant
+            if len(version.numbers) == len(running.numbers) and _family(version) == _family(running)
         ][:1]
 
     def _next_variant(self, best: Version) -> list[Version]:
         """Returns ``best`` with a later dependency version: ``2.14-pg17`` for ``2.14-pg16``."""
         later = (
-            it
-            for it in self._versions
-            if (it.numbers, it.stage) == (best.numbers, best.stage) and _family(it) == _family(best)
-            if best.variant_numbers and it.variant_numbers > best.variant_numbers
+            version
+            for version in self._versions
+            if (version.numbers, version.stage) == (best.numbers, best.stage)
+            and _family(version) == _family(best)
+            if best.variant_numbers and version.variant_numbers > best.variant_numbers
         )
-        return sorted(later, key=lambda it: it.variant_numbers, reverse=True)[:1]
+        return sorted(later, key=lambda version: version.variant_numbers, reverse=True)[:1]
 
     def _other_form(self, allowed: Sequence[Version]) -> str:
         """Returns a warning if the image's newer tags follow a different naming pattern."""
-        own = self._own
+        running = self._own
         # Without a limit, a tag with fewer numbers may be a series that has only prereleases.
         others = (
-            it
-            for it in allowed
-            if it.form != own.form and (self._limit or len(it.numbers) >= len(own.numbers))
-            if not any(same.form == own.form and not it.is_above(same) for same in self._higher)
+            version
+            for version in allowed
+            if version.form != running.form
+            and (self._limit or len(version.numbers) >= len(running.numbers))
+            if not any(
+                same.form == running.form and not version.is_above(same) for same in self._higher
+            )
         )
         other, _ = self._first_recent([*others][:1], _SERIES_TOLERANCE)
         return f"higher tags, such as {other.tag}, have a different form" if other else ""
 
     def _left_out(self) -> str:
-        limit, own = self._limit, self._own
-        if limit and any(it.form == own.form and self._is_ahead(it) for it in self._higher):
+        limit, running = self._limit, self._own
+        if limit and any(
+            version.form == running.form and self._is_ahead(version) for version in self._higher
+        ):
             return f"higher tags are ahead of the tag {limit.tag}, so they do not count as stable"
         return ""
 

@@ -31,7 +31,7 @@ def plan_transfers(
     Swarm decides later which of the eligible phones run a service. So this computer sends the image
     to all of them, provided that the service has tasks for at least half of them.
     """
-    found: dict[str, ImageTransfer] = {}
+    transfers: dict[str, ImageTransfer] = {}
     for service in services:
         if service.build is not None or registry_of(service.image).startswith("localhost"):
             continue
@@ -40,10 +40,10 @@ def plan_transfers(
         if min(tasks, len(phones)) < 2 or 2 * tasks < len(phones):
             phones, tasks = [], 0
         image = image_lock.reference(lock, service.image)
-        before = found.get(image, ImageTransfer(image=image, phones=(), tasks=0))
-        found[image] = replace(
+        before = transfers.get(image, ImageTransfer(image=image, phones=(), tasks=0))
+        transfers[image] = replace(
             before,
             phones=tuple(dict.fromkeys((*before.phones, *phones))),
             tasks=before.tasks + tasks,
         )
-    return list(found.values())
+    return list(transfers.values())
