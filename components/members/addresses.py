@@ -15,7 +15,9 @@ from components.remote.ssh import Host, PhoneError
 def lost_address(seen: Survey) -> str:
     """Returns the phone's advertised address if no interface has it any more; otherwise empty."""
     advertised = filter(None, (seen.swarm.address, seen.swarm.raft_address))
-    return next((it for it in advertised if seen.addresses and it not in seen.addresses), "")
+    return next(
+        (address for address in advertised if seen.addresses and address not in seen.addresses), ""
+    )
 
 
 def moved_managers(
@@ -69,6 +71,6 @@ def refuse_moved_swarm(phones: Mapping[str, Host], *, for_join: bool = False) ->
     configured = {host.name: address for address, host in phones.items()}
     surveys = survey_all(phones.values())
     moved = moved_managers(surveys, configured)
-    own = {it.swarm.address for it in surveys.values() if isinstance(it, Survey)}
-    if moved and (for_join or own.issuperset(moved.values())):
+    advertised = {survey.swarm.address for survey in surveys.values() if isinstance(survey, Survey)}
+    if moved and (for_join or advertised.issuperset(moved.values())):
         raise PhoneError(advice(moved))

@@ -104,14 +104,14 @@ def join(
 
 
 def _refuse_moved_swarm(manager: Engine, props: SwarmProps) -> None:
-    known = {it["address"]: Host.from_inputs(it) for it in props["managers"]}
+    known = {phone["address"]: Host.from_inputs(phone) for phone in props["managers"]}
     if swarm_state(manager).get("NodeAddr") not in known:
         addresses.refuse_moved_swarm(known)
 
 
 def _refuse_old_raft_addresses(manager: Engine, props: SwarmProps) -> None:
-    known = {it["address"]: Host.from_inputs(it) for it in props["managers"]}
-    if not any(it.rpartition(":")[0] in known for it in _remote_addresses(manager, ())):
+    known = {phone["address"]: Host.from_inputs(phone) for phone in props["managers"]}
+    if not any(address.rpartition(":")[0] in known for address in _remote_addresses(manager, ())):
         addresses.refuse_moved_swarm(known, for_join=True)
 
 
@@ -238,4 +238,6 @@ def _remote_addresses(manager: Engine, staying: Collection[str]) -> list[str]:
     the first address only, and hangs if that manager stops meanwhile."""
     nodes = sorted(nodes_by_id(manager).values(), key=lambda node: name_of(node) not in staying)
     statuses = [status for node in nodes if (status := node.get("ManagerStatus"))]
-    return [it.get("Addr", "") for it in statuses if it.get("Reachability") == "reachable"]
+    return [
+        status.get("Addr", "") for status in statuses if status.get("Reachability") == "reachable"
+    ]

@@ -39,7 +39,7 @@ class KnownManagersProvider(Provider):
     def predecessors(self, olds: object, news: Any, state: Callable[[], Saved], /) -> Saved:
         if olds:
             return ()
-        keys = [it["host_key"] for it in news["hosts"] if not isinstance(it, Unknown)]
+        keys = [host["host_key"] for host in news["hosts"] if not isinstance(host, Unknown)]
         return identities.swarms_on(state(), [*keys, *news["endpoints"]])
 
     def create(self, props: _Props) -> CreateResult:

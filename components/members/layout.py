@@ -48,10 +48,14 @@ class SwarmLayout:
         floating_address: str | None = None,
     ) -> Self:
         """Returns the layout in which the first manager of ``nodes`` is the ingress phone."""
-        entry = next(it.name for it in nodes if it.role == "manager")
-        addresses = {name: it.address for name, it in phones.items() if isinstance(it.address, str)}
+        entry = next(node.name for node in nodes if node.role == "manager")
+        addresses = {
+            name: phone.address for name, phone in phones.items() if isinstance(phone.address, str)
+        }
         # This computer may use a forwarded port, but the phone's sshd then listens on port 22.
-        ssh = {it.ssh_port if it.ssh_host == it.address else 22 for it in phones.values()}
+        ssh = {
+            phone.ssh_port if phone.ssh_host == phone.address else 22 for phone in phones.values()
+        }
         return cls(
             nodes=nodes,
             ingress=Ingress(routing=routing, entry_phone=entry, entry_moves=bool(floating_address)),
@@ -67,7 +71,7 @@ class SwarmLayout:
         beside: Iterable[StackSpec] = (),
     ) -> dict[str, StackSpec]:
         """Places ``specs``. ``beside`` are placed already, and keep their guard ports."""
-        guards = (it.guard_port for spec in beside for it in spec.services.values())
+        guards = (service.guard_port for spec in beside for service in spec.services.values())
         ports = [self.reserved.data_path_port, *guards]
         return place(specs, self.ingress, proxied=proxied, reserved_ports=ports)
 

@@ -27,7 +27,7 @@ def restart(manager: Engine, node_id: str, host: Host) -> None:
     def agents() -> dict[str, str]:
         tasks = manager.get("/tasks", filters={"node": [node_id]})
         running = filter(_is_running_agent, tasks)
-        return {container_id(it): it.get("ServiceID", "") for it in running}
+        return {container_id(task): task.get("ServiceID", "") for task in running}
 
     for container, service_id in agents().items():
         service = inspect_service(manager, service_id)["Spec"]["Name"]

@@ -61,7 +61,7 @@ class SwarmEndProvider(Provider):
         hosts = [Host.from_inputs(phone) for phone in props["phones"]]
         # A former member may be in a different lab by now.
         members = {host.name for host in hosts}
-        last = newest(lab_lock.acquire([it for it in hosts_of(props) if it.name in members]))
+        last = newest(lab_lock.acquire([host for host in hosts_of(props) if host.name in members]))
         if last and props.get(LINEAGE) not in (None, "", last.lineage):
             lab_lock.refuse_old_state(last)
         leader = _stop_tasks(props, hosts)
@@ -118,7 +118,7 @@ def _stop_tasks(props: _Inputs, hosts: Sequence[Host]) -> str:
     """Stops all tasks gracefully, because leaving the swarm would kill them. Returns the leader's
     name, or an empty string if there is no leader or a manager cannot be reached."""
     with reporting_phone_errors(), manager_of(props) as manager:
-        image_records.record_or_warn(manager, {it.name: it for it in hosts}, echo_once)
+        image_records.record_or_warn(manager, {host.name: host for host in hosts}, echo_once)
         stop_all(manager, hosts)
         return leader_of(manager)[1]
     return ""

@@ -124,12 +124,12 @@ class SwarmInitProvider(Provider):
     def create(self, props: _Inputs) -> CreateResult:
         managers = [host for host in props["managers"] if host["name"] in props["leaders"]]
         hosts = [Host.from_inputs(manager) for manager in managers]
-        found = _existing_swarm_id(_by_address(managers))
-        swarm_id = found or _initialise(hosts[0], managers[0]["address"], props)
+        existing_id = _existing_swarm_id(_by_address(managers))
+        swarm_id = existing_id or _initialise(hosts[0], managers[0]["address"], props)
         with any_manager(hosts, swarm_id) as client:
-            if not found and len(hosts) < FAULT_TOLERANT_MANAGERS:
+            if not existing_id and len(hosts) < FAULT_TOLERANT_MANAGERS:
                 _renew_certificate(client)
-            stacks = _take_over(client, props) if found else []
+            stacks = _take_over(client, props) if existing_id else []
             return CreateResult(swarm_id, {**props, **_tokens(client), "taken_over": stacks})
 
     def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
@@ -267,11 +267,11 @@ def _existing_swarm_id(hosts: Mapping[str, Host]) -> str:
         if not any(_may_elect(address, states, hosts) for address in states):
             break
     is_alive = any(
-        cluster_id(state) or _may_elect(it, states, hosts) for it, state in states.items()
+        cluster_id(state) or _may_elect(address, states, hosts) for address, state in states.items()
     )
     if is_alive and all(state.get("NodeAddr") != address for address, state in states.items()):
         addresses.refuse_moved_swarm(hosts)
-    found: dict[str, str] = {}
+    swarms_by_phone: dict[str, str] = {}
     for address, state in states.items():
         host = hosts[address]
         if _may_elect(address, states, hosts):
@@ -284,14 +284,14 @@ def _existing_swarm_id(hosts: Mapping[str, Host]) -> str:
             with engine(host) as client:
                 client.post("/swarm/leave", force=True)
         else:
-            found[host.name] = cluster_id(state)
-    if len(set(found.values())) > 1:
-        listed = ", ".join(f"{name} in {swarm}" for name, swarm in found.items())
+            swarms_by_phone[host.name] = cluster_id(state)
+    if len(set(swarms_by_phone.values())) > 1:
+        listed = ", ".join(f"{name} in {swarm}" for name, swarm in swarms_by_phone.items())
         raise PhoneError(
             f"the managers are in different swarms ({listed}); run `docker swarm leave --force` on "
             "the phones whose swarm you do not need"
         )
-    return next(iter(found.values()), "")
+    return next(iter(swarms_by_phone.values()), "")
 
 
 def _take_over(manager: Engine, props: _Inputs) -> list[str]:

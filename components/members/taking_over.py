@@ -61,7 +61,7 @@ def _unconfigured_nodes(manager: Engine, members: Members) -> Iterator[str]:
 def list_stacks(manager: Engine, members: Members, services: list[str] | None) -> list[str]:
     """Returns the swarm's stack names, and prints the nodes and services that the lab's config file
     lacks. ``services`` are the configured service names, or ``None`` if they are unknown."""
-    found = {kind: [*map(_spec, manager.get(f"/{kind}"))] for kind in _KINDS}
+    specs_by_kind = {kind: [*map(_spec, manager.get(f"/{kind}"))] for kind in _KINDS}
     addresses = {member["address"] for member in members.values()}
     others = {
         "nodes": [
@@ -71,7 +71,7 @@ def list_stacks(manager: Engine, members: Members, services: list[str] | None) -
         ],
         "services": [
             spec["Name"]
-            for spec in found["services"]
+            for spec in specs_by_kind["services"]
             if services is not None and spec["Name"] not in services
         ],
     }
@@ -81,8 +81,12 @@ def list_stacks(manager: Engine, members: Members, services: list[str] | None) -
                 f"{lab_source().capitalize()} does not have these {kind} of the swarm, so they "
                 f"stay as they are: {', '.join(sorted(names))}"
             )
-    labels: list[dict[str, str]] = [spec.get("Labels") or {} for k in _KINDS for spec in found[k]]
-    return sorted({each[NAMESPACE_LABEL] for each in labels if NAMESPACE_LABEL in each})
+    labels: list[dict[str, str]] = [
+        spec.get("Labels") or {} for k in _KINDS for spec in specs_by_kind[k]
+    ]
+    return sorted(
+        {spec_labels[NAMESPACE_LABEL] for spec_labels in labels if NAMESPACE_LABEL in spec_labels}
+    )
 
 
 def _spec(item: dict[str, Any]) -> dict[str, Any]:
