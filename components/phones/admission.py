@@ -92,8 +92,8 @@ def differences(host: Host, wanted: Admission) -> list[str]:
         "keys": f"~/.ssh/authorized_keys differs from {setting_name('ssh.admins')}",
     }
     with connect(host) as session:
-        found = _values(_run(session, "look", wanted), "differs")
-    return [messages[each] for each in found if each in messages]
+        aspects = _values(_run(session, "look", wanted), "differs")
+    return [messages[aspect] for aspect in aspects if aspect in messages]
 
 
 def apply(host: Host, wanted: Admission) -> None:
@@ -103,18 +103,20 @@ def apply(host: Host, wanted: Admission) -> None:
         PhoneError: the change failed, and the phone rolls it back within two minutes.
     """
     with connect(host) as session:
-        found = _run(session, "look", wanted)
-    if _values(found, "differs"):
+        report = _run(session, "look", wanted)
+    if _values(report, "differs"):
         _change(host, wanted)
-    for mark in _values(found, "removed"):
+    for mark in _values(report, "removed"):
         if mark == _MARK:
             echo(
                 f"{host.name}: removed the key of a first contact, because "
                 f"{setting_name('ssh.admins')} lacks it"
             )
-    if wanted.admins and (unlisted := _values(found, "unlisted")):
+    if wanted.admins and (unlisted := _values(report, "unlisted")):
         # The key comments come from the phone, so they are escaped before they reach a terminal.
-        names = ", ".join(repr(each) if each else "one without a name" for each in unlisted)
+        names = ", ".join(
+            repr(comment) if comment else "one without a name" for comment in unlisted
+        )
         echo(
             f"{host.name} also accepts keys that cloudlet did not install: {names}. Add them to "
             f"{setting_name('ssh.admins')}, or remove them from ~/.ssh/authorized_keys on the "

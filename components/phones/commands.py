@@ -106,7 +106,7 @@ class PhoneCommands:
         Secrets belong in ``stdin``: errors show the arguments, and the script stays on the phone.
         """
         path = f"{FOLDER}/{step}-{shell.digest(script)}.sh"
-        own = pulumi.ResourceOptions(
+        step_opts = pulumi.ResourceOptions(
             hooks=None if is_mocked() else self._hooks(name, path, script),
             ignore_changes=self._ignored,
         )
@@ -114,12 +114,12 @@ class PhoneCommands:
         return remote.Command(
             name,
             connection=self._connection,
-            create=pulumi.Output.all(*words).apply(lambda it: shell.AS_ROOT + shlex.join(it)),
+            create=pulumi.Output.all(*words).apply(lambda argv: shell.AS_ROOT + shlex.join(argv)),
             stdin=stdin,
             add_previous_output_in_env=False,
             # The plugin's error already has stderr, so the log needs only stdout.
             logging=remote.Logging.STDOUT,
-            opts=pulumi.ResourceOptions.merge(opts, own),
+            opts=pulumi.ResourceOptions.merge(opts, step_opts),
         )
 
     def _hooks(self, name: str, path: str, script: str) -> pulumi.ResourceHookBinding:
@@ -141,7 +141,11 @@ def saved_keys(*, only: str = "") -> dict[str, str]:
     With ``only``, it parses the commands of that phone alone."""
     saved = program_state.if_readable(decrypt=True) or ()
     contacts = saved_state.of_type(saved, "Contact")
-    phones = {it.get("parent"): phone_name(it) for it in contacts if only in ("", phone_name(it))}
+    phones = {
+        contact.get("parent"): phone_name(contact)
+        for contact in contacts
+        if only in ("", phone_name(contact))
+    }
     keys: dict[str, str] = {}
     for resource in saved:
         if resource["type"] == "command:remote:Command" and resource.get("parent") in phones:

@@ -89,8 +89,8 @@ class ConditionProvider(Provider):
 
     def read(self, id_: str, props: _Outputs) -> ReadResult:
         now = cached_survey(Host.from_inputs(props["phone"]))
-        found = {**_observed(now, props), **_login_drift(props)} if now else {}
-        return ReadResult(id_, {**_without_secrets(props), **found})
+        observed = {**_observed(now, props), **_login_drift(props)} if now else {}
+        return ReadResult(id_, {**_without_secrets(props), **observed})
 
     def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
         changed, name = aspects.differing(_olds, _news), _olds["phone"]["name"]
@@ -211,20 +211,20 @@ def _login_drift(props: _Outputs) -> dict[str, str]:
         # This check needs root. The aspect `root` reports if that is missing.
         with contextlib.suppress(PhoneError):
             host = Host.from_inputs(props["phone"])
-            found = admission.differences(host, Admission.from_inputs(props))
-            if found or LOGINS_DIFFER in props:
-                return {LOGINS_DIFFER: " and ".join(found)}
+            differences = admission.differences(host, Admission.from_inputs(props))
+            if differences or LOGINS_DIFFER in props:
+                return {LOGINS_DIFFER: " and ".join(differences)}
     return {}
 
 
 def _observed(now: Survey, props: _Outputs) -> dict[str, Any]:
-    found = aspects.observed(
+    observed = aspects.observed(
         now,
         daemon=props["daemon_keys"],
         address=props["address"],
         data_path_port=int(props["data_path_port"]),
     )
-    return {aspect: value for aspect, value in found.items() if aspect in props}
+    return {aspect: value for aspect, value in observed.items() if aspect in props}
 
 
 def _repair(host: Host, props: _Inputs) -> None:

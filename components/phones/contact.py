@@ -70,10 +70,11 @@ class ContactProvider(Provider):
     def predecessors(self, olds: object, news: _Inputs, state: Callable[[], Saved], /) -> Saved:
         # A new name needs no alias, because a lab's config file cannot have one.
         return [
-            it
-            for it in of_type(() if olds else state(), "Contact")
-            if identities.phone_name(it) == news["phone"]["name"]
-            and identities.endpoint(it["inputs"]["phone"]) == identities.endpoint(news["phone"])
+            contact
+            for contact in of_type(() if olds else state(), "Contact")
+            if identities.phone_name(contact) == news["phone"]["name"]
+            and identities.endpoint(contact["inputs"]["phone"])
+            == identities.endpoint(news["phone"])
         ]
 
     def hand_over(self, successor: _Outputs, /) -> None:
@@ -117,11 +118,13 @@ class ContactProvider(Provider):
 
     def delete(self, _id: str, _props: _Outputs) -> None:
         host = Host.from_inputs(_props["phone"]).with_host_key(_props["host_key"])
-        found = [_props["found"][key] for key in FOUND]
+        originals = [_props["found"][key] for key in FOUND]
         cleanup = cleanup_setting.in_force(_props["cleanup"], ownership.lab_name())
         try:
             with connect(host) as session:
-                printed = run_script(session, "restore.sh", host.name, host.user, *found, *cleanup)
+                printed = run_script(
+                    session, "restore.sh", host.name, host.user, *originals, *cleanup
+                )
             if kept := [word for word in _props["cleanup"] if word not in cleanup]:
                 echo_once(cleanup_setting.describe_kept(kept, ownership.lab_name()))
             _print_leftovers(host, printed)
@@ -234,6 +237,6 @@ def first_contact(host: Host, password: str) -> Contacted:
             settings={"PUBLIC_KEY": f"{public_key(host.key_file)} cloudlet"},
         )
         facts = shell.parse_facts(printed)
-        found = {key: facts[key] for key in FOUND}
-        found["daemon_json"] = base64.b64decode(facts["daemon_json"]).decode(errors="replace")
-        return {"host_key": session.host_key, "found": found}
+        originals = {key: facts[key] for key in FOUND}
+        originals["daemon_json"] = base64.b64decode(facts["daemon_json"]).decode(errors="replace")
+        return {"host_key": session.host_key, "found": originals}

@@ -56,7 +56,7 @@ class Snapshot:
         )
 
 
-def places(backup: BackupConfig, phones: Sequence[PhoneConfig], own: str) -> list[str]:
+def places(backup: BackupConfig, phones: Sequence[PhoneConfig], source: str) -> list[str]:
     """Returns the backup destinations of the phone ``own``, best first, as ``NAME URL`` lines.
 
     Those of ``backup.to`` come first; any after them are only read, for the backups that they got
@@ -65,7 +65,7 @@ def places(backup: BackupConfig, phones: Sequence[PhoneConfig], own: str) -> lis
     external = [f"{_name(address)} {address}" for address in backup.addresses]
     if external and not backup.phones:
         return external
-    start = [phone.name for phone in phones].index(own) + 1
+    start = [phone.name for phone in phones].index(source) + 1
     lines = {
         phone.name: f"{phone.name} sftp://{GUEST}@{phone.address}:{ssh_port(phone)}/volumes"
         for phone in (*phones[start:], *phones[:start])
@@ -79,10 +79,10 @@ def are_external(places: Iterable[str]) -> bool:
     return not all(f" sftp://{GUEST}@" in place for place in places)
 
 
-def copies(backup: BackupConfig, phones: int, own: str) -> int:
+def copies(backup: BackupConfig, phones: int, source: str) -> int:
     """Returns how many destinations get each volume of the phone ``own``, which is not one."""
     if listed := {*backup.phones, *backup.addresses}:
-        return len(listed - {own})
+        return len(listed - {source})
     return max(1, min(COPIES, phones - 1))
 
 
@@ -156,8 +156,8 @@ def age(made: str, now: datetime) -> str:
 
 
 def _command(service: Service, volume: str, stack: str) -> str:
-    own = service.labels.get(BACKUP_LABEL + volume.removeprefix(f"{stack}_"), "")
-    return own or service.labels.get(BACKUP_LABEL + volume, "")
+    command = service.labels.get(BACKUP_LABEL + volume.removeprefix(f"{stack}_"), "")
+    return command or service.labels.get(BACKUP_LABEL + volume, "")
 
 
 def _name(address: str) -> str:

@@ -80,11 +80,11 @@ def reloaded(current: Any, new: Any) -> str:
     return f"new {keys}; Docker reads them without a restart"
 
 
-def reload_warnings(found: Mapping[str, Any], version: str) -> Iterator[str]:
+def reload_warnings(config: Mapping[str, Any], version: str) -> Iterator[str]:
     """Warns of each ``daemon.json`` key in ``found`` that this Docker version breaks on reload."""
     release = tuple(map(int, re.findall(r"\d+", version)[:3]))
     for key, repaired in _DAMAGED_BY_RELOAD.items():
-        if key in found and (not release or (29,) < release < repaired):
+        if key in config and (not release or (29,) < release < repaired):
             yield (
                 f'/etc/docker/daemon.json has "{key}", which Docker 29 before '
                 f"{'.'.join(map(str, repaired))} damages when cloudlet reloads it; upgrade Docker, "
@@ -106,17 +106,17 @@ def parse(text: str) -> dict[str, Any]:
         raise DaemonJsonError(f"is not JSON ({error})") from None
     if not isinstance(value, dict):
         raise DaemonJsonError("is not a JSON object")
-    found = cast(dict[str, Any], value)
+    config = cast(dict[str, Any], value)
     for key in _REGISTRY_LISTS:
-        if not isinstance(found.get(key) or [], list):
+        if not isinstance(config.get(key) or [], list):
             raise DaemonJsonError(f"has no list as {key}, which Docker refuses")
-    return found
+    return config
 
 
-def merge(found: Mapping[str, Any], managed: Mapping[str, Any]) -> dict[str, Any]:
+def merge(existing: Mapping[str, Any], managed: Mapping[str, Any]) -> dict[str, Any]:
     """Merges cloudlet's settings (``managed``) into an existing ``daemon.json`` (``found``).
     Lists of registries are extended, and other values are replaced."""
-    result = dict(found)
+    result = dict(existing)
     for key, value in whole_numbers(managed).items():
         if key in _REGISTRY_LISTS:
             items: list[Any] = result.get(key) or []
@@ -127,23 +127,23 @@ def merge(found: Mapping[str, Any], managed: Mapping[str, Any]) -> dict[str, Any
 
 
 def unmerge(
-    current: Mapping[str, Any], managed: Mapping[str, Any], found: Mapping[str, Any]
+    current: Mapping[str, Any], managed: Mapping[str, Any], original: Mapping[str, Any]
 ) -> dict[str, Any]:
     """Removes cloudlet's settings (``managed``) from the ``current`` Docker config, and restores
     the values from before the merge (``found``). A value that was changed since then stays."""
     result = dict(current)
     for key, value in whole_numbers(managed).items():
         if key in _REGISTRY_LISTS:
-            kept: list[Any] = found.get(key) or []
+            kept: list[Any] = original.get(key) or []
             items: list[Any] = result.get(key) or []
             rest = [item for item in items if item not in value or item in kept]
-            if rest or key in found:
-                result[key] = rest or found.get(key, rest)
+            if rest or key in original:
+                result[key] = rest or original.get(key, rest)
             else:
                 result.pop(key, None)
         elif result.get(key) == value:
-            if key in found:
-                result[key] = found[key]
+            if key in original:
+                result[key] = original[key]
             else:
                 del result[key]
     return result

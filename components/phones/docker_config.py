@@ -45,16 +45,16 @@ class DockerConfigProvider(Provider):
         host = Host.from_inputs(props["phone"])
         with connect(host) as session:
             current = _read(session)
-            existing, found = parse_file(session, current), _original_config(props)
+            existing, original = parse_file(session, current), _original_config(props)
             if any(daemon_json.reload_warnings(existing, "")):
                 version = session.run(f"{shell.AS_ROOT}dockerd --version").stdout
                 for line in daemon_json.reload_warnings(existing, version):
                     echo(f"warning: {host.name}: {line}")
             registries = daemon_json.registries(existing)
             wanted = daemon_json.merge(
-                daemon_json.unmerge(existing, registries, found), props["keys"]
+                daemon_json.unmerge(existing, registries, original), props["keys"]
             )
-            if existing != found and registries != daemon_json.registries(wanted):
+            if existing != original and registries != daemon_json.registries(wanted):
                 # The phone may have been off when a lab removed it, and may still have that lab's
                 # registry.
                 _remove_registry(session)
@@ -75,10 +75,10 @@ class DockerConfigProvider(Provider):
                 connect(Host.from_inputs(_news["phone"])) as session,
             ):
                 current = _read(session)
-                found = _original_config(_news)
+                original = _original_config(_news)
                 if _olds.get("late"):
                     _remove_registry(session)
-                without = daemon_json.unmerge(parse_file(session, current), _olds["keys"], found)
+                without = daemon_json.unmerge(parse_file(session, current), _olds["keys"], original)
                 _write(session, current, daemon_json.merge(without, _news["keys"]))
         except UnreachableError as error:
             if changed_keys(_olds, _news, self.updates) != ["keys"]:
@@ -92,10 +92,10 @@ class DockerConfigProvider(Provider):
         try:
             with connect(host) as session:
                 current = _read(session)
-                found = _original_config(_props)
-                rest = daemon_json.unmerge(parse_file(session, current), _props["keys"], found)
+                original = _original_config(_props)
+                rest = daemon_json.unmerge(parse_file(session, current), _props["keys"], original)
                 # The resource Contact is deleted next, and restarts or disables Docker.
-                if rest and rest == found:
+                if rest and rest == original:
                     _put(session, current, _props["found"], "leave")
                 else:
                     _write(session, current, rest, "leave")
@@ -185,9 +185,9 @@ def parse_file(session: Session, text: str) -> dict[str, Any]:
 
 
 def _write(session: Session, current: str, value: dict[str, Any], action: str = "") -> None:
-    found = parse_file(session, current)
-    if found != value:
-        action = action or ("reload" if daemon_json.is_reloaded(found, value) else "write")
+    existing = parse_file(session, current)
+    if existing != value:
+        action = action or ("reload" if daemon_json.is_reloaded(existing, value) else "write")
         _put(session, current, daemon_json.dump(value), action)
 
 

@@ -25,8 +25,8 @@ _FAULTS = (
 
 def known_fault(version: str) -> str:
     """Returns a warning about a known bug in this Docker version; empty if there is none."""
-    found = re.match(r"(\d+)\.(\d+)\.(\d+)", version)
-    number = tuple(map(int, found.groups())) if found else ()
+    match = re.match(r"(\d+)\.(\d+)\.(\d+)", version)
+    number = tuple(map(int, match.groups())) if match else ()
     for first, last, fault in _FAULTS:
         if first <= number <= last:
             return f"Docker {version} {fault}. `{hint('upgrade')}` installs a newer one, if any"

@@ -80,7 +80,8 @@ def read_keywords(name: str, given: Mapping[str, Any]) -> dict[str, Any]:
         interruption.end_quietly()
     # A coroutine can be awaited only once.
     rest: dict[str, Any] = {
-        key: pulumi.Output.from_input(it) if is_output(it) else it for key, it in given.items()
+        key: pulumi.Output.from_input(argument) if is_output(argument) else argument
+        for key, argument in given.items()
     }
     # A phone's password is usually a PIN, and SSH takes only text.
     if isinstance(rest.get("password"), int):
@@ -118,8 +119,8 @@ def phone_fields(name: str, login: SshCredentials, **given: Any) -> dict[str, An
         registry=rest.get("registry"),
         diagnostic_port=rest["exchange_names"] or rest["watchdog"] or is_drained,
     )
-    own: Mapping[str, Any] = rest.get("docker_config", {})
-    if own.get("log-driver", "local") not in ("local", "json-file"):
+    user_config: Mapping[str, Any] = rest.get("docker_config", {})
+    if user_config.get("log-driver", "local") not in ("local", "json-file"):
         # Docker does not start if its log driver gets an option that it does not know.
         del daemon["log-opts"]
     return {
@@ -127,7 +128,7 @@ def phone_fields(name: str, login: SshCredentials, **given: Any) -> dict[str, An
         **vars(login),
         "host": host,
         "password": pulumi.Output.secret(rest.get("password", "")),
-        "docker_config": {**daemon, **own},
+        "docker_config": {**daemon, **user_config},
     }
 
 

@@ -118,8 +118,8 @@ class RollCall(Resource, module="cloudlet", name="RollCall"):
             "keepers": sorted(managers or (host.name for host in hosts))[: lab_lock.MAX_LOCK_HOSTS],
             PREVIEW: pulumi.runtime.is_dry_run(),
             **{
-                f"{_PLANNED} {key}": pulumi.Output.secret(it)
-                for key, it in (checksums or {}).items()
+                f"{_PLANNED} {key}": pulumi.Output.secret(checksum)
+                for key, checksum in (checksums or {}).items()
             },
         }
         super().__init__(RollCallProvider(), name, inputs, opts)

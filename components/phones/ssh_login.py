@@ -30,17 +30,23 @@ def read(key_file: Path | None, admission: Admission, *, is_chosen: bool) -> Ssh
     ``is_chosen`` is whether the user has said where passwords are allowed."""
     key = ssh_key.SshKey()
     if key_file:
-        key = ssh_key.read(key_file, lambda own: _lockout(key_file, admission, own))
+        key = ssh_key.read(key_file, lambda public_key: _lockout(key_file, admission, public_key))
     if not is_chosen and (warning := open_to_passwords()) not in shared(_Warned):
         shared(_Warned).add(warning)
         pulumi.warn(warning)
     return SshCredentials(private_key=key.text, key_in_agent=key.in_agent, admission=admission)
 
 
-def _lockout(key_file: Path, admission: Admission, own: str) -> str:
-    if not admission.admins or any(own in it for it in admission.admins.values()):
+def _lockout(key_file: Path, admission: Admission, public_key: str) -> str:
+    if not admission.admins or any(
+        public_key in admin_key for admin_key in admission.admins.values()
+    ):
         return ""
-    entry = by_form(lab=f"the line `YOUR-NAME: {own}`", program=f'"YOUR-NAME": "{own}"', of="Phone")
+    entry = by_form(
+        lab=f"the line `YOUR-NAME: {public_key}`",
+        program=f'"YOUR-NAME": "{public_key}"',
+        of="Phone",
+    )
     return (
         f"{setting_name('ssh.admins')}: does not have your key {key_file}, so you would lock "
         f"yourself out; add {entry}"
