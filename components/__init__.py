@@ -57,10 +57,10 @@ else:
 
 def _add_folders_of_project() -> None:
     """Lets a program import its own ``components/site.py``, which this package would hide."""
-    for folder in dict.fromkeys(Path(it, __name__).absolute() for it in sys.path):
+    for folder in dict.fromkeys(Path(directory, __name__).absolute() for directory in sys.path):
         if not os.path.isdir(folder) or (folder / "__init__.py").exists():  # noqa: PTH112  never raises
             continue
-        for file in (*folder.glob("*.py"), *(it.parent for it in folder.glob("*/__init__.py"))):
+        for file in (*folder.glob("*.py"), *(file.parent for file in folder.glob("*/__init__.py"))):
             if file.stem != "dial" and find_spec(f"{__name__}.{file.stem}"):
                 print(
                     f"warning: {file} has the name of a module of cloudlet; rename it",

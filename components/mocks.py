@@ -40,8 +40,12 @@ class Mocks(pulumi.runtime.Mocks):
     def service(self, name: str) -> dict[str, Any]:
         """Returns the spec that Docker's API would get for a service, such as ``shop_db``. It is
         complete when the stack's ``service_ids`` are known. Raises KeyError."""
-        rollouts = (it.inputs for it in self.resources if it.type.endswith("/cloudlet:Rollout"))
-        return whole_numbers({it["service"]: it for it in rollouts}[name]["spec"])
+        rollouts = (
+            resource.inputs
+            for resource in self.resources
+            if resource.type.endswith("/cloudlet:Rollout")
+        )
+        return whole_numbers({inputs["service"]: inputs for inputs in rollouts}[name]["spec"])
 
     def outputs(self, resource: MockedResource) -> dict[str, Any]:
         """Returns the outputs that a provider adds to the resource's inputs."""
@@ -102,7 +106,7 @@ def _plain(value: Any) -> Any:
     if is_rpc_secret(value):
         return _plain(value["value"])
     if isinstance(value, dict):
-        return {key: _plain(it) for key, it in cast("dict[str, Any]", value).items()}
+        return {key: _plain(child) for key, child in cast("dict[str, Any]", value).items()}
     if isinstance(value, list):
-        return [_plain(it) for it in cast("list[Any]", value)]
+        return [_plain(child) for child in cast("list[Any]", value)]
     return value

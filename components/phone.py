@@ -107,8 +107,8 @@ class PhoneArgs:
         if self.wifi is not None:
             check_type("PhoneArgs.wifi", self.wifi, Wifi)
         check_choice("PhoneArgs.routing", self.routing, Routing)
-        for each in self.cleanup:
-            check_choice("PhoneArgs.cleanup", each, Cleanup)
+        for choice in self.cleanup:
+            check_choice("PhoneArgs.cleanup", choice, Cleanup)
         check_range("PhoneArgs.data_path_port", self.data_path_port, 1024, 49151)
         check_range("PhoneArgs.dns_port", self.dns_port, 0, 65535)
         for address in self.closed_to_tunnels:
@@ -120,7 +120,7 @@ class PhoneArgs:
     @property
     def programs(self) -> Programs:
         """The fields that choose and configure the programs that stay on the phone."""
-        return Programs(**{it.name: getattr(self, it.name) for it in fields(Programs)})
+        return Programs(**{field.name: getattr(self, field.name) for field in fields(Programs)})
 
 
 class Phone(pulumi.ComponentResource):
@@ -232,7 +232,10 @@ class Phone(pulumi.ComponentResource):
             name = f"{self.name}-open-ports"
             OpenPorts(name, phone=self.host, address=self.args.address, wanted=ports, opts=opts)
         zones = {
-            it.schedule.zone for spec in stacks for it in spec.services.values() if it.schedule
+            service.schedule.zone
+            for spec in stacks
+            for service in spec.services.values()
+            if service.schedule
         }
         if zones and node.role == "manager":
             Scheduler(f"{self.name}-scheduler", phone=self.host, zones=sorted(zones), opts=opts)

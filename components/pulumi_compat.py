@@ -327,18 +327,22 @@ def begin_program() -> None:
 
 def has_user_transforms(parent: pulumi.Resource) -> bool:
     """Returns whether a transform that the user has registered may reach ``parent``'s children."""
-    known = (it for server in _callback_servers() for it in server._transforms)
-    own = (getattr(it, "__module__", "").startswith("components.stacks.") for it in known)
+    known = (transform for server in _callback_servers() for transform in server._transforms)
+    are_cloudlets = (
+        getattr(transform, "__module__", "").startswith("components.stacks.") for transform in known
+    )
     older = vars(parent)["_transformations"]
-    return any(it is not _with_parents_aliases for it in older) or not all(own)
+    return any(transform is not _with_parents_aliases for transform in older) or not all(
+        are_cloudlets
+    )
 
 
 def pass_on_aliases(component: pulumi.Resource) -> None:
     """Gives a component's children its aliases. The engine does so only in the run that renames the
     component, so after a failure it would replace the children that were not renamed yet."""
     if resource.all_aliases((), "child", "any:index:Type", component):
-        own = vars(component)
-        own["_transformations"] = [*own["_transformations"], _with_parents_aliases]
+        attributes = vars(component)
+        attributes["_transformations"] = [*attributes["_transformations"], _with_parents_aliases]
 
 
 def _with_parents_aliases(
@@ -361,7 +365,7 @@ def add_last_transform(transform: pulumi.ResourceTransform) -> None:
 def _callback_servers() -> list[Any]:
     """Returns this program's servers. The SDK starts one in each asyncio context that needs one."""
     every: list[Any] = _settings._CallbackServicer._servicers
-    return [it for it in every if it._monitor is settings.get_monitor()]
+    return [server for server in every if server._monitor is settings.get_monitor()]
 
 
 def is_in_blocking_call(program: asyncio.Task[object]) -> bool:

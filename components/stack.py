@@ -157,7 +157,7 @@ class Stack(pulumi.ComponentResource):
         )
 
         self.prerequisites = [*objects.before_services, *objects.networks]
-        self.running_ids = {key: it.running_id for key, it in services.rollouts.items()}
+        self.running_ids = {key: rollout.running_id for key, rollout in services.rollouts.items()}
         self.service_ids = pulumi.Output.from_input(dict[str, Any](self.running_ids))
         self.ports = self.service_ids.apply(lambda _: _published_ports(spec))
         # The rollouts already have the ids and the ports.
@@ -198,5 +198,5 @@ def _without_volume_constraints(spec: StackSpec) -> StackSpec:
                 f"stacks.{spec.name}: services.{key}: without StackArgs.volume_labels, Swarm may "
                 "move the service away from its volume; write a constraint for its phone"
             )
-    services = {key: replace(each, pinned_volumes=()) for key, each in spec.services.items()}
+    services = {key: replace(service, pinned_volumes=()) for key, service in spec.services.items()}
     return replace(spec, services=services)

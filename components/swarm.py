@@ -205,14 +205,22 @@ class Swarm(pulumi.ComponentResource):
     def layout(self) -> SwarmLayout:
         """The nodes, the routing and the reserved ports, which a stack must fit."""
         members = self.args.members
-        phones = {name: it.phone.args for name, it in members.items()}
+        phones = {name: member.phone.args for name, member in members.items()}
         return SwarmLayout.of(
             [
-                Node(name=name, role=it.role, labels=it.labels, availability=it.availability)
-                for name, it in members.items()
+                Node(
+                    name=name,
+                    role=member.role,
+                    labels=member.labels,
+                    availability=member.availability,
+                )
+                for name, member in members.items()
             ],
-            {name: Endpoint(it.address, it.host.host, it.host.port) for name, it in phones.items()},
-            routing="host" if any(it.routing == "host" for it in phones.values()) else "mesh",
+            {
+                name: Endpoint(phone.address, phone.host.host, phone.host.port)
+                for name, phone in phones.items()
+            },
+            routing="host" if any(phone.routing == "host" for phone in phones.values()) else "mesh",
             data_path_port=self.args.settings.data_path_port,
             registry=phones[self._managers[0]].registry,
         )
@@ -320,7 +328,7 @@ def _node(name: str, member: Member) -> dict[str, pulumi.Input[Any]]:
         "labels": dict(member.labels),
         "availability": member.availability,
         "architecture": member.phone.facts["architecture"],
-        "can_encrypt": member.phone.facts.apply(lambda it: it.get("can_encrypt") != "no"),
+        "can_encrypt": member.phone.facts.apply(lambda facts: facts.get("can_encrypt") != "no"),
     }
 
 
@@ -363,7 +371,9 @@ def _from_keywords(given: Mapping[str, Any]) -> SwarmArgs:
 def _check_firewalls(args: SwarmArgs) -> None:
     """Only warns if the swarm runs already, as it can on phones without a firewall."""
     port = args.settings.data_path_port
-    others = [name for name, it in args.members.items() if it.phone.args.data_path_port != port]
+    others = [
+        name for name, member in args.members.items() if member.phone.args.data_path_port != port
+    ]
     if not others:
         return
     message = (
