@@ -75,7 +75,7 @@ def is_same_application(one: str, other: str) -> bool:
 def compare(
     one: str, other: str, facts: ImageFacts = NO_FACTS, others: ImageFacts = NO_FACTS
 ) -> Order:
-    """Returns how the image ``one``, with the facts ``own``, relates to ``other``."""
+    """Returns how the image ``one``, with its ``facts``, relates to ``other``."""
     if "@" in one and one.partition("@")[2] == other.partition("@")[2]:
         return Order.SAME
     if not is_same_application(one, other):

@@ -22,8 +22,8 @@ _FIRST_OF_8 = re.compile(r"mysql|percona")
 
 
 def length(repository: str, current: Version, others: Sequence[Version]) -> int:
-    """Returns how many leading numbers of the version ``own`` identify its release series, such as
-    1 for PostgreSQL 16.2. ``others`` are the versions that the repository offers."""
+    """Returns how many leading numbers of the version ``current`` identify its release series, such
+    as 1 for PostgreSQL 16.2. ``others`` are the versions that the repository offers."""
     if current.is_date:
         return 0
     major, count = current.numbers[0], len(current.numbers)
@@ -40,7 +40,7 @@ def length(repository: str, current: Version, others: Sequence[Version]) -> int:
 def following(
     repository: str, current: Version, later: Sequence[Version], size: int
 ) -> list[Version]:
-    """Returns the newest version of each release series after ``own``, in upgrade order.
+    """Returns the newest version of each release series after ``current``, in upgrade order.
 
     ``later`` lists newer versions, highest first. The first ``size`` numbers identify a series.
     """

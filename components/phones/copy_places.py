@@ -57,10 +57,10 @@ class Snapshot:
 
 
 def places(backup: BackupConfig, phones: Sequence[PhoneConfig], source: str) -> list[str]:
-    """Returns the backup destinations of the phone ``own``, best first, as ``NAME URL`` lines.
+    """Returns the backup destinations of the phone ``source``, best first, as ``NAME URL`` lines.
 
     Those of ``backup.to`` come first; any after them are only read, for the backups that they got
-    earlier. The other phones start after ``own`` and wrap around, which spreads the load.
+    earlier. The other phones start after ``source`` and wrap around, which spreads the load.
     """
     external = [f"{_name(address)} {address}" for address in backup.addresses]
     if external and not backup.phones:
@@ -80,7 +80,7 @@ def are_external(places: Iterable[str]) -> bool:
 
 
 def copies(backup: BackupConfig, phones: int, source: str) -> int:
-    """Returns how many destinations get each volume of the phone ``own``, which is not one."""
+    """Returns how many destinations get each volume of the phone ``source``, which is not one."""
     if listed := {*backup.phones, *backup.addresses}:
         return len(listed - {source})
     return max(1, min(COPIES, phones - 1))

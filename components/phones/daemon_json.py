@@ -81,7 +81,7 @@ def reloaded(current: Any, new: Any) -> str:
 
 
 def reload_warnings(config: Mapping[str, Any], version: str) -> Iterator[str]:
-    """Warns of each ``daemon.json`` key in ``found`` that this Docker version breaks on reload."""
+    """Warns of each ``daemon.json`` key in ``config`` that this Docker version breaks on reload."""
     release = tuple(map(int, re.findall(r"\d+", version)[:3]))
     for key, repaired in _DAMAGED_BY_RELOAD.items():
         if key in config and (not release or (29,) < release < repaired):
@@ -114,7 +114,7 @@ def parse(text: str) -> dict[str, Any]:
 
 
 def merge(existing: Mapping[str, Any], managed: Mapping[str, Any]) -> dict[str, Any]:
-    """Merges cloudlet's settings (``managed``) into an existing ``daemon.json`` (``found``).
+    """Merges cloudlet's settings (``managed``) into an ``existing`` ``daemon.json``.
     Lists of registries are extended, and other values are replaced."""
     result = dict(existing)
     for key, value in whole_numbers(managed).items():
@@ -130,7 +130,7 @@ def unmerge(
     current: Mapping[str, Any], managed: Mapping[str, Any], original: Mapping[str, Any]
 ) -> dict[str, Any]:
     """Removes cloudlet's settings (``managed``) from the ``current`` Docker config, and restores
-    the values from before the merge (``found``). A value that was changed since then stays."""
+    the values from before the merge (``original``). A value that was changed since then stays."""
     result = dict(current)
     for key, value in whole_numbers(managed).items():
         if key in _REGISTRY_LISTS:

@@ -46,7 +46,7 @@ def busy() -> Generator[Work]:
 
 
 def idle_seconds(work: Work) -> float:
-    """Returns the seconds since any operation but ``own`` was in progress; infinite if none was."""
+    """Returns the seconds since any operation but ``work`` was in progress; infinite if never."""
     activity = shared(_Activity)
     if any(other is not work and not other.stuck for other in list(activity.work)):
         return 0.0

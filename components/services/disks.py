@@ -40,7 +40,7 @@ def guarded(manager: Engine, spec: ServiceSpec, running: ServiceSpec | None = No
 def disks_of(path: str, lines_by_phone: Mapping[str, str], before: Collection[str]) -> set[str]:
     """Returns the mount point of the disk that holds ``path``, as a set of at most one.
 
-    ``found`` has each phone's output of ``disks.sh``. ``before`` has the mount points that the
+    ``lines_by_phone`` has the output of ``disks.sh``. ``before`` has the mount points that the
     deployed service requires; they count even if not found, as a disk or its phone may be offline.
     """
     lines = [line.partition(" ") for line in lines_by_phone.values()]

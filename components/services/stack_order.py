@@ -50,18 +50,20 @@ def arrange(stacks: Mapping[str, StackSpec]) -> StackOrder:
     ``depends_on`` is ignored if it would close a cycle; ``docker stack deploy`` always ignores it.
     A dependency on a network, secret or config cannot be ignored, because that must exist first.
     """
-    makers = {key: name for name, spec in stacks.items() for key in _object_keys(spec, own=True)}
+    makers = {
+        key: name for name, spec in stacks.items() for key in _object_keys(spec, is_created=True)
+    }
     offers: dict[str, tuple[str, ...]] = {}
     for kind, key in makers:
         offers[kind] = (*offers.get(kind, ()), key)
     makers = {
         key: makers[key]
         for name, spec in stacks.items()
-        for key in _object_keys(spec, own=False)
+        for key in _object_keys(spec, is_created=False)
         if makers.get(key, name) != name
     }
     needs: dict[str, list[str]] = {
-        name: [makers[key] for key in _object_keys(spec, own=False) if key in makers]
+        name: [makers[key] for key in _object_keys(spec, is_created=False) if key in makers]
         for name, spec in stacks.items()
     }
     for name in stacks:
@@ -109,11 +111,11 @@ def objects_by_kind(spec: StackSpec) -> dict[str, Mapping[str, Network | Content
     return {"networks": spec.networks, "secrets": spec.secrets, "configs": spec.configs}
 
 
-def _object_keys(spec: StackSpec, *, own: bool) -> Iterator[ObjectKey]:
-    """Yields the networks, secrets and configs that a stack creates (if ``own``) or only uses."""
+def _object_keys(spec: StackSpec, *, is_created: bool) -> Iterator[ObjectKey]:
+    """Yields the networks, secrets and configs that a stack creates, or those that it only uses."""
     for kind, items in objects_by_kind(spec).items():
         for item in items.values():
-            if item.external != own:
+            if item.external != is_created:
                 yield kind, item.name
 
 
@@ -164,7 +166,7 @@ def _describe_cycle(
 ) -> str:
     links: list[str] = []
     for user, maker in pairwise(cycle):
-        used = _object_keys(stacks[user], own=False)
+        used = _object_keys(stacks[user], is_created=False)
         kind, name = next(key for key in used if makers.get(key) == maker)
         links.append(f"{user} uses the {kind.removesuffix('s')} {name} of {maker}")
     return (
