@@ -276,8 +276,9 @@ class Swarm(pulumi.ComponentResource):
 
     async def _serve_stacks(self) -> None:
         await self.stacks.complete
-        for node in () if self.stacks.may_lack_stacks else self.layout.nodes:
-            self.phones[node.name].serve(self.stacks.specs.values(), node)
+        if not self.stacks.may_lack_stacks:
+            for node in self.layout.nodes:
+                self.phones[node.name].serve(self.stacks.specs.values(), node)
         if file := os.environ.get(DECLARATION):
             groups = volume_groups(self.stacks.specs.values())
             Declaration(nodes=self.layout.nodes, groups=groups).write(file)

@@ -48,6 +48,8 @@ def warnings(spec: StackSpec, secrets: Collection[str]) -> list[str]:
 def _secret_arguments(spec: StackSpec, secrets: Collection[str]) -> Iterator[tuple[str, str]]:
     for service in spec.services.values():
         build = service.build
-        for name, value in build.args.items() if build and not build.owner else ():
+        if not build or build.owner:
+            continue
+        for name, value in build.args.items():
             if secrets_in([value], secrets):
                 yield f"stacks.{spec.name}: services.{service.name}.build.args.{name}", name

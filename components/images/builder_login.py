@@ -24,9 +24,10 @@ def for_docker(folder: Path, logins: Mapping[str, str]) -> dict[str, str]:
     user_folder = _docker_config_folder()
     generated = folder / "docker"
     generated.mkdir(mode=0o700)
-    for entry in user_folder.iterdir() if user_folder.is_dir() else ():
-        if entry.name != _CONFIG:
-            (generated / entry.name).symlink_to(entry)
+    if user_folder.is_dir():
+        for entry in user_folder.iterdir():
+            if entry.name != _CONFIG:
+                (generated / entry.name).symlink_to(entry)
     config = _merged(_read(user_folder / _CONFIG), logins)
     # For a registry with an empty helper, Docker reads the login from this file, even if other
     # logins are in a password store.

@@ -37,10 +37,9 @@ def look_up(
     # A tag alone may mean a different image by now.
     pinned = {image for image in images if "@" in image}
     facts_by_image: dict[str, ImageFacts] = {}
-    for phone_facts in query_reachable(
-        partial(_on_phone, pinned), hosts if pinned else {}
-    ).values():
-        facts_by_image |= phone_facts
+    if pinned:
+        for phone_facts in query_reachable(partial(_on_phone, pinned), hosts).values():
+            facts_by_image |= phone_facts
     if registries:
         facts_by_image |= {
             image: _in_any_registry(image, registries)

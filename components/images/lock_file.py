@@ -139,7 +139,9 @@ def warnings(file: LockFile, specs: Mapping[str, StackSpec], *, source: str) -> 
     for name, spec in specs.items():
         images, lock = lab_images.pulled_images({name: spec}), file.own(name)
         missing |= image_lock.missing(file.of(name), images)
-        for image in sorted(map(familiar, images)) if lock.update is None else ():
+        if lock.update is not None:
+            continue
+        for image in sorted(map(familiar, images)):
             runs = lock.images[image].name(image) if image in lock.images else image
             if runs != image.partition("@")[0] and not tag_versions.is_newer(runs, image):
                 yield (

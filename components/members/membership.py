@@ -297,7 +297,8 @@ def _address(host: Host, node: NodeObject, recorded: str) -> str:
     which a worker connects, which may be a different one."""
     now = cached_survey(host)
     managing = node.get("ManagerStatus") or {}
-    for reported in (now.swarm.address if now else "", managing.get("Addr", "").rpartition(":")[0]):
+    advertised = now.swarm.address if now else ""
+    for reported in (advertised, managing.get("Addr", "").rpartition(":")[0]):
         if _is_usable(reported):
             return reported
     heard = node["Status"].get("Addr", "")

@@ -32,8 +32,9 @@ def guarded(manager: Engine, spec: ServiceSpec, running: ServiceSpec | None = No
         lines_by_phone = {phone: lines[index] for phone, lines in answers.items()}
         path_points = disks_of(path, lines_by_phone, before)
         points |= path_points
-        for line in () if path_points else _warnings(path, lines_by_phone):
-            echo_once(f"warning: {spec['Name']}: {line}")
+        if not path_points:
+            for line in _warnings(path, lines_by_phone):
+                echo_once(f"warning: {spec['Name']}: {line}")
     return disk_marks.with_marks(spec, points)
 
 

@@ -53,7 +53,9 @@ class Reserved:
     def _networks(self, spec: StackSpec) -> Iterator[str]:
         for key, network in spec.networks.items():
             # With another driver, containers may be on the phones' own network on purpose.
-            for subnet in network.subnets if network.driver == "overlay" else ():
+            if network.driver != "overlay":
+                continue
+            for subnet in network.subnets:
                 inside = [
                     name
                     for name, address in self.addresses.items()

@@ -24,7 +24,9 @@ class BesideLab:
     def join(self, stack: LabStacks) -> None:
         """Records the stack's routes, and lets the proxy through its phones' firewalls."""
         self.joined.append(stack)
-        for phone in self.swarm.phones.values() if self.swarm else ():
+        if not self.swarm:
+            return
+        for phone in self.swarm.phones.values():
             ports = phone.args.open_ports
             stack_ports = host_routes.proxied_ports(stack.routes, str(phone.args.address))
             ports = replace(ports, proxied=tuple(sorted({*ports.proxied, *stack_ports})))

@@ -247,7 +247,8 @@ def _files(given: Mapping[str, Any]) -> list[Path]:
     if len(keys) != 1 or not given[key := keys[0]]:
         raise ArgumentTypeError("Stack needs either the argument file or the argument compose")
     files: list[Path] = []
-    for written in [given[key]] if isinstance(given[key], str | Path) else given[key]:
+    written_paths = [given[key]] if isinstance(given[key], str | Path) else given[key]
+    for written in written_paths:
         check_plain("Stack", {key: written})
         path = fields.from_root(Path.cwd(), str(written))
         if not (compose_files := fields.compose_files(path) if key == "compose" else [path]):

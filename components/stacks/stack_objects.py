@@ -62,7 +62,8 @@ class StackObjects:
             if not network.external:
                 made["networks", key] = self._network(f"{name}-{key}", network)
         for kind in ("secrets", "configs"):
-            for key, content in (spec.secrets if kind == "secrets" else spec.configs).items():
+            contents = spec.secrets if kind == "secrets" else spec.configs
+            for key, content in contents.items():
                 if not content.external:
                     resource_name = f"{name}-{key}-{kind.removesuffix('s')}"
                     made[kind, key] = self._content(resource_name, kind, content)
