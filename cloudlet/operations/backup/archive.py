@@ -189,9 +189,11 @@ class BackupWriter:
                 for volume in backup.volumes
             ],
             # A separate key, because older releases refuse a volume with an unknown key.
-            "images": {_folder(it): it.images for it in backup.volumes if it.images},
+            "images": {
+                _folder(volume): volume.images for volume in backup.volumes if volume.images
+            },
             _PROJECT: {
-                "modes": {name: it.mode for name, it in backup.project.files.items()},
+                "modes": {name: file.mode for name, file in backup.project.files.items()},
                 "whole": backup.project.whole,
                 "partial": backup.project.partial,
                 "leftOut": backup.project.left_out,
@@ -309,7 +311,9 @@ def _backup(members: Mapping[str, bytes]) -> Backup:
         configuration=members[_configuration(about["stack"])].decode(),
         state=json.loads(members[_STATE]),
         swarm=members[_SWARM],
-        volumes=tuple(_volume(it, about.get("images", {})) for it in about.get("volumes", ())),
+        volumes=tuple(
+            _volume(volume, about.get("images", {})) for volume in about.get("volumes", ())
+        ),
         project=_project(about[_PROJECT], members) if _PROJECT in about else ProjectFiles(),
     )
 
@@ -332,7 +336,7 @@ def _project(about: Mapping[str, Any], members: Mapping[str, bytes]) -> ProjectF
 
 def _project_member(name: str) -> str:
     """Returns a name that `tar` unpacks below its own folder, also for a file outside the lab's."""
-    parts = ({"": "%root", "..": "%up"}.get(it, it) for it in name.split("/"))
+    parts = ({"": "%root", "..": "%up"}.get(part, part) for part in name.split("/"))
     return "/".join([_PROJECT, *parts])
 
 

@@ -51,10 +51,12 @@ def back_up(
         with engine(host) as client:
             swarm_id = cluster_id(swarm_state(client))
             image_records.record_or_warn(
-                client, {it.phone: lab.hosts[it.phone] for it in held}, echo
+                client,
+                {phone_volume.phone: lab.hosts[phone_volume.phone] for phone_volume in held},
+                echo,
             )
         with archive.open_writer(file, secret) as writer:
-            saved = tuple(_save(lab, each, writer, echo) for each in held)
+            saved = tuple(_save(lab, phone_volume, writer, echo) for phone_volume in held)
             swarm = swarm_folder.download(host)
             echo(f"saved the swarm's data of {host.name}")
             state = lab.stack.read_state()
@@ -95,20 +97,22 @@ def _recorded_paths(lab: DeployedLab, echo: Callable[[str], None]) -> dict[str, 
 def _chosen(lab: DeployedLab, wanted: str, *, yes: bool) -> list[PhoneVolume]:
     if wanted == mounted.NONE:
         return []
-    found = mounted.find(lab)
-    stacks = {name: volume.stack for name, volume in found.used.items()}
+    volumes = mounted.find(lab)
+    stacks = {name: volume.stack for name, volume in volumes.used.items()}
     names = mounted.select_volumes(wanted, stacks)
     unreadable = {name: why for name, why in homes.unreadable(lab).items() if name in names}
-    missing = {*unreadable, *(names.intersection(found.missing) if found.unreachable else ())}
+    missing = {*unreadable, *(names.intersection(volumes.missing) if volumes.unreachable else ())}
     if missing:
-        reasons = [*found.unreachable.values(), *dict.fromkeys(filter(None, unreadable.values()))]
+        reasons = [*volumes.unreachable.values(), *dict.fromkeys(filter(None, unreadable.values()))]
         confirm(
             "\n".join(reasons)
             + f"\nThe backup will be without {mounted.describe_volumes(missing)}, which no "
             "other phone has.",
             yes=yes,
         )
-    return [each for each in found.held if each.volume.name in names - missing]
+    return [
+        phone_volume for phone_volume in volumes.held if phone_volume.volume.name in names - missing
+    ]
 
 
 def _save(

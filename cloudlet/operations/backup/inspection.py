@@ -76,7 +76,7 @@ def inspect_lab(lab: DeployedLab, backup: Backup) -> LabBeforeRestore:
     # After `down` and `up`, the lab runs with a different swarm.
     alive = bool({backup.swarm_id, state_edits.swarm_id(state)} - {""} & {*swarms.values()})
     known = len(state["deployment"].get("resources") or ())
-    blank = [name for name, it in swarms.items() if isinstance(it, AuthenticationError)]
+    blank = [name for name, swarm in swarms.items() if isinstance(swarm, AuthenticationError)]
     # If the swarm runs elsewhere, a manager without a leader is only partitioned from it.
     if not alive:
         _refuse_lost_quorum(backup, swarms)

@@ -30,10 +30,12 @@ def report(
     ``local`` has those about this computer's files."""
     scan = inventory.scan_hosts(lab.hosts, needs_docker=False)
     places = {(volume.name, volume.phone) for volume in saved}
-    found = describe(manager.get("/services"), scan.all_copies, places)
-    found += [f"all data on {phone}, which does not answer" for phone in scan.silent]
-    found += local
-    return ["The backup does not contain:", *(f"- {line}" for line in found)] if found else []
+    omissions = describe(manager.get("/services"), scan.all_copies, places)
+    omissions += [f"all data on {phone}, which does not answer" for phone in scan.silent]
+    omissions += local
+    return (
+        ["The backup does not contain:", *(f"- {line}" for line in omissions)] if omissions else []
+    )
 
 
 def describe(
@@ -71,7 +73,7 @@ def describe(
 
 
 def _unnamed(user: str, services: Iterable[ServiceObject]) -> str:
-    specs = (it["Spec"] for it in services if it["Spec"]["Name"] == user)
+    specs = (service["Spec"] for service in services if service["Spec"]["Name"] == user)
     if any(leaves_volume(spec.get("Labels") or {}) for spec in specs):
         return (
             f"the temporary files of {user}; a restore does not need them ({LEAVES_VOLUME_LABEL})"

@@ -47,7 +47,7 @@ ENGINE_TIMEOUT_SECONDS = 600.0
 def restore(
     lab: DeployedLab,
     opened: OpenedBackup,
-    found: LabBeforeRestore,
+    remains: LabBeforeRestore,
     wanted: str,
     echo: Callable[[str], None],
     *,
@@ -57,25 +57,25 @@ def restore(
     """Restores what the lab has lost, after confirmation. Raises OperationError or PhoneError."""
     stack, backup = lab.stack, opened.backup
     target = lab.host(backup.phone)
-    if target.name in found.unreachable and not found.alive:
+    if target.name in remains.unreachable and not remains.alive:
         connect = by_form(
             lab=f"`{hint('adopt', phone=target.name, stack=stack.name)}` connects",
             program="connect",
         )
         raise OperationError(
-            f"the swarm must be restored on {target.name}, but {found.unreachable[target.name]}\n"
+            f"the swarm must be restored on {target.name}, but {remains.unreachable[target.name]}\n"
             f"If a new phone replaces it, {connect} that phone to the wifi; then restore again"
         )
-    if found.new_keys or found.blank:
+    if remains.new_keys or remains.blank:
         lab = with_passwords(lab, backup.state)
-    if found.alive:
-        confirm(question(backup, found), yes=yes)
-        _restore_state(lab, backup, found, echo)
-        _install_keys(lab, found, echo)
+    if remains.alive:
+        confirm(question(backup, remains), yes=yes)
+        _restore_state(lab, backup, remains, echo)
+        _install_keys(lab, remains, echo)
         echo("reading the running swarm, which may have changed since the backup")
         stack.refresh()
     else:
-        _rebuild(lab, opened, found, wanted, echo, with_images=with_images, yes=yes)
+        _rebuild(lab, opened, remains, wanted, echo, with_images=with_images, yes=yes)
     echo(
         f"Now run `{hint('up', stack=stack.name)}`: it prepares the phones and joins them to the "
         "swarm"
@@ -85,7 +85,7 @@ def restore(
 def _rebuild(
     lab: DeployedLab,
     opened: OpenedBackup,
-    found: LabBeforeRestore,
+    remains: LabBeforeRestore,
     wanted: str,
     echo: Callable[[str], None],
     *,
@@ -94,15 +94,15 @@ def _rebuild(
 ) -> None:
     """Restores the state, the volumes and the swarm of a lab that no longer runs."""
     file, backup = opened.file, opened.backup
-    hosts = with_host_keys(lab.hosts, found.new_keys)
+    hosts = with_host_keys(lab.hosts, remains.new_keys)
     host = hosts[backup.phone]
-    scan = restore_plan.scan_phones(lab, backup, found.shown, found.blank)
+    scan = restore_plan.scan_phones(lab, backup, remains.shown, remains.blank)
     plan = restore_plan.plan(lab, backup, wanted, scan)
     older = newer_data.check(backup, file, plan, scan, hosts)
     to_lock, notes = _about_images(lab, backup, file, plan, with_images=with_images)
     notes += newer_data.warnings(older)
-    confirm("\n".join([question(backup, found), *plan.lines(), *notes]), yes=yes)
-    _install_keys(lab, found, echo)
+    confirm("\n".join([question(backup, remains), *plan.lines(), *notes]), yes=yes)
+    _install_keys(lab, remains, echo)
     _prepare(lab, host, echo)
     _refuse_member(host, backup)
     if plan.places and lab.configured.backup and lab.configured.backup.addresses:
@@ -111,38 +111,40 @@ def _rebuild(
         scan = restore_plan.with_external_backups(lab, scan, host, names, echo)
         plan = restore_plan.plan(lab, backup, wanted, scan)
         to_lock, _ = _about_images(lab, backup, file, plan, with_images=with_images)
-        for line in (it for it in plan.left if it not in told):
+        for line in (note for note in plan.left if note not in told):
             echo(line)
     from_backup.lock_versions(lab, backup, to_lock, echo)
     sealed = {volume for volume, *_ in plan.sealed}
-    _restore_state(lab, backup, found, echo, sealed)
+    _restore_state(lab, backup, remains, echo, sealed)
     # Restore volumes first, because the restored swarm starts its services immediately.
-    for phone in sorted({it for *_, it in (*plan.places, *plan.sealed)} - {host.name}):
+    for phone in sorted({place for *_, place in (*plan.places, *plan.sealed)} - {host.name}):
         _prepare(lab, hosts[phone], echo)
     volume_restore.restore_to_phones(hosts, file, opened.secret, plan, backup.made, echo)
     _restore_swarm(lab, host, backup, echo)
     newer_data.hold(host, older, echo)
     newer_data.unlabel(host, sealed)
-    _remove_replaced(host, found.new_keys.keys() - {host.name}, echo)
+    _remove_replaced(host, remains.new_keys.keys() - {host.name}, echo)
 
 
 def _restore_state(
     lab: DeployedLab,
     backup: Backup,
-    found: LabBeforeRestore,
+    remains: LabBeforeRestore,
     echo: Callable[[str], None],
     sealed: Collection[str] = (),
 ) -> None:
     backup_passwords.keep_deployed(lab.stack)
     state = state_edits.as_restored(state_edits.with_images_to_check(backup.state))
     # The phones may have changed since the backup, so `up` must treat each as a new phone.
-    for name, key in found.shown.items():
+    for name, key in remains.shown.items():
         state = state_edits.replace_phone(state, name, key)
-    if not found.alive:
-        state = state_edits.with_services_to_await(state_edits.as_workers(state, found.unreachable))
+    if not remains.alive:
+        state = state_edits.with_services_to_await(
+            state_edits.as_workers(state, remains.unreachable)
+        )
     if sealed:
         state = state_edits.begin_move(state, sealed)
-    for name, key in found.new_keys.items():
+    for name, key in remains.new_keys.items():
         if lab.configured.phones[name].host_key not in (None, key):
             lab.stack.set(f'cloudlet:phones["{name}"].hostKey', key)
     # The state has folders' released versions, whose files the next `up` must keep.
@@ -166,25 +168,25 @@ def _about_images(
     partly = {volume.stack for volume in backup.volumes if volume.name not in restored}
     whole = {volume.stack for volume, _ in plan.places} - partly
     present = from_backup.named_in_files(lab) if whole else {}
-    lines = {it: [*from_backup.differences(backup, it, present)] for it in sorted(whole)}
+    lines = {stack: [*from_backup.differences(backup, stack, present)] for stack in sorted(whole)}
     differing = [stack for stack in lines if lines[stack]]
     if with_images and differing:
         return differing, ["These services keep the backup's images:", *chain(*lines.values())]
     return [], from_backup.offer(backup, file, differing, present, runs=False)
 
 
-def question(backup: Backup, found: LabBeforeRestore) -> str:
+def question(backup: Backup, remains: LabBeforeRestore) -> str:
     """Returns the confirmation prompt that lists what the restore will do."""
     lines = [f"This restores the lab {backup.stack} as it was on {backup.day}:"]
-    if found.alive:
+    if remains.alive:
         lines.append("- its swarm still runs and stays as it is")
     else:
         lines.append(f"- the swarm, on {backup.phone}")
-    if found.known:
-        lines.append(f"- Pulumi's state, replacing the present one ({found.known} resources)")
+    if remains.known:
+        lines.append(f"- Pulumi's state, replacing the present one ({remains.known} resources)")
     else:
         lines.append("- Pulumi's state, which is empty now")
-    for name, key in found.new_keys.items():
+    for name, key in remains.new_keys.items():
         lines.append(
             f"- {name} shows a different host key than at the backup ({key}). If you replaced "
             f"{name},"
@@ -193,19 +195,19 @@ def question(backup: Backup, found: LabBeforeRestore) -> str:
             f"  `{hint('up', stack=backup.stack)}` prepares it as a new phone. If you did not, "
             "another machine may be pretending to be the phone"
         )
-    if found.unreachable:
+    if remains.unreachable:
         lines.append("These phones do not answer, so nothing is restored on them:")
-        lines += [f"- {reason}" for reason in found.unreachable.values()]
+        lines += [f"- {reason}" for reason in remains.unreachable.values()]
     return "\n".join(lines)
 
 
-def _install_keys(lab: DeployedLab, found: LabBeforeRestore, echo: Callable[[str], None]) -> None:
+def _install_keys(lab: DeployedLab, remains: LabBeforeRestore, echo: Callable[[str], None]) -> None:
     """Installs the lab's SSH key on every replaced phone that is reachable.
 
     Without the key, Pulumi's refresh would fail to log in to a replaced manager. After a few failed
     logins, sshd refuses every login for a while, so `up` could not reach the phone.
     """
-    hosts = {name: lab.hosts[name].with_host_key(key) for name, key in found.new_keys.items()}
+    hosts = {name: lab.hosts[name].with_host_key(key) for name, key in remains.new_keys.items()}
     contact = partial(_contact, lab)
     answers = query_all(contact, hosts, CONTACT_TIMEOUT_SECONDS, "was not ready in time")
     for name, answer in answers.items():

@@ -29,7 +29,7 @@ def check(
         OperationError: such a volume is on the manager where the swarm will be restored, so its
             service would start before cloudlet could stop it.
     """
-    found: list[Downgrade] = []
+    downgrades: list[Downgrade] = []
     restored = {(volume.name, phone) for volume, phone in plan.places}
     for volume, stack, phone in pinned_volumes(backup, scan):
         if phone not in scan.holders(volume) or (volume, phone) in restored:
@@ -44,7 +44,9 @@ def check(
         if not kept or kept.is_empty:
             continue
         older = image_records.older_than(volume, kept.record, deployed, {phone: hosts[phone]})
-        if phone == backup.phone and (blocking := [it for it in older if it.blocks]):
+        if phone == backup.phone and (
+            blocking := [downgrade for downgrade in older if downgrade.blocks]
+        ):
             back = hint("restore", file=str(file), volumes=stack, images=True)
             raise OperationError(
                 "\n".join(map(_describe, blocking))
@@ -52,16 +54,16 @@ def check(
                 f"\n- To start the lab with its present data: `{hint('refresh up')}`"
                 f"\n- To roll back to the backup's version and data after that: `{back}`"
             )
-        found += older
-    return found
+        downgrades += older
+    return downgrades
 
 
 def warnings(older: Sequence[Downgrade]) -> list[str]:
     """Returns a restore warning for each service whose image is too old for its volume's data."""
     return [
-        f"warning: {_describe(it)}. The restore stops the service as soon as the swarm answers, "
-        "but it may run until then"
-        for it in older
+        f"warning: {_describe(downgrade)}. The restore stops the service as soon as the swarm "
+        "answers, but it may run until then"
+        for downgrade in older
     ]
 
 
@@ -69,8 +71,10 @@ def hold(manager: Host, older: Sequence[Downgrade], echo: Callable[[str], None])
     """Scales to zero the restored swarm's services whose images are too old for their data."""
     if older:
         with engine(manager) as client:
-            existing = {it["Spec"]["Name"] for it in client.get("/services")}
-            holding.hold(client, [it for it in older if it.service in existing], echo)
+            existing = {service["Spec"]["Name"] for service in client.get("/services")}
+            holding.hold(
+                client, [downgrade for downgrade in older if downgrade.service in existing], echo
+            )
 
 
 def unlabel(manager: Host, volumes: Collection[str]) -> None:

@@ -22,18 +22,18 @@ def python_files(folder: Path) -> Iterator[Path]:
         is_foreign = depth and {"pyvenv.cfg", "conda-meta", PROJECT_FILE} & {*files, *folders}
         folders[:] = [] if is_foreign or depth == deepest else filter(str.isidentifier, folders)
         if not is_foreign:
-            yield from (Path(path, it) for it in sorted(files) if it.endswith(".py"))
+            yield from (Path(path, name) for name in sorted(files) if name.endswith(".py"))
 
 
 def named_by_program(root: Path) -> list[Path]:
     """Returns the packages, files and Compose folders in ``root`` that its Python files name."""
-    found: set[Path] = set()
+    paths: set[Path] = set()
     waiting = [*root.glob("*.py")]
     while waiting:
-        for path in {*_named_in(waiting.pop(), root)} - found:
-            found.add(path)
+        for path in {*_named_in(waiting.pop(), root)} - paths:
+            paths.add(path)
             waiting += path.rglob("*.py") if path.is_dir() and not compose_files(path) else ()
-    return sorted(found)
+    return sorted(paths)
 
 
 def _named_in(file: Path, root: Path) -> Iterator[Path]:

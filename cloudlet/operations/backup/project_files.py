@@ -42,32 +42,33 @@ def collect(
 ) -> ProjectFiles:
     """Reads the lab's files. A mistake in one must not prevent a backup, so it is only listed.
     ``recorded`` has the paths of the stacks in code, whose variables only the program knows."""
-    found = _Collection(root, lab.ssh.private_key_file)
+    collection = _Collection(root, lab.ssh.private_key_file)
     modules = python_files(root) if lab.program_stacks else root.glob("*.py")
-    found.add([*sorted(modules), *filter(None, [lab.lock])])
+    collection.add([*sorted(modules), *filter(None, [lab.lock])])
     # A checkout's own project file would not work in another folder.
     if not is_checkout(root):
-        found.add(
-            root / it for it in (PROJECT_FILE, ".gitignore", "requirements.txt", "pyproject.toml")
+        collection.add(
+            root / name
+            for name in (PROJECT_FILE, ".gitignore", "requirements.txt", "pyproject.toml")
         )
     for stack in lab.all_stacks.values():
         if not stack.files:
-            found.left_out.append(f"the files of {stack.name}, which only your program knows")
+            collection.left_out.append(f"the files of {stack.name}, which only your program knows")
             continue
         if recorded and stack.name in recorded:
-            found.add_stack(stack, recorded[stack.name])
+            collection.add_stack(stack, recorded[stack.name])
         else:
             if stack.name in lab.program_stacks:
-                found.left_out.append(
+                collection.left_out.append(
                     f"any files of {stack.name} whose paths have a variable; `{hint('up')}` "
                     "records these paths for later backups"
                 )
-            found.load_stack(stack, stack_files.source_of(lab, stack, root, last))
+            collection.load_stack(stack, stack_files.source_of(lab, stack, root, last))
         folder = stack.files[0].parent
         if stack.compose and folder != root:
-            found.add(folder / it for it in (".env", ".gitignore"))
-    found.add_program([file for stack in lab.program_stacks.values() for file in stack.files])
-    return found.result()
+            collection.add(folder / name for name in (".env", ".gitignore"))
+    collection.add_program([file for stack in lab.program_stacks.values() for file in stack.files])
+    return collection.result()
 
 
 class _Collection:
@@ -81,13 +82,17 @@ class _Collection:
         self.left_out: list[str] = []
 
     def result(self) -> ProjectFiles:
-        partial = [it for it in self._skipped if any(f.startswith(f"{it}/") for f in self._files)]
+        partial = [
+            folder
+            for folder in self._skipped
+            if any(f.startswith(f"{folder}/") for f in self._files)
+        ]
         return ProjectFiles(
             files=self._files,
             lists=self._lists,
             of_stacks=self._of_stacks,
             whole=tuple(self._whole),
-            partial=tuple(it for it in partial if it not in self._whole),
+            partial=tuple(folder for folder in partial if folder not in self._whole),
             left_out=tuple(map(one_line, dict.fromkeys(self.left_out))),
         )
 
@@ -112,15 +117,24 @@ class _Collection:
     def add_program(self, compose_files: Iterable[Path]) -> None:
         """Adds what an own program names. What else it reads is unknown, so the rest is listed."""
         for top in (named := named_by_program(self._root)):
-            inside = (it for it in top.rglob("*") if "__pycache__" not in it.parts)
-            own = [it for it in inside if NEVER_SAVED.isdisjoint(it.relative_to(top).parts)]
+            inside = (path for path in top.rglob("*") if "__pycache__" not in path.parts)
+            candidates = [
+                path for path in inside if NEVER_SAVED.isdisjoint(path.relative_to(top).parts)
+            ]
             if self._name(top) not in {*self._files, *self._lists}:
-                self._add_whole(top, sorted(own), "the lab's program names it")
-        known = {*self._files, *(above for it in self._files for above in parents(it)), "backups"}
+                self._add_whole(top, sorted(candidates), "the lab's program names it")
+        known = {
+            *self._files,
+            *(above for name in self._files for above in parents(name)),
+            "backups",
+        }
         folders = {path.parent for path in (*named, *compose_files)}
         beside = (path for folder in folders for path in folder.glob("*"))
-        own = (it for it in beside if it.name not in {*NEVER_SAVED, "__pycache__"})
-        if others := {self._name(it) for it in own if not it.match("Pulumi.*")} - known:
+        candidates = (path for path in beside if path.name not in {*NEVER_SAVED, "__pycache__"})
+        if (
+            others := {self._name(path) for path in candidates if not path.match("Pulumi.*")}
+            - known
+        ):
             self.left_out.append(f"{', '.join(sorted(others))}, which the lab's program may read")
 
     def load_stack(self, stack: config.StackConfig, source: StackSource) -> None:
@@ -191,10 +205,10 @@ class _Collection:
 
     def _add_whole(self, top: Path, inside: list[Path], why: str) -> bool:
         """Adds all of a folder or, if it is too large, only the list of its files."""
-        files = (it for it in inside if it.is_symlink() or not it.is_dir())
-        names = {os.path.relpath(it, top) for it in files}
+        files = (path for path in inside if path.is_symlink() or not path.is_dir())
+        names = {os.path.relpath(file, top) for file in files}
         self._lists[self._name(top)] = sorted(names.union(self._lists.get(self._name(top), ())))
-        size = top.stat().st_size + sum(it.lstat().st_size for it in inside)
+        size = top.stat().st_size + sum(path.lstat().st_size for path in inside)
         if size > MAX_BYTES:
             self.left_out.append(f"{self._name(top)}, which has {format_size(size)}; {why}")
             return False

@@ -46,19 +46,19 @@ def restore_files(
     try:
         missing, different = _compare(backup, root, is_new=is_new)
         if missing and not is_new and not _wants(missing, backup, echo, yes=yes):
-            different |= {name: it for name, it in missing.items() if it is not _INCOMPLETE}
+            different |= {name: file for name, file in missing.items() if file is not _INCOMPLETE}
             missing = {}
         _write_all(root, missing)
         if different:
             ignored_folders.make_backups(root)
-        _write_all(root, {f"{spare}/{_below(name)}": it for name, it in different.items()})
+        _write_all(root, {f"{spare}/{_below(name)}": file for name, file in different.items()})
     except OSError as error:
         raise OperationError(f"{error.filename} cannot be restored: {error.strerror}") from None
     except GitError as error:
         raise OperationError(
             f"no file is restored, because only git knows which ones you have deleted, and {error}"
         ) from None
-    if count := sum(not stat.S_ISDIR(it.mode) for it in missing.values()):
+    if count := sum(not stat.S_ISDIR(file.mode) for file in missing.values()):
         echo(f"restored {count_of(count, 'file')} of the lab's folder")
     if different:
         echo(
@@ -83,16 +83,16 @@ def report_incomplete(
     stacks, it leaves out the folders that only other stacks use."""
     project, lines = backup.project, list[str]()
     # An older backup has no lists.
-    files = [name for name, it in project.files.items() if not stat.S_ISDIR(it.mode)]
+    files = [name for name, file in project.files.items() if not stat.S_ISDIR(file.mode)]
     saved = {
-        top: [it.removeprefix(f"{top}/") for it in files if it.startswith(f"{top}/")]
+        top: [name.removeprefix(f"{top}/") for name in files if name.startswith(f"{top}/")]
         for top in project.whole
     }
     unrelated = _of_other_stacks(backup, wanted.replace(",", " ").split())
     for top, names in {**saved, **project.lists}.items():
         if top in unrelated:
             continue
-        if lacking := [it for it in names if not os.path.lexists(_at(root, top) / it)]:
+        if lacking := [name for name in names if not os.path.lexists(_at(root, top) / name)]:
             count = f"{len(lacking)} of {count_of(len(names), 'file')}"
             lines.append(f"- {shown(top)} lacks {count}, such as {shown(lacking[0])}")
     if lines:
@@ -108,8 +108,10 @@ def _of_other_stacks(backup: Backup, wanted: list[str]) -> set[str]:
         return set()
     stacks = {*wanted, *(volume.stack for volume in backup.volumes if volume.name in wanted)}
     folders = backup.project.of_stacks
-    own = {folder for stack in stacks for folder in folders.get(stack, ())}
-    return {folder for listed_folders in folders.values() for folder in listed_folders} - own
+    wanted_folders = {folder for stack in stacks for folder in folders.get(stack, ())}
+    return {
+        folder for listed_folders in folders.values() for folder in listed_folders
+    } - wanted_folders
 
 
 def _wants(
@@ -200,8 +202,10 @@ def _is_same(path: Path, file: ProjectFile) -> bool:
 
 
 def _is_inside(root: Path, name: str) -> bool:
-    above = [root / it for it in PurePosixPath(name).parents[:-1]]
-    return name == _below(name) and not any(it.is_symlink() or it.is_file() for it in above)
+    above = [root / parent for parent in PurePosixPath(name).parents[:-1]]
+    return name == _below(name) and not any(
+        folder.is_symlink() or folder.is_file() for folder in above
+    )
 
 
 def _below(name: str) -> str:
@@ -209,7 +213,9 @@ def _below(name: str) -> str:
     parts = PurePosixPath(name).parts
     if not name.startswith(("/", "~/")) and ".." not in parts:
         return name
-    return "/".join(["outside", *(it for it in parts if it.strip("/") not in ("", "~", ".."))])
+    return "/".join(
+        ["outside", *(part for part in parts if part.strip("/") not in ("", "~", ".."))]
+    )
 
 
 def _write_all(root: Path, files: Mapping[str, ProjectFile]) -> None:

@@ -78,10 +78,10 @@ def restore(
         lab = of_lost_program(stack, backup.state) or open_lab(stack)
         # Use the backup's host keys, because a newer key may belong to another phone.
         lab = replace(lab, hosts=with_host_keys(lab.hosts, state_edits.host_keys(backup.state)))
-        found = inspect_lab(lab, backup)
-        if not (found.alive and found.known):
+        remains = inspect_lab(lab, backup)
+        if not (remains.alive and remains.known):
             lost_lab.restore(
-                lab, opened, found, wanted, echo, with_images=bool(with_images), yes=yes
+                lab, opened, remains, wanted, echo, with_images=bool(with_images), yes=yes
             )
             return
         if not wanted:
