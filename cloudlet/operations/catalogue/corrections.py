@@ -156,8 +156,12 @@ def correction_of(template: str, compose: str) -> Correction:
     """
     if correction := _BY_TEMPLATE.get(template):
         written = parse(compose, source=template).get("services")
-        services = [it for it in correction.services if isinstance(written, dict) and it in written]
-        missing = {name: it for name, it in correction.variables.items() if name not in compose}
+        services = [
+            name for name in correction.services if isinstance(written, dict) and name in written
+        ]
+        missing = {
+            name: default for name, default in correction.variables.items() if name not in compose
+        }
         if services:
             return replace(correction, services=tuple(services), variables=missing)
     return Correction(services=())
@@ -171,7 +175,11 @@ def additions(correction: Correction, pool: str) -> tuple[dict[str, str], dict[s
         return {}, {}
     # Copied, because PyYAML would write an alias for each repeated object.
     override = {"services": {name: deepcopy(keys) for name in correction.services}}
-    values = {name: it.replace("{pool}", pool) for name, it in variables.items() if it is not None}
+    values = {
+        name: default.replace("{pool}", pool)
+        for name, default in variables.items()
+        if default is not None
+    }
     return values, {OVERRIDE_FILE: _HEADER + yaml.safe_dump(override)}
 
 

@@ -31,11 +31,13 @@ def comparison(folder: Path, shown: str, application: Application, version: str)
     stays, compose = f"{shown} exists, and stays as it is", _text(folder / COMPOSE_FILE)
     lacking = [
         one_line(f"  {path}: {line}")
-        for path, text in sorted(application.files.items(), key=lambda it: it[0] != COMPOSE_FILE)
+        for path, text in sorted(
+            application.files.items(), key=lambda file: file[0] != COMPOSE_FILE
+        )
         if path not in (source.LICENSE, source.INSTRUCTIONS)
-        for own in [{each.strip() for each in _text(folder / path).splitlines()}]
+        for user_lines in [{user_line.strip() for user_line in _text(folder / path).splitlines()}]
         for line in map(str.strip, text.splitlines())
-        if line and not line.startswith("#") and line not in own
+        if line and not line.startswith("#") and line not in user_lines
     ]
     if version in compose:
         if OVERRIDE_FILE not in application.files or (folder / OVERRIDE_FILE).exists():
@@ -61,11 +63,11 @@ def comparison(folder: Path, shown: str, application: Application, version: str)
 def needs(folder: Path, secret: str) -> bool:
     """Returns whether an application's files use this secret without defining a value for it."""
     env, reference = _text(folder / ".env"), f"${{{secret}}}"
-    own = re.findall(rf"^[ \t]*(?:export +)?{secret} *[=:](.*)", env, re.MULTILINE)
-    if own:
-        return reference in own[-1]
+    definitions = re.findall(rf"^[ \t]*(?:export +)?{secret} *[=:](.*)", env, re.MULTILINE)
+    if definitions:
+        return reference in definitions[-1]
     files = (folder / sandbox.FILES).rglob("*")
-    return reference in env or any(sandbox.placeholder(secret) in _text(each) for each in files)
+    return reference in env or any(sandbox.placeholder(secret) in _text(file) for file in files)
 
 
 def _text(file: Path) -> str:

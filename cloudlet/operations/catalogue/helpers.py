@@ -60,7 +60,7 @@ def _token(key: str, claims: dict[str, Any]) -> str:
     now = int(time.time())
     claims = {"iss": "dokploy", "iat": now, "exp": now + _TEN_YEARS, **claims}
     parts = ({"alg": "HS256", "typ": "JWT"}, claims)
-    signed = ".".join(_encoded(json.dumps(each).encode()) for each in parts)
+    signed = ".".join(_encoded(json.dumps(part).encode()) for part in parts)
     return f"{signed}.{_encoded(hmac.digest(key.encode(), signed.encode(), 'sha256'))}"
 
 

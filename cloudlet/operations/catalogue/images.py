@@ -37,10 +37,10 @@ class TemplateImages:
             {
                 familiar(image)
                 for image in lab_images.pulled_images({spec.name: spec})
-                if "@" not in image and not any(each in image for each in lab.secret_values)
+                if "@" not in image and not any(secret in image for secret in lab.secret_values)
             }
         )
-        self._written = {each.image for each in spec.services.values()}
+        self._written = {service.image for service in spec.services.values()}
         self._groups = [
             sorted({familiar(spec.services[key].image) for key in group})
             for group in released_together.groups(spec)
@@ -51,16 +51,18 @@ class TemplateImages:
         """Returns warnings about the stack's images. Raises OperationError if an image does not
         exist, or supports the CPU architecture of none of the phones."""
         answers = self._builds.values()
-        if missing := [it for it in answers if isinstance(it, image_tags.MissingImageError)]:
+        if missing := [
+            answer for answer in answers if isinstance(answer, image_tags.MissingImageError)
+        ]:
             remedy = f"{self._stack} cannot start without it; nothing was added"
-            raise OperationError("\n".join([*(one_line(str(it)) for it in missing), remedy]))
+            raise OperationError("\n".join([*(one_line(str(error)) for error in missing), remedy]))
         lines: list[str] = []
-        for image, found in self._builds.items():
-            if isinstance(found, OperationError):
-                lines.append(f"cloudlet cannot check now whether the phones can run {found}")
-            elif lacking := self._lacking(found.platforms):
+        for image, build in self._builds.items():
+            if isinstance(build, OperationError):
+                lines.append(f"cloudlet cannot check now whether the phones can run {build}")
+            elif lacking := self._lacking(build.platforms):
                 line = (
-                    f"image {image} exists for {', '.join(found.platforms)} only, not for "
+                    f"image {image} exists for {', '.join(build.platforms)} only, not for "
                     f"{', '.join(lacking)}"
                 )
                 if len(lacking) == len(self._processors) == len(self._lab.phones):
@@ -74,8 +76,8 @@ class TemplateImages:
         needs the backup and rollback of the command `update`."""
         versioned = [
             image
-            for image, found in self._builds.items()
-            if not isinstance(found, OperationError)
+            for image, build in self._builds.items()
+            if not isinstance(build, OperationError)
             and tag_versions.has_version(tag_versions.tag_of(image))
         ]
         choices = image_tags.query_all(image_tags.newer, versioned, self._lab, self._mirror)
@@ -84,9 +86,11 @@ class TemplateImages:
             for image, choice in choices.items()
             if not isinstance(choice, OperationError)
         }
-        alone = ([it] for it in newest if not any(it in group for group in self._groups))
+        alone = ([image] for image in newest if not any(image in group for group in self._groups))
         for group in sorted([*alone, *self._groups]):
-            if tags := self._agreed_tags({it: newest.get(it, it) for it in group}, show):
+            if tags := self._agreed_tags(
+                {image: newest.get(image, image) for image in group}, show
+            ):
                 self._offer(tags, file, show, yes=yes)
         for image, choice in choices.items():
             if isinstance(choice, OperationError):
@@ -104,17 +108,21 @@ class TemplateImages:
     ) -> dict[str, str]:
         """Returns the new tags of images that are released together."""
         source = image_tags.LabReleases(self._lab, self._mirror)
-        agreed = released_together.agree({it: it for it in newest}, newest, source)
-        for image in (it for it in newest if agreed[it] != newest[it]):
+        agreed = released_together.agree({image: image for image in newest}, newest, source)
+        for image in (image for image in newest if agreed[image] != newest[image]):
             show(one_line(released_together.why_waiting(newest[image], newest.keys() - {image})))
-        return {image: tag_versions.tag_of(it) for image, it in agreed.items() if it != image}
+        return {
+            image: tag_versions.tag_of(reference)
+            for image, reference in agreed.items()
+            if reference != image
+        }
 
     def _offer(
         self, tags: Mapping[str, str], file: Path | None, show: Callable[[str], None], *, yes: bool
     ) -> None:
         """Writes all the ``tags`` into the compose file, or none."""
         later = f"after `{hint('up')}`, `{hint('update', app=self._stack)}` installs it"
-        line = one_line("; ".join(f"{key} has a newer version, {it}" for key, it in tags.items()))
+        line = one_line("; ".join(f"{key} has a newer version, {tag}" for key, tag in tags.items()))
         changed = file.read_bytes().decode() if file else ""
         for image, tag in tags.items():
             changed = self._with_tag(changed, image, tag)
@@ -136,7 +144,7 @@ class TemplateImages:
             if familiar(written) == image:
                 pattern = rf"""(\bimage:\s+["']?){re.escape(written)}(?![\w.@-])"""
                 new = f"{untagged(written)}:{tag}"
-                changed = re.sub(pattern, lambda it, new=new: it[1] + new, changed)
+                changed = re.sub(pattern, lambda match, new=new: match[1] + new, changed)
         return "" if changed == text else changed
 
     def _keeps_platforms(self, image: str, tag: str) -> bool:
@@ -155,5 +163,5 @@ class TemplateImages:
         return [
             f"{phone} ({processor})"
             for phone, processor in (self._processors or likely).items()
-            if platforms and not any(architecture.may_run(processor, each) for each in platforms)
+            if platforms and not any(architecture.may_run(processor, build) for build in platforms)
         ]

@@ -185,9 +185,9 @@ def _write(folder: Path, files: Mapping[str, str], undo: ExitStack) -> None:
             (folder / path).parent.mkdir(parents=True, exist_ok=True)
             (folder / path).write_text(text, encoding="utf-8", newline="")
         # A mount keeps the file's mode, and a service may run as any user, so ignore the umask.
-        for each in (folder / sandbox.FILES, *(folder / sandbox.FILES).rglob("*")):
+        for mounted_path in (folder / sandbox.FILES, *(folder / sandbox.FILES).rglob("*")):
             with suppress(FileNotFoundError):
-                each.chmod(0o755 if each.is_dir() else 0o644)
+                mounted_path.chmod(0o755 if mounted_path.is_dir() else 0o644)
     except OSError as error:
         raise OperationError(f"{error.filename} cannot be written: {error.strerror}") from None
 
@@ -221,8 +221,8 @@ def _reinstall_warnings(
     spec: StackSpec, made: Sequence[str], *, is_new: bool, has_folder: bool
 ) -> list[str]:
     """Returns warnings for a stack that may have run before. ``made`` names its new secrets."""
-    mounts = [each for service in spec.services.values() for each in service.mounts]
-    volumes = sorted({it.source for it in mounts if it.type == "volume" and it.source})
+    mounts = [mount for service in spec.services.values() for mount in service.mounts]
+    volumes = sorted({mount.source for mount in mounts if mount.type == "volume" and mount.source})
     warnings: list[str] = []
     if volumes and not has_folder:
         warnings.append(

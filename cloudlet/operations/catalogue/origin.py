@@ -29,7 +29,7 @@ def of_file(file: Path) -> TemplateOrigin | None:
             line = text.readline(1024).rstrip()
     except OSError:
         return None
-    if found := _LINE.fullmatch(line):
-        return TemplateOrigin(template=found[1], is_built_in=bool(found[2]))
+    if header := _LINE.fullmatch(line):
+        return TemplateOrigin(template=header[1], is_built_in=bool(header[2]))
     # A file with an edited header still counts as third-party.
     return TemplateOrigin(template="", is_built_in=False) if line.startswith(_START) else None

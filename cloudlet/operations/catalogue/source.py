@@ -66,13 +66,13 @@ def offered(stack: PulumiStack, root: Path, template: str = "") -> Catalogue:
     """
     if (place := _place(stack)) != DEFAULT:
         return _read(place, root)
-    own = built_in()
-    if template in own.templates:
-        return own
+    bundled = built_in()
+    if template in bundled.templates:
+        return bundled
     try:
-        return replace(own, templates={**_read(place, root).templates, **own.templates})
+        return replace(bundled, templates={**_read(place, root).templates, **bundled.templates})
     except OperationError as error:
-        return replace(own, problem=str(error))
+        return replace(bundled, problem=str(error))
 
 
 def read(stack: PulumiStack, root: Path) -> Catalogue:
@@ -85,7 +85,7 @@ def _place(stack: PulumiStack) -> str:
         plain_file.settings(stack.file) if stack.file.exists() else {}
     )
     if settings is None:
-        settings = {key: each["value"] for key, each in own_values(stack).items()}
+        settings = {key: setting["value"] for key, setting in own_values(stack).items()}
     return str(settings.get("catalogue") or DEFAULT)
 
 
@@ -114,13 +114,13 @@ def _read(place: str, root: Path) -> Catalogue:
 def _templates(files: Mapping[str, bytes]) -> dict[str, dict[str, str]]:
     texts = {path: data.decode("utf-8-sig", "replace") for path, data in sorted(files.items())}
     shared = {LICENSE: texts.pop(LICENSE)} if LICENSE in texts else {}
-    found: dict[str, dict[str, str]] = {}
+    files_by_template: dict[str, dict[str, str]] = {}
     for path, text in texts.items():
         _, template, name = path.split("/")
-        found.setdefault(template, dict(shared))[name] = text
-    if not found:
+        files_by_template.setdefault(template, dict(shared))[name] = text
+    if not files_by_template:
         raise ValueError(f"it has no file blueprints/NAME/{COMPOSE}")
-    return found
+    return files_by_template
 
 
 def _files(place: str, root: Path) -> Iterator[tuple[str, bytes]]:

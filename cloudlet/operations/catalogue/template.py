@@ -250,7 +250,7 @@ class _Marks:
             return made.get(names.get(mark, ""), "")
 
         def revealed(variable: str) -> str:
-            return _MARK.sub(lambda it: value(it[0]), self._filled.get(variable, variable))
+            return _MARK.sub(lambda mark: value(mark[0]), self._filled.get(variable, variable))
 
         made = dict(kept)
         return {name: value(mark) for mark, name in names.items()}
@@ -274,19 +274,23 @@ def _text(value: object) -> str:
 
 def _unused_name(name: str, taken: Container[str], joint: str) -> str:
     numbered = (f"{name}{joint}{number}" for number in itertools.count(2))
-    return next(each for each in itertools.chain([name], numbered) if each not in taken)
+    return next(
+        candidate for candidate in itertools.chain([name], numbered) if candidate not in taken
+    )
 
 
 def _environment(config: _Config, marks: _Marks) -> dict[str, str]:
     """Returns the template's variables. Dokploy parses each entry as a line of an env file."""
     lines: list[str] = []
     for item in config.env if isinstance(config.env, list) else [config.env]:
-        lines += [item] if isinstance(item, str) else [f"{it}={_text(item[it])}" for it in item]
-    found: dict[str, str] = {}
+        lines += [item] if isinstance(item, str) else [f"{key}={_text(item[key])}" for key in item]
+    variables: dict[str, str] = {}
     for line in filter(None, map(_LINE.fullmatch, lines)):
         quoted = re.fullmatch(r"""(["'`])(.*)\1""", line[2], re.DOTALL)
-        found[line[1]] = marks.fill(quoted[2] if quoted else line[2].partition(" #")[0], line[1])
-    return found
+        variables[line[1]] = marks.fill(
+            quoted[2] if quoted else line[2].partition(" #")[0], line[1]
+        )
+    return variables
 
 
 def _quoted(value: str) -> str:
@@ -320,7 +324,7 @@ def _names(
     paths: dict[str, dict[str, str]] = {}
     name_of: dict[str, str] = {}
     warnings: list[str] = []
-    for domain in sorted(config.domains, key=lambda it: it.path not in ("", "/")):
+    for domain in sorted(config.domains, key=lambda domain: domain.path not in ("", "/")):
         service = swarm_name(domain.service, LONGEST_SERVICE - len(f"{stack}_"))
         host, target = marks.fill(domain.host, "host"), f"{stack}_{service}:{domain.port}"
         if not domain.service or names.get(name_of.get(host, "")) == target:

@@ -20,10 +20,10 @@ def in_variable(name: str, value: str, pool: str) -> str:
 def in_file(text: str, pool: str) -> str:
     """Returns the YAML text with the subnet ``pool`` added to each ``trusted_proxies`` list."""
 
-    def completed(found: re.Match[str]) -> str:
-        key, items = found.groups()
+    def completed(match: re.Match[str]) -> str:
+        key, items = match.groups()
         if not _lacks(re.findall(r"^ *- +[\"']?([^\s\"']+)", items, re.MULTILINE), pool):
-            return found[0]
+            return match[0]
         return f"{key}{items.partition('-')[0]}- {pool} # the lab's proxy\n{items}"
 
     return _IN_YAML.sub(completed, text)
@@ -33,10 +33,10 @@ def _lacks(entries: list[str], pool: str) -> bool:
     """Returns whether no entry of a trusted proxy list covers the subnet ``pool``. False if an
     entry is a keyword such as ``private_ranges``, which might cover it."""
     try:
-        networks = [ip_network(each, strict=False) for each in entries if each != "localhost"]
+        networks = [ip_network(proxy, strict=False) for proxy in entries if proxy != "localhost"]
     except ValueError:
         return False
     wanted = IPv4Network(pool)
     return bool(entries) and not any(
-        isinstance(each, IPv4Network) and wanted.subnet_of(each) for each in networks
+        isinstance(network, IPv4Network) and wanted.subnet_of(network) for network in networks
     )
