@@ -59,12 +59,14 @@ def add(
                     show(line)
         spec, privileges = check(edit, name, show)
         # Git ignores these folders, so only the lab's file tells other computers of them.
-        if imports := [it.path for it in spec.data_folders if it.source and not it.is_required]:
+        if imports := [
+            folder.path for folder in spec.data_folders if folder.source and not folder.is_required
+        ]:
             before = edit.lab().stacks[name].imports
             edit.set(("stacks", name, "imports"), sorted({*before, *imports}))
         # A script cannot answer a prompt, so it gets only warnings for the user's own folder.
         if privileges and not sys.stdin.isatty() and not edit.get("stacks", name).get("sandbox"):
-            show("\n".join(f"warning: {each.meaning}" for each in privileges))
+            show("\n".join(f"warning: {privilege.meaning}" for privilege in privileges))
         else:
             ask(name, privileges, yes=yes)
     show(last_line(edit, name))
@@ -144,25 +146,27 @@ def check(
     last = last_deployed.of_stack(edit.stack, lab)
     spec = stack_files.load(lab, stack, root, builds=True, last=last)
     lines = [*spec.notes, *name_logins.protect(edit, spec)]
-    if lab.registry is None and any(each.build for each in spec.services.values()):
+    if lab.registry is None and any(service.build for service in spec.services.values()):
         phone = lab.managers[0].name
         edit.set(("registry", "phone"), phone)
         lines.append(f"the lab gets cloudlet:registry: {{phone: {phone}}}, because {name} builds")
     privileges = [
-        each
-        for each in sandbox.privileges(spec)
-        if each.name not in stack.allow and (stack.sandbox or each.name != sandbox.BUILD)
+        privilege
+        for privilege in sandbox.privileges(spec)
+        if privilege.name not in stack.allow and (stack.sandbox or privilege.name != sandbox.BUILD)
     ]
     if stack.sandbox and privileges:
-        allowed = dict.fromkeys([*stack.allow, *(each.name for each in privileges)])
+        allowed = dict.fromkeys([*stack.allow, *(privilege.name for privilege in privileges)])
         edit.set(("stacks", name, "allow"), [*allowed])
     lab = edit.lab()
     specs, warnings = stack_files.stacks(lab, root, last)
     warnings += stack_order.arrange(specs).warnings
     lab_images.contexts({name: lab.stacks[name].files[0]}, {name: specs[name]}, root)
-    own = secret_places.masked(spec.warnings, specs.values())
+    spec_warnings = secret_places.masked(spec.warnings, specs.values())
     mine = (f"stacks.{name}:", f"stacks.{name}.")
-    lines += [f"warning: {it}" for it in warnings if it.startswith((*own, *mine))]
+    lines += [
+        f"warning: {warning}" for warning in warnings if warning.startswith((*spec_warnings, *mine))
+    ]
     lines += map(one_line, libraries.how_to_fill(spec))
     for line in lines:
         show(line)
@@ -173,6 +177,6 @@ def ask(name: str, privileges: Sequence[sandbox.Privilege], *, yes: bool) -> Non
     """Asks the user to allow the stack's access beyond its containers, if it needs any. Raises
     OperationError if the user declines."""
     if privileges:
-        lines = dict.fromkeys(f"  {each.meaning}." for each in privileges)
+        lines = dict.fromkeys(f"  {privilege.meaning}." for privilege in privileges)
         question = [f"{name} asks for more than its containers:", *lines]
         prompts.confirm("\n".join([*question, "Add it only if you trust its authors."]), yes=yes)

@@ -52,7 +52,7 @@ def digest_of(image: str, mirror: str | None, login: tuple[str, str] | None) -> 
     """Returns only the tag's digest, with no request that counts for Docker Hub's rate limit."""
     tag = tag_of(image)
     return _query_registries(
-        image, mirror, login, lambda it: it.digest(tag) or _locked(it, tag).digest
+        image, mirror, login, lambda upstream: upstream.digest(tag) or _locked(upstream, tag).digest
     )
 
 
@@ -150,8 +150,8 @@ def _query_registries(
     kind = OperationError
     for base, repository in endpoints(untagged(familiar(image)), mirror, HUB):
         try:
-            own = base == HUB or registry_of(image)
-            return ask(Upstream(base, repository, login if own else None))
+            is_own_registry = base == HUB or registry_of(image)
+            return ask(Upstream(base, repository, login if is_own_registry else None))
         except RefusedError as error:
             reasons.append(f"{base.partition('://')[2]}: {error}")
             # The image's own registry is the last one.
@@ -166,7 +166,7 @@ def _locked(upstream: Upstream, tag: str) -> Locked:
     manifest = parsed(body)
     if manifest.get("mediaType", headers.get_content_type()) in INDEXES:
         builds: list[dict[str, Any]] = [
-            each.get("platform") or {} for each in manifest.get("manifests", [])
+            build.get("platform") or {} for build in manifest.get("manifests", [])
         ]
     elif "config" in manifest:
         builds = [parsed(upstream.get(f"blobs/{manifest['config']['digest']}")[1])]

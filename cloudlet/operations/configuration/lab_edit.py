@@ -25,9 +25,9 @@ class LabEdit:
     def __init__(self, stack: PulumiStack, root: Path) -> None:
         self.stack, self.root = stack, root
         self._text = stack.file.read_bytes() if stack.file.is_file() else b""
-        self._read = own = own_values(stack)
-        self._values: dict[str, str] = {key: each["value"] for key, each in own.items()}
-        self._encrypted = {key for key, each in own.items() if each["secret"]}
+        self._read = settings = own_values(stack)
+        self._values: dict[str, str] = {key: setting["value"] for key, setting in settings.items()}
+        self._encrypted = {key for key, setting in settings.items() if setting["secret"]}
         self._plain: dict[str, str] = {}
         self._secret: dict[str, str] = {}
         self._texts: dict[str, str] = {}
@@ -43,12 +43,12 @@ class LabEdit:
     def get(self, *key: str) -> dict[str, Any]:
         """Returns a copy of the YAML map at this key; empty if absent. Secrets are decrypted."""
         try:
-            found: Any = json.loads(self._values[key[0]])
+            node: Any = json.loads(self._values[key[0]])
             for part in key[1:]:
-                found = found[part]
+                node = node[part]
         except (KeyError, TypeError, ValueError):
             return {}
-        return cast("dict[str, Any]", found) if isinstance(found, dict) else {}
+        return cast("dict[str, Any]", node) if isinstance(node, dict) else {}
 
     def text(self, key: str) -> str:
         """Returns a top-level setting that is text; empty if absent. A secret is decrypted."""
@@ -96,7 +96,7 @@ class LabEdit:
     def written_paths(self, paths: Sequence[Path]) -> str | list[str]:
         """Formats the paths as the value of the config key ``stacks.NAME.compose``."""
         written = [portable(path, self.root) for path in paths]
-        written = [f"./{it}" if _TYPED.fullmatch(it) else it for it in written]
+        written = [f"./{path}" if _TYPED.fullmatch(path) else path for path in written]
         return written[0] if len(written) == 1 else written
 
     def removed(self, key: str) -> list[str]:

@@ -40,8 +40,8 @@ def path_of(name: str) -> str:
         return f'{NAMESPACE}namePasswords["{named[1]}"]'
     if previous := _PREVIOUS.fullmatch(name):
         return f'{NAMESPACE}previousSecrets["{previous[1]}"]'
-    if own := _OF_STACK.fullmatch(name):
-        return f'{NAMESPACE}stackSecrets["{own[1]}"].{own[2]}'
+    if of_stack := _OF_STACK.fullmatch(name):
+        return f'{NAMESPACE}stackSecrets["{of_stack[1]}"].{of_stack[2]}'
     if login := _LOGIN.fullmatch(name):
         return f'{NAMESPACE}logins["{login[1]}"].password'
     # The user may have typed the value in the place of the name, so the message does not repeat it.
@@ -228,8 +228,8 @@ def _owner_and_variable(name: str) -> tuple[str, str]:
     """Returns a secret's stack and variable. The stack is empty for a lab-wide secret. Both are
     empty for one of cloudlet's own secret settings, such as ``wifiPassword``."""
     is_map = name.startswith(("secrets.", "phonePasswords.", "namePasswords."))
-    if (own := _OF_STACK.fullmatch(name)) and not is_map:
-        return own[1], own[2]
+    if (of_stack := _OF_STACK.fullmatch(name)) and not is_map:
+        return of_stack[1], of_stack[2]
     variable = name.removeprefix("secrets.")
     return "", variable if name not in SETTINGS and _VARIABLE.fullmatch(variable) else ""
 

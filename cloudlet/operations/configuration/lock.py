@@ -52,25 +52,25 @@ def lock(stack: PulumiStack, lab: LabConfig, echo: Callable[[str], None]) -> Non
         if "@" not in image and image not in kept.own(name).images
     }
     running = {image: kept.shared[image] for image in kept.shared.keys() - before.shared.keys()}
-    found = dict(sorted((running | _resolved(sorted(images - running.keys()), lab)).items()))
-    for image, partners in dict(_waiting(specs, kept.shared, found, lab)).items():
-        found[image] = kept.shared[image]
+    pins = dict(sorted((running | _resolved(sorted(images - running.keys()), lab)).items()))
+    for image, partners in dict(_waiting(specs, kept.shared, pins, lab)).items():
+        pins[image] = kept.shared[image]
         echo(released_together.why_waiting(image, partners))
     if _read_for_overwrite(stack, lab) != (before, damage):
         raise OperationError(
             f"{name_of(stack, lab)} has changed while this command ran; run the command again"
         )
-    save(stack, lab, replace(kept, shared=found))
+    save(stack, lab, replace(kept, shared=pins))
     if damage:
         echo(
             f"warning: {damage.reason}. The new file has the deployed versions. It lacks removed "
             "stacks and earlier updates, so only a stack with volumes can undo its last update"
         )
-    for line in changes(before.shared, found):
+    for line in changes(before.shared, pins):
         echo(line + (", which runs now" if line.partition(": ")[0] in running else ""))
     for name in (name for name in specs if kept.own(name).images):
         echo(f"{name} keeps versions of its own; `{hint('update', app=name)}` changes them")
-    echo(f"wrote {name_of(stack, lab)}: {len(found)} image{'s' * (len(found) != 1)}")
+    echo(f"wrote {name_of(stack, lab)}: {len(pins)} image{'s' * (len(pins) != 1)}")
     name_in_lab(stack, lab, echo)
 
 
@@ -81,7 +81,7 @@ def keep_running(
     version. Does no I/O."""
     shared = dict(file.shared)
     for name, spec in specs.items():
-        own = dict(file.own(name).images)
+        stack_pins = dict(file.own(name).images)
         for key, service in spec.services.items():
             image, runs = familiar(service.image), running.get(f"{name}_{key}")
             if runs is None or service.build or "@" in image or image in file.of(name):
@@ -91,9 +91,9 @@ def keep_running(
                 continue
             # Another stack resolved the tag at a different time, or a lock file was lost.
             if runs.image == image or tag_versions.is_newer(runs.image, image):
-                own.setdefault(image, runs)
-        if own:
-            file = file.with_own(name, replace(file.own(name), images=own))
+                stack_pins.setdefault(image, runs)
+        if stack_pins:
+            file = file.with_own(name, replace(file.own(name), images=stack_pins))
     return replace(file, shared=shared)
 
 
@@ -129,9 +129,14 @@ def _waiting(
     for spec in specs.values():
         for group in released_together.groups(spec):
             images = {familiar(spec.services[key].image) for key in group} & {*before} & {*after}
-            old, new = ({it: own[it].reference(it) for it in images} for own in (before, after))
+            old, new = (
+                {image: pins[image].reference(image) for image in images}
+                for pins in (before, after)
+            )
             agreed = released_together.agree(old, new, LabReleases(lab, lab.engine.registry_mirror))
-            yield from ((it, images - {it}) for it in sorted(images) if agreed[it] != new[it])
+            yield from (
+                (image, images - {image}) for image in sorted(images) if agreed[image] != new[image]
+            )
 
 
 def changes(before: Lock, after: Lock) -> Iterable[str]:
@@ -223,6 +228,8 @@ def _read_for_overwrite(stack: PulumiStack, lab: LabConfig) -> tuple[LockFile, _
 
 def _resolved(images: list[str], lab: LabConfig) -> dict[str, Locked]:
     answers = query_all(resolve, images, lab, lab.engine.registry_mirror)
-    if problems := [str(it) for it in answers.values() if isinstance(it, OperationError)]:
+    if problems := [
+        str(answer) for answer in answers.values() if isinstance(answer, OperationError)
+    ]:
         raise OperationError("\n".join(sorted(problems)))
-    return {image: it for image, it in answers.items() if isinstance(it, Locked)}
+    return {image: answer for image, answer in answers.items() if isinstance(answer, Locked)}

@@ -40,15 +40,15 @@ def protect(edit: LabEdit, spec: StackSpec) -> list[str]:
     lab = edit.lab()
     last = last_deployed.of_stack(edit.stack, lab)
     stacks = {
-        name: stack_files.load(lab, it, edit.root, builds=True, last=last)
-        for name, it in lab.stacks.items()
+        name: stack_files.load(lab, stack, edit.root, builds=True, last=last)
+        for name, stack in lab.stacks.items()
     }
     routes = proxy.routes(lab.names, stacks)[0] if lab.names else []
-    own = {f"{spec.name}_{key}": service for key, service in spec.services.items()}
+    services = {f"{spec.name}_{key}": service for key, service in spec.services.items()}
     lost = login.unprotected(lab.names, routes, stacks)
-    sources = {it.route.name: it.source for it in lost if it.route.service in own}
+    sources = {gap.route.name: gap.source for gap in lost if gap.route.service in services}
     lines: list[str] = []
-    for full, service in own.items():
+    for full, service in services.items():
         source = old_proxy.protection(service, spec, stacks.values())
         if not source or any(route.service == full for route in routes):
             continue

@@ -32,7 +32,7 @@ def remove(stack: PulumiStack, name: str, root: Path, show: Callable[[str], None
     edit.remove("names", names)
     edit.remove("stacks", [name])
     edit.save()
-    removed = " and ".join([f"the stack {name}", *(f"the name {each}" for each in names)])
+    removed = " and ".join([f"the stack {name}", *(f"the name {key}" for key in names)])
     show(f"removed {removed} from {stack.file.name}; `{hint('up')}` stops its services")
     show(volumes)
     secrets = f" and cloudlet:stackSecrets.{name}" if edit.get("stackSecrets", name) else ""

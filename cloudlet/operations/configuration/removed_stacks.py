@@ -43,13 +43,13 @@ def keep(edit: LabEdit, name: str, names: Sequence[str]) -> None:
     if written is None:
         secrets = [key for key, _ in _leaves(("stacks", name), entry) if "variables" in key]
     else:
-        own = {"stacks": {name: written["stacks"][name]}}
-        own["names"] = {key: written["names"][key] for key in names}
-        secrets = [key for key, value in _leaves((), own) if value == plain_file.HIDDEN]
+        stack_settings = {"stacks": {name: written["stacks"][name]}}
+        stack_settings["names"] = {key: written["names"][key] for key in names}
+        secrets = [key for key, value in _leaves((), stack_settings) if value == plain_file.HIDDEN]
     first = _first_file(entry, edit.root)
-    found = origin.of_file(first) if first else None
+    source = origin.of_file(first) if first else None
     record = _RemovedStack(
-        stack=entry, names=named, secrets=secrets, template=found.template if found else ""
+        stack=entry, names=named, secrets=secrets, template=source.template if source else ""
     )
     edit.set_secret((KEY, name), record.model_dump_json())
 
@@ -98,7 +98,7 @@ def restore(
         else:
             edit.set_exactly(key, value)
     edit.remove(KEY, [name])
-    back = [*(key for key in settings if key not in _FILES), *(f"the name {it}" for it in names)]
+    back = [*(key for key in settings if key not in _FILES), *(f"the name {key}" for key in names)]
     if back:
         show(f"{name} gets back what it had before its removal: {', '.join(back)}")
     if record.names and not is_same:

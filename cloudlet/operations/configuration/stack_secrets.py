@@ -84,17 +84,17 @@ def separate(edit: LabEdit, name: str) -> list[str]:
         lab, replace(lab.stacks[name], lab_secrets=None), root, lab.secrets, last
     )
     # The scheduled backups of volumes use these credentials for their S3 bucket.
-    taken = {each for each in wanted if each.startswith("AWS_") and lab.backup}
+    taken = {secret for secret in wanted if secret.startswith("AWS_") and lab.backup}
     for other in lab.stacks.keys() - {name}:
         taken.update(stack_files.used_secrets(lab, lab.stacks[other], root, wanted, last))
-    kept = [each for each in wanted if each not in taken]
+    kept = [secret for secret in wanted if secret not in taken]
     edit.set(("stacks", name, "labSecrets"), kept or False)
     return [
-        *(f"{name} gets secrets.{each}, which no other stack uses" for each in kept),
+        *(f"{name} gets secrets.{secret}, which no other stack uses" for secret in kept),
         *(
-            f"warning: {name} does not get secrets.{each}, because the lab already uses it; run "
-            f"`{hint('secret', set=f'{name}.{each}')}`, or write {each} under "
+            f"warning: {name} does not get secrets.{secret}, because the lab already uses it; run "
+            f"`{hint('secret', set=f'{name}.{secret}')}`, or write {secret} under "
             f"stacks.{name}.labSecrets"
-            for each in sorted(taken)
+            for secret in sorted(taken)
         ),
     ]
