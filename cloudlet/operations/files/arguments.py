@@ -29,7 +29,7 @@ def parse(source: str, target: str) -> CopyRequest:
     example = f"as in `{copy_hint('~/Music', 'navidrome_music:/')}`"
     if not source or not target:
         raise OperationError(f"name a source and a target, {example}")
-    sides = [found for word in (source, target) if (found := _IN_VOLUME.fullmatch(word))]
+    sides = [match for word in (source, target) if (match := _IN_VOLUME.fullmatch(word))]
     if not sides:
         raise OperationError(f"write the source or the target as VOLUME:PATH, {example}")
     if len(sides) > 1:

@@ -51,20 +51,22 @@ def copy_files(
             on_computer.resolved(request.local).stat()
     elif request.volume.endswith(kept_files.SUFFIX):
         request, phone = only_kept(Receipts(lab_folder(), lab.stack.name), request, phone)
-    found = place.find(lab, request, phone)
+    location = place.find(lab, request, phone)
 
     def replace_volume(size: int, stage: Callable[[], None]) -> None:
-        stack = on_phones.stack_of(found.host, request.volume)
-        target = VolumeReplacement(volume=request.volume, stack=stack, host=found.host, size=size)
+        stack = on_phones.stack_of(location.host, request.volume)
+        target = VolumeReplacement(
+            volume=request.volume, stack=stack, host=location.host, size=size
+        )
         in_place.replace_contents(lab, [target], stage, echo, stops_first=True, yes=yes)
 
-    with connect(found.host) as session:
+    with connect(location.host) as session:
         FileCopy(
             session=session,
             request=request,
-            copy=found.copy,
-            user=found.user,
-            is_interrupted=found.is_interrupted,
+            copy=location.copy,
+            user=location.user,
+            is_interrupted=location.is_interrupted,
             replace_volume=replace_volume,
             echo=echo,
             yes=yes,
@@ -76,7 +78,7 @@ def copy_files(
         )
         # The copy has succeeded. At worst, `up` repeats its warning.
         with suppress(OSError):
-            receipts.note_upload(request.volume, found.copy.phone, source, request.path)
+            receipts.note_upload(request.volume, location.copy.phone, source, request.path)
 
 
 def only_kept(receipts: Receipts, request: CopyRequest, phone: str) -> tuple[CopyRequest, str]:
@@ -85,10 +87,10 @@ def only_kept(receipts: Receipts, request: CopyRequest, phone: str) -> tuple[Cop
     volume = request.volume.removesuffix(kept_files.SUFFIX)
     if not (phones := receipts.phones(volume)):
         return request, phone
-    for each in (it for it in phones if not phone or it in ("", phone)):
-        if kept := receipts.of_volume(volume, each).kept:
-            paths = frozenset(it for path in kept for it in ("", path, *parents(path)))
-            return replace(request, volume=volume, only=paths), phone or each
+    for holder in (holder for holder in phones if not phone or holder in ("", phone)):
+        if kept := receipts.of_volume(volume, holder).kept:
+            paths = frozenset(step for path in kept for step in ("", path, *parents(path)))
+            return replace(request, volume=volume, only=paths), phone or holder
     raise OperationError(f"the last `{hint('up')}` on this computer kept no file in {volume}")
 
 
@@ -120,18 +122,18 @@ class FileCopy:
             top = on_computer.entry_of(source)
             below = on_computer.walk(source) if top.is_folder else {}
             journals = on_computer.journals_of(top)
-        found = self._listing(on_phone.ALL_LEVELS if top.is_folder else 1)
+        listing = self._listing(on_phone.ALL_LEVELS if top.is_folder else 1)
         path = self.request.path
-        is_folder = path in found.tree and found.tree[path].is_folder
+        is_folder = path in listing.tree and listing.tree[path].is_folder
         if not top.is_folder and (is_folder or self.request.into_folder):
             path = posixpath.join(path, posixpath.basename(posixpath.abspath(self.request.local)))
         elif not top.is_folder:
-            found = replace(found, tree={**self._beside(), **found.tree})
+            listing = replace(listing, tree={**self._beside(), **listing.tree})
         wanted = {**dict.fromkeys(parents(path), FileEntry()), path: top}
         wanted |= {posixpath.join(path, name): entry for name, entry in below.items()}
         wanted |= {path + end: entry for end, entry in journals.items()}
-        plan = compare(wanted, found.tree)
-        owner = owner_for(path, found.tree, self.user or ROOT_USER)
+        plan = compare(wanted, listing.tree)
+        owner = owner_for(path, listing.tree, self.user or ROOT_USER)
         if self.user is None and owner == ROOT_USER:
             self.echo(
                 "warning: no manager answers, so the user of the volume's services is unknown, and "
@@ -139,32 +141,36 @@ class FileCopy:
             )
         # After an interruption, the files may be equal although the services are still stopped.
         sent = wanted if self.is_interrupted else plan.sent
-        if database := databases.replaced_paths(wanted, found.tree, sent, on_computer.is_sqlite):
-            self._replace_database(database, wanted, found, owner)
+        if database := databases.replaced_paths(wanted, listing.tree, sent, on_computer.is_sqlite):
+            self._replace_database(database, wanted, listing, owner)
             return
         spare = (STORE_SPARE_MB if self.copy.stack else SPARE_MB) * _MB
         enlarge = f"raise stacks.{self.copy.stack}.failoverSize and run `{hint('up')}`"
         remedy = enlarge if self.copy.stack else "make room"
         where = f"{self.request.volume} on {self.copy.phone}"
-        _check_room(plan, plan.disk_needed(found.block) + spare, found.free, where, remedy)
+        _check_room(plan, plan.disk_needed(listing.block) + spare, listing.free, where, remedy)
         with self._sending(plan, where) as bar:
             parts = batches(plan.sent, BATCH_BYTES, BATCH_FILES)
-            members = (self._members(batch, wanted, found.tree, bar) for batch in parts)
-            on_phone.put(self.session, found.folder, members, owner)
+            members = (self._members(batch, wanted, listing.tree, bar) for batch in parts)
+            on_phone.put(self.session, listing.folder, members, owner)
 
     def _replace_database(
-        self, database: Collection[str], wanted: Tree, found: on_phone.VolumeListing, owner: str
+        self, database: Collection[str], wanted: Tree, listing: on_phone.VolumeListing, owner: str
     ) -> None:
         """Replaces a database's files in a temporary copy, which then replaces the volume."""
         host, volume = self.session.host, self.request.volume
         where = f"{volume} on {self.copy.phone}"
-        plan = compare(wanted, {key: it for key, it in found.tree.items() if key not in database})
+        plan = compare(
+            wanted, {key: file for key, file in listing.tree.items() if key not in database}
+        )
         removed = databases.outermost(database)
         self._warn_of_left_out(plan)
         confirm(
             f"The copy replaces a database in {where}. So it stops the volume's services, sets a "
             "copy of the whole volume aside, and replaces or removes:\n"
-            + listed(shown(it) for it in (*removed, *sorted(plan.replaced)) if it in found.tree),
+            + listed(
+                shown(path) for path in (*removed, *sorted(plan.replaced)) if path in listing.tree
+            ),
             yes=self.yes,
         )
         bar = ByteCounter(what=volume, total=plan.size)
@@ -174,14 +180,14 @@ class FileCopy:
             now = on_phone.listing(self.session, volume, "").tree
             late = databases.replaced_paths(wanted, now, plan.sent, on_computer.is_sqlite)
             replacing.stage_copy(host, volume, volume)
-            on_phone.remove(self.session, found.staged, databases.outermost({*database, *late}))
+            on_phone.remove(self.session, listing.staged, databases.outermost({*database, *late}))
             parts = batches(plan.sent, BATCH_BYTES, BATCH_FILES)
             members = (self._members(batch, wanted, now, bar) for batch in parts)
             with reporting(bar):
-                on_phone.put(self.session, found.staged, members, owner)
+                on_phone.put(self.session, listing.staged, members, owner)
 
         self.replace_volume(
-            replacing.room(host, volume).used + plan.disk_needed(found.block), stage
+            replacing.room(host, volume).used + plan.disk_needed(listing.block), stage
         )
         self._report(plan, bar, where)
 
@@ -198,11 +204,11 @@ class FileCopy:
         return on_phone.members(batch, present, describe)
 
     def _download(self, target: Path) -> None:
-        found = self._listing(on_phone.ALL_LEVELS)
-        folder, wanted = self._wanted_here(found.tree, target)
+        listing = self._listing(on_phone.ALL_LEVELS)
+        folder, wanted = self._wanted_here(listing.tree, target)
         with on_computer.reporting_errors(target):
             present = on_computer.existing(folder, wanted)
-            nearest = next(each for each in (folder, *folder.parents) if each.exists())
+            nearest = next(ancestor for ancestor in (folder, *folder.parents) if ancestor.exists())
             if not nearest.is_dir():
                 raise OperationError(
                     f"{shown(str(nearest))} is a file; name a folder as the target"
@@ -222,13 +228,15 @@ class FileCopy:
             )
         with self._sending(plan, where) as bar, on_computer.reporting_errors(target):
             folder.mkdir(parents=True, exist_ok=True)
-            self._receive(found.folder, folder, plan.sent, present, bar)
+            self._receive(listing.folder, folder, plan.sent, present, bar)
 
     def _wanted_here(self, tree: Tree, target: Path) -> tuple[Path, Tree]:
         """Returns the local target folder, and the files to download by their paths in it."""
         path, only = self.request.path, self.request.only
         # With the volume's KEEP_FILE, the local folder would count as missing.
-        tree = {it: tree[it] for it in tree if it != KEEP_FILE and (it in only or not only)}
+        tree = {
+            name: tree[name] for name in tree if name != KEEP_FILE and (name in only or not only)
+        }
         if path not in tree:
             raise OperationError(f"{self.request.volume} has no file or folder /{shown(path)}")
         if tree[path].is_folder:
@@ -239,7 +247,7 @@ class FileCopy:
             target /= posixpath.basename(path)
         beside = self._beside()
         journals = {target.name + end: beside.get(path + end) for end in databases.JOURNALS}
-        files = {name: it for name, it in journals.items() if it and it.is_file}
+        files = {name: file for name, file in journals.items() if file and file.is_file}
         return target.parent, {target.name: tree[path], **files}
 
     def _beside(self) -> Tree:
@@ -271,14 +279,14 @@ class FileCopy:
 
     def _listing(self, levels: int) -> on_phone.VolumeListing:
         volume, path = self.request.volume, self.request.path
-        found = on_phone.listing(self.session, volume, path, levels)
+        listing = on_phone.listing(self.session, volume, path, levels)
         for step in (*parents(path), path):
-            if step in found.tree and found.tree[step].is_link:
+            if step in listing.tree and listing.tree[step].is_link:
                 raise OperationError(
                     f"{volume}:/{shown(step)} is a link, and cloudlet follows no link in a volume; "
                     "write the path to which it points"
                 )
-        return found
+        return listing
 
     @contextmanager
     def _sending(self, plan: CopyPlan, where: str) -> Generator[ByteCounter]:

@@ -32,37 +32,37 @@ def resolved(argument: str) -> Path:
 
 def entry_of(path: Path) -> FileEntry:
     """Returns the metadata of the file at this path, without following a symlink."""
-    found = path.lstat()
+    metadata = path.lstat()
     return FileEntry(
         origin=str(path),
-        mode=found.st_mode,
-        size=found.st_size if stat.S_ISREG(found.st_mode) else 0,
-        modified=max(0, int(found.st_mtime)),
+        mode=metadata.st_mode,
+        size=metadata.st_size if stat.S_ISREG(metadata.st_mode) else 0,
+        modified=max(0, int(metadata.st_mtime)),
         # pathlib would drop a dot or a last slash of the target.
-        link=os.readlink(path) if stat.S_ISLNK(found.st_mode) else "",  # noqa: PTH115
+        link=os.readlink(path) if stat.S_ISLNK(metadata.st_mode) else "",  # noqa: PTH115
     )
 
 
 def walk(folder: Path) -> dict[str, FileEntry]:
     """Returns all entries below the folder by relative path, without following symlinks."""
-    found: dict[str, FileEntry] = {}
+    entries: dict[str, FileEntry] = {}
     waiting = [""]
     while waiting:
         above = waiting.pop()
         for path in (folder / above).iterdir():
-            found[above + path.name] = entry = entry_of(path)
+            entries[above + path.name] = entry = entry_of(path)
             if entry.is_folder:
                 waiting.append(f"{above}{path.name}/")
-    return found
+    return entries
 
 
 def existing(folder: Path, paths: Iterable[str]) -> dict[str, FileEntry]:
     """Returns the file metadata, by path, for each of ``paths`` that exists in the folder."""
-    found: dict[str, FileEntry] = {}
+    entries: dict[str, FileEntry] = {}
     for path in paths:
         with suppress(FileNotFoundError, NotADirectoryError):
-            found[path] = entry_of(folder / path)
-    return found
+            entries[path] = entry_of(folder / path)
+    return entries
 
 
 def is_sqlite(entry: FileEntry) -> bool:

@@ -42,15 +42,15 @@ def find(lab: DeployedLab, request: CopyRequest, phone: str) -> CopyTarget:
     """Locates the requested volume on the phones. Raises OperationError like :func:`choose`."""
     if phone:
         lab.host(phone)
-    found = homes.find_deployed_homes(lab)
-    scan, name = found.scan, request.volume
-    group = inventory.volumes_of(found.groups).get(name)
+    lab_homes = homes.find_deployed_homes(lab)
+    scan, name = lab_homes.scan, request.volume
+    group = inventory.volumes_of(lab_homes.groups).get(name)
     if not group and MOVED not in name:
-        scan = doubts.complete(lab, scan, found.hosts, {name: None})
+        scan = doubts.complete(lab, scan, lab_homes.hosts, {name: None})
     copy = choose(name, scan, group, phone, writes=request.is_upload)
-    specs = _services(found, name) if request.is_upload else []
+    specs = _services(lab_homes, name) if request.is_upload else []
     return CopyTarget(
-        host=found.hosts[copy.phone],
+        host=lab_homes.hosts[copy.phone],
         copy=copy,
         user=None if specs is None else _service_user(specs),
         is_interrupted=any(Hold.MOVE in spec["Labels"] for spec in specs or ()),
@@ -65,8 +65,10 @@ def choose(
         if writes:
             raise OperationError(f"{name} is read-only; edit its folder, and run `{hint('up')}`")
         # Each phone with a filler has the same files.
-        found = [it for it in scan.all_copies if it.volume == name and phone in ("", it.phone)]
-        return max(found or named_copies(name, phone, scan), key=lambda it: len(it.users))
+        releases = [
+            copy for copy in scan.all_copies if copy.volume == name and phone in ("", copy.phone)
+        ]
+        return max(releases or named_copies(name, phone, scan), key=lambda copy: len(copy.users))
     if MOVED not in name:
         copies = _serving(name, scan, group)
     elif writes:
@@ -118,11 +120,11 @@ def _has_trace(volume: str, scan: VolumeScan) -> bool:
     return bool(scan.copies(volume)) or any(volume in names for names in records)
 
 
-def _services(found: homes.Homes, volume: str) -> list[ServiceSpec] | None:
+def _services(lab_homes: homes.Homes, volume: str) -> list[ServiceSpec] | None:
     """Returns the services that mount the volume; ``None`` if no manager answers."""
-    if not found.swarm_id:
+    if not lab_homes.swarm_id:
         return []
-    with suppress(NoManagerError), found.manager() as manager:
+    with suppress(NoManagerError), lab_homes.manager() as manager:
         return [*in_swarm.services_of(manager, [volume]).values()]
     return None
 

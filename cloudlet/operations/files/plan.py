@@ -77,6 +77,8 @@ def owner_for(path: str, present: Tree, service_user: str) -> str:
     only Docker's default owner for a volume whose mount point is missing from the image."""
     if path in present and not present[path].is_folder:
         return present[path].owner
-    nearest = next(each for each in (path, *reversed(parents(path)), "") if each in present)
+    nearest = next(
+        ancestor for ancestor in (path, *reversed(parents(path)), "") if ancestor in present
+    )
     owner = present[nearest].owner
     return service_user if owner == ROOT_USER else owner

@@ -40,7 +40,7 @@ def put_back(
     """
     hosts = homes.find_deployed_homes(lab).answering
     archive, *others = set_aside_files.named(hosts, name, phone)
-    if phones := sorted({it.phone for it in others} - {archive.phone}):
+    if phones := sorted({other.phone for other in others} - {archive.phone}):
         raise OperationError(
             f"several phones have {name}; name one, as in "
             f"{option_hint('phone', phones[0], 'restore')}"
@@ -91,7 +91,7 @@ def unpack(archive: Path | Iterator[bytes], folder: Path) -> None:
         if isinstance(archive, Path)
         else tarfile.open(fileobj=ChunkReader(archive), mode="r|", ignore_zeros=True)
     ) as packed:
-        for member in (it for it in packed if not it.isdir()):
+        for member in (member for member in packed if not member.isdir()):
             size += member.size + _BLOCK
             if size > free:
                 raise OperationError(
@@ -119,7 +119,7 @@ def _target(folder: Path, name: str) -> Path:
     if (
         path.is_absolute()
         or ".." in path.parts
-        or any((folder / it).is_symlink() for it in path.parents)
+        or any((folder / parent).is_symlink() for parent in path.parents)
     ):
         raise ValueError(f"{shown(name)} leads out of the volume")
     return folder / path
