@@ -76,7 +76,7 @@ def refuse_replaced_phones(lab: CheckedLab) -> None:
     returns to the swarm by itself.
     """
     answers = query_all(_log_in, lab.hosts, _LOGIN_TIMEOUT_SECONDS).values()
-    if replaced := [str(it) for it in answers if isinstance(it, HostKeyError)]:
+    if replaced := [str(answer) for answer in answers if isinstance(answer, HostKeyError)]:
         raise OperationError("\n".join(replaced))
 
 
@@ -91,13 +91,16 @@ def warnings(lab: CheckedLab) -> list[str]:
     if not lab.recorded.stacks:
         return []
     try:
-        _, found = running.ask_manager(lab.managers, TIMEOUT_SECONDS, phones=lab.hosts)
-        if not any(service_problems.of_services(found, lab.recorded)):
+        _, snapshot = running.ask_manager(lab.managers, TIMEOUT_SECONDS, phones=lab.hosts)
+        if not any(service_problems.of_services(snapshot, lab.recorded)):
             return []
         # Only the phones have the tasks' errors, and a healthy lab should not wait for their logs.
-        failures = task_reports.failures(task_reports.collect(lab.hosts, found), found)
-        found = failed_tasks.with_causes(lab.hosts, found, failed_tasks.newest(found))
-        lines = [it.message for it in service_problems.of_services(found, lab.recorded, failures)]
+        failures = task_reports.failures(task_reports.collect(lab.hosts, snapshot), snapshot)
+        snapshot = failed_tasks.with_causes(lab.hosts, snapshot, failed_tasks.newest(snapshot))
+        lines = [
+            problem.message
+            for problem in service_problems.of_services(snapshot, lab.recorded, failures)
+        ]
     except OperationError as error:
         return _unchecked(error)
     return _as_warnings(*lines)

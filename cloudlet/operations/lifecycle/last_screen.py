@@ -32,7 +32,9 @@ def lines(
         return [row for row in rows if row not in known]
 
     above = [] if tuple(stand_ins) in known else [*stand_ins]
-    above += summary.phone_table([it for it in whole.phones if _without_battery(it) not in known])
+    above += summary.phone_table(
+        [row for row in whole.phones if _without_battery(row) not in known]
+    )
     only_new = Summary(
         places=new(whole.places), logins=new(whole.logins), passwords=new(whole.passwords)
     )
@@ -50,7 +52,9 @@ def lines(
 
 
 def _without_battery(phone: Row) -> Row:
-    return tuple(it for it, name in zip(phone, summary.COLUMNS, strict=True) if name != "battery")
+    return tuple(
+        cell for cell, name in zip(phone, summary.COLUMNS, strict=True) if name != "battery"
+    )
 
 
 def _height(printed: Sequence[str], columns: int) -> int:

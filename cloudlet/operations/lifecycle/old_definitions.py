@@ -22,15 +22,17 @@ def remove(stack: PulumiStack, saved: Sequence[Mapping[str, Any]]) -> None:
         image = inputs["taskSpec"]["containerSpec"]["image"]
         inputs["taskSpec"] = {"containerSpec": {"image": image}}
         if isinstance(inputs.get("labels"), list):
-            inputs["labels"] = [it for it in inputs["labels"] if it.get("label") == NAMESPACE_LABEL]
+            inputs["labels"] = [
+                label for label in inputs["labels"] if label.get("label") == NAMESPACE_LABEL
+            ]
     stack.replace_state(state)
 
 
 def _with_definition(saved: Sequence[Mapping[str, Any]]) -> Iterator[dict[str, Any]]:
     # A service of the user's own program has no rollout.
-    own = [it["inputs"].get("service_id") for it in of_type(saved, "Rollout")]
-    for it in saved:
-        if it["type"] == "docker:index/service:Service" and it.get("id") in own:
-            container = it["inputs"].get("taskSpec", {}).get("containerSpec", {})
+    service_ids = [rollout["inputs"].get("service_id") for rollout in of_type(saved, "Rollout")]
+    for resource in saved:
+        if resource["type"] == "docker:index/service:Service" and resource.get("id") in service_ids:
+            container = resource["inputs"].get("taskSpec", {}).get("containerSpec", {})
             if any(map(container.get, _DEFINED)):
-                yield it["inputs"]
+                yield resource["inputs"]

@@ -18,10 +18,10 @@ def refuse_removal(stack: PulumiStack) -> None:
     recorded = sum("volumes" in contact["outputs"]["cleanup"] for contact in contacts)
     if not recorded or not is_own_program():
         return
-    found, _, status = preview.events_of(stack.name, (), {})
+    engine_events, _, status = preview.events_of(stack.name, (), {})
     in_code = [
         step.new["cleanup"]
-        for step in events.steps(found)
+        for step in events.steps(engine_events)
         if step.type == "Contact" and step.new and "volumes" in step.old.get("cleanup", ())
     ]
     refusal = 'nothing was removed, because the last `up` had "volumes" in a Phone\'s cleanup, and'

@@ -36,7 +36,7 @@ def _replaced_images(stack: str, up: str) -> list[str]:
     shop = {image.reference for image in IMAGES if isinstance(image, GoImage) and image.only_on}
     lines: list[str] = []
     if failed := sorted(images - shop):
-        names = (each.removeprefix("docker.io/").removeprefix("library/") for each in failed)
+        names = (image.removeprefix("docker.io/").removeprefix("library/") for image in failed)
         lines += _listed("Images that could not be pulled", names)
         lines += ["    Their stand-ins may be other versions than the tags say, or mocks."]
         lines += [f"    .cloudlet/logs/{stack}.simulator.log has the reasons."]

@@ -48,7 +48,11 @@ def remove_phone(state: Mapping[str, Any], phone: str) -> dict[str, Any]:
     for resource in _resources(state):
         if resource.get("parent") in removed or _is_of(resource, phone):
             removed.add(resource["urn"])
-    kept = [_without(it, removed) for it in _resources(state) if it["urn"] not in removed]
+    kept = [
+        _without(resource, removed)
+        for resource in _resources(state)
+        if resource["urn"] not in removed
+    ]
     return _with_resources(state, kept)
 
 
@@ -64,8 +68,12 @@ def as_workers(state: Mapping[str, Any], phones: Collection[str]) -> dict[str, A
 def with_known_manager(state: Mapping[str, Any], phone: str) -> dict[str, Any]:
     """Returns a Pulumi state that makes `up` renew its list of managers if it lacks ``phone``."""
     changed = copy.deepcopy(dict(state))
-    for outputs in (it["outputs"] for it in resources_of_type(changed, "KnownManagers")):
-        if _SECRET in outputs["hosts"] or all(it.get("name") != phone for it in outputs["hosts"]):
+    for outputs in (
+        resource["outputs"] for resource in resources_of_type(changed, "KnownManagers")
+    ):
+        if _SECRET in outputs["hosts"] or all(
+            host.get("name") != phone for host in outputs["hosts"]
+        ):
             outputs[UNSETTLED] = True
     return changed
 
@@ -73,9 +81,9 @@ def with_known_manager(state: Mapping[str, Any], phone: str) -> dict[str, Any]:
 def manager_addresses(state: Mapping[str, Any]) -> dict[str, object]:
     """Returns the address with which each manager has joined the swarm; a dict if it is secret."""
     return {
-        _phone_of(it): it["inputs"].get("address")
-        for it in resources_of_type(state, "Membership")
-        if it["inputs"].get("role") == "manager"
+        _phone_of(membership): membership["inputs"].get("address")
+        for membership in resources_of_type(state, "Membership")
+        if membership["inputs"].get("role") == "manager"
     }
 
 
@@ -121,7 +129,11 @@ def emptied(state: Mapping[str, Any]) -> dict[str, Any]:
 
 def component_names(state: Mapping[str, Any], noun: str) -> list[str]:
     """Returns the names of cloudlet's components of one type: ``Phone`` or ``Stack``."""
-    return sorted(name_of(it) for it in _resources(state) if it["type"] == f"cloudlet:index:{noun}")
+    return sorted(
+        name_of(resource)
+        for resource in _resources(state)
+        if resource["type"] == f"cloudlet:index:{noun}"
+    )
 
 
 def name_of(resource: Mapping[str, Any]) -> str:
@@ -146,23 +158,28 @@ def host_keys(state: Mapping[str, Any]) -> dict[str, str]:
 
 def contacted_host_keys(state: Mapping[str, Any]) -> dict[str, str]:
     """Returns the SSH host key of each phone that `up` has reached, even if that `up` failed."""
-    return {phone_name(it): it["outputs"]["host_key"] for it in resources_of_type(state, "Contact")}
+    return {
+        phone_name(contact): contact["outputs"]["host_key"]
+        for contact in resources_of_type(state, "Contact")
+    }
 
 
 def swarm_id(state: Mapping[str, Any]) -> str:
     """Returns the swarm's id from Pulumi's state, even if no `up` has succeeded yet."""
-    return next((each.get("id", "") for each in resources_of_type(state, "SwarmInit")), "")
+    return next((swarm.get("id", "") for swarm in resources_of_type(state, "SwarmInit")), "")
 
 
 def is_only_manager(state: Mapping[str, Any], phone: str) -> bool:
     """Returns whether ``phone`` is the swarm's only manager, according to Pulumi's state."""
     swarms = resources_of_type(state, "SwarmInit")
-    return any(each.get("inputs", {}).get("leaders") == [phone] for each in swarms)
+    return any(swarm.get("inputs", {}).get("leaders") == [phone] for swarm in swarms)
 
 
 def resources_of_type(state: Mapping[str, Any], noun: str) -> list[dict[str, Any]]:
     """Returns cloudlet's dynamic resources of one type, such as ``Volumes``."""
-    return [it for it in _resources(state) if it["type"].endswith(f"/cloudlet:{noun}")]
+    return [
+        resource for resource in _resources(state) if resource["type"].endswith(f"/cloudlet:{noun}")
+    ]
 
 
 def begin_move(state: Mapping[str, Any], volumes: Collection[str]) -> dict[str, Any]:
@@ -205,7 +222,9 @@ def end_move(
     for outputs in _of_volumes(changed):
         outputs["homes"].update({volume: [phone] for volume in volumes})
         if "doubts" in outputs:
-            outputs["doubts"] = {k: it for k, it in outputs["doubts"].items() if k not in volumes}
+            outputs["doubts"] = {
+                k: doubt for k, doubt in outputs["doubts"].items() if k not in volumes
+            }
         if "generations" in outputs:
             outputs["generations"].update(dict.fromkeys(volumes, generation))
     return changed
@@ -239,9 +258,9 @@ def _with_resources(state: Mapping[str, Any], resources: list[dict[str, Any]]) -
 
 def _of_volumes(state: Mapping[str, Any]) -> list[dict[str, Any]]:
     return [
-        each["outputs"]
+        resource["outputs"]
         for noun in ("Volumes", "VolumeLabels")
-        for each in resources_of_type(state, noun)
+        for resource in resources_of_type(state, noun)
     ]
 
 
@@ -271,10 +290,10 @@ def _with_lost_volumes(state: Mapping[str, Any], phone: str) -> dict[str, Any]:
         is_record = resource["type"].endswith((_VOLUMES, _LOST_VOLUMES))
         if is_record and _SECRET not in json.dumps(resource["inputs"]["phones"]):
             phones = [
-                {**each, "host": {**each["host"], "host_key": ""}}
-                if each["name"] == phone
-                else each
-                for each in resource["inputs"]["phones"]
+                {**recorded, "host": {**recorded["host"], "host_key": ""}}
+                if recorded["name"] == phone
+                else recorded
+                for recorded in resource["inputs"]["phones"]
             ]
             return _with(resource, phones=phones)
         return resource

@@ -41,14 +41,16 @@ def of(outputs: Mapping[str, Any], stack: str) -> Summary:
     applications: Mapping[str, Any] = outputs.get("applications") or {}
     places = [*dict[str, str](outputs.get("pages") or {}).items()]
     places += [
-        (name, ", ".join(each["ports"]) or "has no name and publishes no port")
-        for name, each in applications.items()
-        if "ports" in each
+        (name, ", ".join(app["ports"]) or "has no name and publishes no port")
+        for name, app in applications.items()
+        if "ports" in app
     ]
-    places += [(name, "is stopped") for name, each in applications.items() if "stopped" in each]
+    places += [(name, "is stopped") for name, app in applications.items() if "stopped" in app]
     names: Mapping[str, Any] = outputs.get("names") or {}
     with_login = {**names.get("logins", {}), **applications}
-    logins = [(name, _login(each, stack)) for name, each in with_login.items() if "secret" in each]
+    logins = [
+        (name, _login(login, stack)) for name, login in with_login.items() if "secret" in login
+    ]
     secrets = [PASSWORDS[title] for title in outputs.get("pages") or () if title in PASSWORDS]
     phones: Mapping[str, Any] = outputs.get("phones") or {}
     return Summary(

@@ -43,7 +43,9 @@ def allow_other_labs_phones(lab: DeployedLab, echo: Callable[[str], None], *, ye
             pass
 
     answers = query_all(log_in, lab.hosts, PROBE_TIMEOUT_SECONDS)
-    owners = {name: it.owner for name, it in answers.items() if isinstance(it, OtherLabError)}
+    owners = {
+        name: answer.owner for name, answer in answers.items() if isinstance(answer, OtherLabError)
+    }
     if not owners:
         return
     for name, owner in owners.items():
@@ -95,7 +97,9 @@ def _check_phones(lab: DeployedLab) -> None:
     """Verifies each phone's identity over SSH, while Pulumi's state still has the host keys."""
     problems = query_all(_log_in, lab.hosts, PROBE_TIMEOUT_SECONDS).values()
     # A phone that is new in the lab's config file does not accept the key yet.
-    if lines := [str(each) for each in problems if each and type(each) is not AuthenticationError]:
+    if lines := [
+        str(error) for error in problems if error and type(error) is not AuthenticationError
+    ]:
         raise OperationError("\n".join([*lines, f"Nothing was done. {if_a_phone_is_off()}"]))
 
 

@@ -61,10 +61,12 @@ def _swarm_in_state(stack: PulumiStack) -> tuple[str, int]:
     """Returns a hash that identifies the last `up` or `restore` (empty if Pulumi's state has no
     swarm), and the number of resources that have Pulumi's option ``deleted_with``."""
     resources = stack.resources()
-    if not any(it["type"].endswith("cloudlet:SwarmInit") for it in resources):
+    if not any(resource["type"].endswith("cloudlet:SwarmInit") for resource in resources):
         return "", 0
     revisions = [
-        it["inputs"].get(REVISION) for it in resources if it["type"].endswith("cloudlet:RollCall")
+        resource["inputs"].get(REVISION)
+        for resource in resources
+        if resource["type"].endswith("cloudlet:RollCall")
     ]
     digest = hashlib.sha256(json.dumps(revisions, sort_keys=True).encode()).hexdigest()
-    return digest, sum("deletedWith" in it for it in resources)
+    return digest, sum("deletedWith" in resource for resource in resources)
