@@ -22,8 +22,8 @@ def advice(host: Host) -> str:
     except PhoneError as error:
         return f"{search} ({error})"
     files = {name: int(size) * _MB for size, name in map(str.split, lines)}
-    images = (it for it in usage["Images"] or () if not it["Containers"])
-    unused = sum(it["Size"] - it["SharedSize"] for it in images)
+    images = (image for image in usage["Images"] or () if not image["Containers"])
+    unused = sum(image["Size"] - image["SharedSize"] for image in images)
     parts = [
         (
             unused,

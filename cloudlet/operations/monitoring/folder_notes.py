@@ -30,7 +30,9 @@ def collect(lab: LabConfig, recorded: RecordedState, root: Path) -> list[str]:
     for volume in releases:
         if volume in folders:
             spec, folder = folders[volume]
-            notes += secret_places.masked((f"{spec.name}: {it}" for it in _notes(folder)), [spec])
+            notes += secret_places.masked(
+                (f"{spec.name}: {note}" for note in _notes(folder)), [spec]
+            )
         else:
             notes += _notes_by_receipt(volume, Receipts(root, lab.name))
     return [*map(one_line, notes)]

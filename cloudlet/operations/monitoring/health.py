@@ -87,7 +87,7 @@ class HealthReport:
     def repairs(self) -> list[tuple[int, str, str]]:
         """The time, phone and reason of each Docker restart by a watchdog in the last day."""
         surveys = self.cluster.surveys.items()
-        return sorted((at, name, why) for name, it in surveys for at, why in it.repairs)
+        return sorted((at, name, why) for name, survey in surveys for at, why in survey.repairs)
 
 
 def collect(lab: RecordedLab) -> HealthReport:
@@ -104,12 +104,12 @@ def _collect(lab: RecordedLab) -> HealthReport:
     in_doubt = in_background(partial(doubts.collect, lab, lab.recorded.volumes))
     cluster = status.collect(list(lab.hosts.values()), lab.managers)
     unknown: Mapping[str, TaskReport | PhoneError] = {}
-    found, reports = (None, unknown) if cluster.nodes is None else swarm()
+    snapshot, reports = (None, unknown) if cluster.nodes is None else swarm()
     return HealthReport(
         lab=lab,
         recorded=lab.recorded,
         cluster=cluster,
-        running=found,
+        running=snapshot,
         reports=reports,
         pages=pages(),
         copied=copies.newest(kept(), lab.hosts),
@@ -122,32 +122,34 @@ def _collect(lab: RecordedLab) -> HealthReport:
 
 
 def _swarm(lab: DeployedLab) -> tuple[SwarmSnapshot | None, Mapping[str, TaskReport | PhoneError]]:
-    found, reports = _ask_swarm(lab)
+    snapshot, reports = _ask_swarm(lab)
     answered = _answered(reports)
     # A silent phone would cost its timeout a second time.
-    if found is None or len(answered) < len(reports):
-        return found, reports
-    if any(task_reports.unresolved_services(found, answered)):
+    if snapshot is None or len(answered) < len(reports):
+        return snapshot, reports
+    if any(task_reports.unresolved_services(snapshot, answered)):
         # A task may have ended between the manager's answer and the lookup of its name.
         later, later_reports = _ask_swarm(lab)
         if later is not None:
             return later, later_reports
-    return found, reports
+    return snapshot, reports
 
 
 def _ask_swarm(
     lab: DeployedLab,
 ) -> tuple[SwarmSnapshot | None, Mapping[str, TaskReport | PhoneError]]:
     try:
-        _, found = running.ask_manager(lab.managers, status.SLOW_TIMEOUT_SECONDS, phones=lab.hosts)
+        _, snapshot = running.ask_manager(
+            lab.managers, status.SLOW_TIMEOUT_SECONDS, phones=lab.hosts
+        )
     except OperationError:
         return None, {}
-    reports = in_background(partial(task_reports.collect, lab.hosts, found))
-    return failed_tasks.with_causes(lab.hosts, found, failed_tasks.newest(found)), reports()
+    reports = in_background(partial(task_reports.collect, lab.hosts, snapshot))
+    return failed_tasks.with_causes(lab.hosts, snapshot, failed_tasks.newest(snapshot)), reports()
 
 
 def _answered(reports: Mapping[str, TaskReport | PhoneError]) -> dict[str, TaskReport]:
-    return {name: it for name, it in reports.items() if isinstance(it, TaskReport)}
+    return {name: report for name, report in reports.items() if isinstance(report, TaskReport)}
 
 
 def _phones(seen: HealthReport) -> Iterable[Problem]:
@@ -182,13 +184,13 @@ def _dns(seen: HealthReport) -> Iterable[Problem]:
     """Yields a problem for each service whose name does not resolve. Skips services that keep
     restarting or run only on unreachable phones, because the problem's advice, to reboot a phone,
     would not help them."""
-    found = seen.running or running.NOTHING
+    snapshot = seen.running or running.NOTHING
     unreachable = seen.cluster.phones.keys() - seen.cluster.surveys.keys()
     restarting = {
         fault.subject for fault in seen.service_faults if fault.kind == "service-restarts"
     }
-    for problem in task_reports.unresolved_services(found, seen.answered):
-        reachable = {*map(found.phone_of, found.of(problem.subject))} - unreachable
+    for problem in task_reports.unresolved_services(snapshot, seen.answered):
+        reachable = {*map(snapshot.phone_of, snapshot.of(problem.subject))} - unreachable
         if reachable and problem.subject not in restarting:
             yield problem
 
@@ -196,16 +198,19 @@ def _dns(seen: HealthReport) -> Iterable[Problem]:
 def _pages(seen: HealthReport) -> Iterable[Problem]:
     if not any(seen.pages.values()):
         return ()
-    found, off = seen.running or running.NOTHING, seen.cluster.out_of_service
-    stacks = {**seen.recorded.stacks, **{it.name: it.stack for it in found.services}}
+    snapshot, off = seen.running or running.NOTHING, seen.cluster.out_of_service
+    stacks = {
+        **seen.recorded.stacks,
+        **{service.name: service.stack for service in snapshot.services},
+    }
     faults = (*seen.service_faults, *seen.name_faults)
     broken = sorted({fault.subject for fault in faults if fault.kind in _OUTAGES})
     causes = {
-        title: [it for it in broken if stacks.get(it) == stack]
-        for title, service in page_problems.services_by_page(seen.lab, found).items()
+        title: [subject for subject in broken if stacks.get(subject) == stack]
+        for title, service in page_problems.services_by_page(seen.lab, snapshot).items()
         if (stack := stacks.get(service))
     }
-    return page_problems.of_pages(seen.lab.pages, seen.pages, found, off, causes)
+    return page_problems.of_pages(seen.lab.pages, seen.pages, snapshot, off, causes)
 
 
 def _copies(seen: HealthReport) -> Iterable[Problem]:
@@ -218,8 +223,8 @@ def _copies(seen: HealthReport) -> Iterable[Problem]:
 def _certificate(seen: HealthReport) -> Iterator[Problem]:
     for text in https_status.expiring(seen.lab.configured, seen.recorded.outputs):
         yield Problem(kind="certificate-expires", subject="", message=text)
-    for phone, it in seen.cluster.surveys.items():
-        for text in https_status.not_renewed(phone, it.certificate, time.time()):
+    for phone, survey in seen.cluster.surveys.items():
+        for text in https_status.not_renewed(phone, survey.certificate, time.time()):
             yield Problem(kind="certificate-expires", subject=phone, message=text)
 
 
@@ -265,15 +270,25 @@ def notes(seen: HealthReport) -> list[str]:
     """Returns notes about conditions that are worth knowing, but may be intended."""
     limits = seen.lab.configured.battery
     unmanaged = foreign.services(seen.running or running.NOTHING, seen.recorded)
-    stopped = {it.stack for it in (seen.running or running.NOTHING).services if it.is_stopped}
+    stopped = {
+        service.stack
+        for service in (seen.running or running.NOTHING).services
+        if service.is_stopped
+    }
     return [
-        *(f"{it} is stopped; `{hint('start', app=it)}` starts it" for it in sorted(stopped)),
+        *(
+            f"{stack} is stopped; `{hint('start', app=stack)}` starts it"
+            for stack in sorted(stopped)
+        ),
         *foreign.note(service.name for service in unmanaged),
         *phone_problems.batteries(limits.ceiling, seen.cluster, untried=limits.untried_switches),
-        *(it.message() for it in seen.compared if not it.newer),
+        *(comparison.message() for comparison in seen.compared if not comparison.newer),
         *foreign.old_fillers(seen.running or running.NOTHING, seen.recorded),
         *seen.folder_notes,
         *copies.with_unknown_password(seen.recorded.resources),
         *copies.shrink_warnings(seen.copied, time.time()),
-        *(f"{time.ctime(at)}: {it} restarted Docker, as {why}" for at, it, why in seen.repairs),
+        *(
+            f"{time.ctime(at)}: {phone} restarted Docker, as {why}"
+            for at, phone, why in seen.repairs
+        ),
     ]

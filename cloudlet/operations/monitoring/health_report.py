@@ -35,7 +35,7 @@ def headline(seen: HealthReport, problems: Sequence[Problem]) -> str:
 
 def _of_simulated_phones(seen: HealthReport) -> str:
     phones = seen.cluster.phones
-    if off := [name for name, it in phones.items() if isinstance(it, PhoneError)]:
+    if off := [name for name, answer in phones.items() if isinstance(answer, PhoneError)]:
         return f"These phones are simulated: `{hint('on', phone=off[0])}` switches one on."
     return f"These phones are simulated: `{hint('off', phone=[*phones][-1])}` switches one off."
 
@@ -69,7 +69,9 @@ def as_json(seen: HealthReport, problems: Sequence[Problem]) -> str:
             "well": not problems,
             "problems": [asdict(problem) for problem in problems],
             "notes": health.notes(seen),
-            "repairs": [{"at": at, "phone": it, "reason": why} for at, it, why in seen.repairs],
+            "repairs": [
+                {"at": at, "phone": phone, "reason": why} for at, phone, why in seen.repairs
+            ],
             "phones": [_phone(seen, *row[:4]) for row in rows],
             "services": ps.records(seen.running, seen.recorded) if seen.running else None,
             "pages": [
@@ -77,8 +79,13 @@ def as_json(seen: HealthReport, problems: Sequence[Problem]) -> str:
                 for title, fault in seen.pages.items()
             ],
             "copies": [
-                {"volume": it.volume, "phone": it.phone, "made": it.made, "places": it.places}
-                for it in seen.copied
+                {
+                    "volume": copy.volume,
+                    "phone": copy.phone,
+                    "made": copy.made,
+                    "places": copy.places,
+                }
+                for copy in seen.copied
             ],
             "protected": [
                 dict(zip(standbys.KEYS, row, strict=True)) for row in standbys.rows(seen.protected)
@@ -90,20 +97,20 @@ def as_json(seen: HealthReport, problems: Sequence[Problem]) -> str:
 
 def _phone(seen: HealthReport, name: str, role: str, state: str, address: str) -> dict[str, Any]:
     answer = seen.cluster.phones[name]
-    it = None if isinstance(answer, PhoneError) else answer
+    survey = None if isinstance(answer, PhoneError) else answer
     return {
         "name": name,
         "role": role,
         "state": state,
         "address": address,
-        "answers": it is not None,
-        "dockerVersion": it and (it.docker.version or None),
-        "containers": it and it.docker.containers,
-        "memoryMB": it and it.memory_mb,
-        "freeMemoryMB": it and it.free_memory_mb,
-        "freeDiskMB": it and it.free_disk_mb,
-        "batteryPercent": it and it.battery_percent,
-        "batteryCelsius": it and it.battery_celsius,
-        "wifi": it and it.wifi and it.wifi.ssid,
-        "wifiSignalPercent": it and it.wifi and it.wifi.signal,
+        "answers": survey is not None,
+        "dockerVersion": survey and (survey.docker.version or None),
+        "containers": survey and survey.docker.containers,
+        "memoryMB": survey and survey.memory_mb,
+        "freeMemoryMB": survey and survey.free_memory_mb,
+        "freeDiskMB": survey and survey.free_disk_mb,
+        "batteryPercent": survey and survey.battery_percent,
+        "batteryCelsius": survey and survey.battery_celsius,
+        "wifi": survey and survey.wifi and survey.wifi.ssid,
+        "wifiSignalPercent": survey and survey.wifi and survey.wifi.signal,
     }

@@ -27,12 +27,12 @@ def expiring(lab: LabConfig, outputs: Mapping[str, Any]) -> list[str]:
 
 def not_renewed(phone: str, surveyed: str, now: float) -> Iterator[str]:
     """Yields a warning if a phone's HTTPS certificate is in the last quarter of its lifetime."""
-    found = re.match(r"(\d+) (\d+) ?(.*)", surveyed)
-    if found and (left := int(found[1]) - now) < int(found[2]) / 4:
+    match = re.match(r"(\d+) (\d+) ?(.*)", surveyed)
+    if match and (left := int(match[1]) - now) < int(match[2]) / 4:
         yield (
             f"the certificate for HTTPS on {phone} {'expires' if left > 0 else 'expired'} on "
-            f"{datetime.fromtimestamp(int(found[1]), UTC):%Y-%m-%d %H:%M} UTC"
-            f"{found[3] and f', and lego failed: {found[3]}'}; check the internet and "
+            f"{datetime.fromtimestamp(int(match[1]), UTC):%Y-%m-%d %H:%M} UTC"
+            f"{match[3] and f', and lego failed: {match[3]}'}; check the internet and "
             f"cloudlet:dnsToken, and run `{hint('refresh up')}`"
         )
 

@@ -24,7 +24,7 @@ def graphs(lab: DeployedLab, managers: Sequence[Host]) -> str:
         place = f"http://{lab.configured.phones[host.name].address}:{port}/?graphs"
         fetch = f"wget -q -O - '{place}' 2>/dev/null || curl -sf '{place}'"
         with suppress(PhoneError), connect(host) as session:
-            found = session.run(fetch, seconds=_TIMEOUT_SECONDS).stdout
-            if found.startswith("<table"):
-                return found
+            html = session.run(fetch, seconds=_TIMEOUT_SECONDS).stdout
+            if html.startswith("<table"):
+                return html
     return ""

@@ -60,7 +60,7 @@ def html(lab: PageData, reload_seconds: int = 30) -> str:
         lab=lab,
         cards=cards,
         worst=max(marks, key=("good", "warn", "bad").index, default="good"),
-        services=[(each, _places(each, running, cards)) for each in running.services],
+        services=[(service, _places(service, running, cards)) for service in running.services],
         empty_percent=EMPTY_PERCENT,
         reload_seconds=reload_seconds,
     )

@@ -53,22 +53,24 @@ def probe_pages(lab: DeployedLab) -> dict[str, str]:
         return _fault(lab, address) if fault == _TIMED_OUT and pace.for_any_job() > known else fault
 
     # The state of an older release may have the address of a misspelt label.
-    jobs = {title: partial(ask, it) for title, it in lab.pages.items() if web_pages.is_valid(it)}
+    jobs = {title: partial(ask, url) for title, url in lab.pages.items() if web_pages.is_valid(url)}
     answers = gather(jobs, 2 * CONNECT_TIMEOUT_SECONDS + READ_TIMEOUT_SECONDS)
     return {title: str(answers.get(title, _TIMED_OUT)) for title in jobs}
 
 
 def services_by_page(lab: DeployedLab, running: SwarmSnapshot) -> dict[str, str]:
     """Maps each web UI's title to its service, if a label or a hostname names one."""
-    found = _labelled(running)
+    by_title = _labelled(running)
     if names := lab.configured.names:
         by_address = {
             site.link(names.host(name, lab.configured.name), name, at_localhost): target.service
             for name, target in names.targets.items()
             for at_localhost in (False, True)
         }
-        found |= {title: by_address[it] for title, it in lab.pages.items() if it in by_address}
-    return found
+        by_title |= {
+            title: by_address[url] for title, url in lab.pages.items() if url in by_address
+        }
+    return by_title
 
 
 def _labelled(running: SwarmSnapshot) -> dict[str, str]:

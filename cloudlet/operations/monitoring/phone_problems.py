@@ -30,7 +30,7 @@ def problems(
     """Yields phone and node problems. ``registry`` names the phone that runs the image registry,
     and ``deployed`` the phones in Pulumi's state."""
     # A problem on this computer, such as a missing key, is the same for each phone.
-    yield from {it.message: it for it in _of_phones(cluster)}.values()
+    yield from {problem.message: problem for problem in _of_phones(cluster)}.values()
     if registry and isinstance(cluster.phones[registry], PhoneError):
         text = unreachable_hint(registry, next(iter(cluster.surveys), "…"))
         yield Problem(kind="registry", subject=registry, message=text)

@@ -60,13 +60,19 @@ def of_services(
     for name in missing(running, recorded):
         text = f"{name} is missing in the swarm; `{hint('refresh up')}` recreates it"
         yield Problem(kind="service-missing", subject=name, message=text)
-    for service in (it for it in running.services if not it.scheduled):
+    for service in (service for service in running.services if not service.scheduled):
         # Failures before the last change were those of a different version.
-        own = [it for it in failures if it.service_id == service.id and it.at >= service.changed]
-        own.sort(key=lambda failure: failure.at)
-        judged = _without_stale_rollback(service, running, own)
-        if found := _stranded(service, running, off) or _fault(judged, running, recorded, own):
-            yield Problem(kind=found[0], subject=service.name, message=f"{service.name} {found[1]}")
+        recent_failures = [
+            failure
+            for failure in failures
+            if failure.service_id == service.id and failure.at >= service.changed
+        ]
+        recent_failures.sort(key=lambda failure: failure.at)
+        judged = _without_stale_rollback(service, running, recent_failures)
+        if fault := _stranded(service, running, off) or _fault(
+            judged, running, recorded, recent_failures
+        ):
+            yield Problem(kind=fault[0], subject=service.name, message=f"{service.name} {fault[1]}")
         elif text := _changed_image(service, running, recorded):
             yield Problem(kind="service-image-changed", subject=service.name, message=text)
         elif not service.job and service.wanted > recorded.replicas.get(service.name, math.inf):
@@ -150,18 +156,18 @@ def _needed_phones_that_are_down(service: SwarmService, running: SwarmSnapshot) 
         return []
     nodes = [
         Node(
-            name=it.phone or it.hostname,
-            role=it.role,
-            labels=it.labels,
-            availability=it.availability,
-            architecture=it.labels.get(ARCHITECTURE_LABEL, ""),
-            facts={"node.id": it.id, "node.hostname": it.hostname},
+            name=node.phone or node.hostname,
+            role=node.role,
+            labels=node.labels,
+            availability=node.availability,
+            architecture=node.labels.get(ARCHITECTURE_LABEL, ""),
+            facts={"node.id": node.id, "node.hostname": node.hostname},
         )
-        for it in running.nodes
+        for node in running.nodes
     ]
     fitting = candidates(Placement(constraints=tuple(service.constraints)), nodes) or ()
-    names = {it.name for it in fitting}
-    alive = {it.phone or it.hostname for it in running.nodes if it.state != "down"}
+    names = {node.name for node in fitting}
+    alive = {node.phone or node.hostname for node in running.nodes if node.state != "down"}
     return [] if names & alive else sorted(names)
 
 

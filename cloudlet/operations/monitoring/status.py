@@ -44,13 +44,15 @@ class ClusterStatus:
 
     @property
     def surveys(self) -> dict[str, Survey]:
-        return {name: it for name, it in self.phones.items() if isinstance(it, Survey)}
+        return {name: answer for name, answer in self.phones.items() if isinstance(answer, Survey)}
 
     @property
     def out_of_service(self) -> set[str]:
         """The phones that are unreachable, or whose Docker is stopped."""
-        off = {name for name, it in self.phones.items() if isinstance(it, UnreachableError)}
-        return off | {name for name, it in self.surveys.items() if it.docker.state == "stopped"}
+        off = {name for name, answer in self.phones.items() if isinstance(answer, UnreachableError)}
+        return off | {
+            name for name, report in self.surveys.items() if report.docker.state == "stopped"
+        }
 
 
 def collect(
@@ -82,7 +84,9 @@ def collect(
         nodes=nodes,
         no_nodes="" if nodes is not None else no_answer(WHAT, reachable, lists, seconds),
         listing=frozenset(name for name, got in lists.items() if not isinstance(got, PhoneError)),
-        full_disks={it.name: disk_usage.advice(it) for it in hosts if is_full(phones[it.name])},
+        full_disks={
+            host.name: disk_usage.advice(host) for host in hosts if is_full(phones[host.name])
+        },
     )
 
 
@@ -93,7 +97,7 @@ def await_new_leader(cluster: ClusterStatus, managers: Sequence[Host]) -> bool:
         return False
     return wait_until(
         lambda: bool(
-            query_reachable(list_nodes_from, {it.name: it for it in left}, TIMEOUT_SECONDS)
+            query_reachable(list_nodes_from, {host.name: host for host in left}, TIMEOUT_SECONDS)
         ),
         ELECTION_TIMEOUT_SECONDS,
         every=1,

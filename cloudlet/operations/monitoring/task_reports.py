@@ -70,11 +70,11 @@ def failures(
     reports: Mapping[str, TaskReport | PhoneError], running: SwarmSnapshot
 ) -> list[TaskFailure]:
     """Returns the failed tasks of all phones that gave a report."""
-    found: list[TaskFailure] = []
+    failed: list[TaskFailure] = []
     for phone, report in reports.items():
         if isinstance(report, TaskReport):
-            found += [*report.failures, *_unlogged_failures(phone, report, running)]
-    return found
+            failed += [*report.failures, *_unlogged_failures(phone, report, running)]
+    return failed
 
 
 def _unlogged_failures(
@@ -82,7 +82,7 @@ def _unlogged_failures(
 ) -> Iterator[TaskFailure]:
     """Yields the failures that Docker does not log, because their tasks exited with 0."""
     services = {service.name: service for service in running.services}
-    for task in (it for it in running.ended if running.phone_of(it) == phone):
+    for task in (task for task in running.ended if running.phone_of(task) == phone):
         service, ago = services[task.service], report.now - task.since
         failure = partial(TaskFailure, service_id=service.id, phone=phone, at=task.since, ago=ago)
         if task.error == UNHEALTHY_EXIT and ago < MAX_FAILURE_AGE_SECONDS:
@@ -107,7 +107,9 @@ def dns_queries(running: SwarmSnapshot, node: str) -> list[str]:
     network on a phone, so one task is enough to check each name."""
     # A job's run may end at any moment, and its name goes with it.
     jobs = {service.name for service in running.services if service.scheduled}
-    serving = [it for it in running.tasks if it.state == "running" and it.service not in jobs]
+    serving = [
+        task for task in running.tasks if task.state == "running" and task.service not in jobs
+    ]
     asking: dict[str, Task] = {}
     for task in serving:
         if task.node == node and task.pid:
@@ -131,14 +133,14 @@ def parse(phone: str, text: str) -> TaskReport:
     """Parses the output of ``tasks.sh report``."""
     now = 0.0
     failed: list[TaskFailure] = []
-    found: dict[str, set[str]] = {}
+    addresses_by_name: dict[str, set[str]] = {}
     stopped = " ".join(re.findall(r"^stopped (.*)", text, re.MULTILINE)).split()
     for line in text.splitlines():
         match line.split():
             case ["now", seconds]:
                 now = float(seconds)
             case ["name", name, *addresses]:
-                found[name] = set(addresses)
+                addresses_by_name[name] = set(addresses)
             case words if any(f"task.id={task}" in words for task in stopped):
                 continue
             case _:
@@ -146,13 +148,13 @@ def parse(phone: str, text: str) -> TaskReport:
                 with suppress(KeyError, ValueError):
                     failed.append(_failure(phone, line, now))
     starts = [*map(seconds_of, re.findall(r'time="(\S+)" \S+ msg="API listen on', text))]
-    own = [failure for failure in failed if not _is_near(starts, failure.at)]
-    recent = [failure for failure in own if failure.ago < MAX_FAILURE_AGE_SECONDS]
+    task_failures = [failure for failure in failed if not _is_near(starts, failure.at)]
+    recent = [failure for failure in task_failures if failure.ago < MAX_FAILURE_AGE_SECONDS]
     unhealthy = re.findall(r"^unhealthy (\S+)$", text, re.MULTILINE)
     return TaskReport(
         now=now,
         failures=recent,
-        found=found,
+        found=addresses_by_name,
         unhealthy=unhealthy,
         unnamed=unnamed_data.parse(text),
         docker_starts=starts,
@@ -176,7 +178,10 @@ def unresolved_services(
     """Yields the running services whose name does not resolve correctly on some phone."""
     for service in running.services:
         tasks = running.of(service.name)
-        right = {*service.addresses, *(it for task in tasks for it in task.addresses.values())}
+        right = {
+            *service.addresses,
+            *(address for task in tasks for address in task.addresses.values()),
+        }
         oldest = min((task.since for task in tasks if task.state == "running"), default=0.0)
         phones = [
             phone
@@ -187,7 +192,9 @@ def unresolved_services(
         ]
         if phones:
             # If most phones cannot resolve the name, the service's own phone fails to announce it.
-            most = 2 * len(phones) > sum(service.name in it.found for it in reports.values())
+            most = 2 * len(phones) > sum(
+                service.name in report.found for report in reports.values()
+            )
             reboot = hint("drill-reboot", phone=running.phone_of(tasks[0]) if most else phones[0])
             yield Problem(
                 kind="name-lost",
@@ -199,7 +206,7 @@ def unresolved_services(
 
 def unhealthy_services(reports: Mapping[str, TaskReport]) -> Iterator[Problem]:
     """Yields the services with a task that has turned unhealthy, but is not replaced."""
-    for name, phone in {it: at for at in reports for it in reports[at].unhealthy}.items():
+    for name, phone in {service: at for at in reports for service in reports[at].unhealthy}.items():
         text = f"{name} fails its health check on {phone}; run `{hint('restart', service=name)}`"
         yield Problem(kind="service-unhealthy", subject=name, message=text)
 
@@ -208,9 +215,13 @@ def endangered_data(
     running: SwarmSnapshot, reports: Mapping[str, TaskReport], stacks: Collection[str]
 ) -> Iterator[Problem]:
     """Yields the services of ``stacks`` whose only task has files in an anonymous volume."""
-    own = {it.name for it in running.services if it.stack in stacks and it.keeps_image_volumes}
-    for data in (it for report in reports.values() for it in report.unnamed):
-        if data.service in own:
+    services = {
+        service.name
+        for service in running.services
+        if service.stack in stacks and service.keeps_image_volumes
+    }
+    for data in (data for report in reports.values() for data in report.unnamed):
+        if data.service in services:
             yield Problem(
                 kind="data-unnamed", subject=data.service, message=unnamed_data.advice(data)
             )
