@@ -101,7 +101,7 @@ def adopt(
 
 def addresses_of(settings: ContactSettings) -> dict[str, str | None]:
     """Returns each phone's address in the lab's file."""
-    return {name: it.address for name, it in settings.phones.items()}
+    return {name: phone.address for name, phone in settings.phones.items()}
 
 
 def advise(
@@ -141,15 +141,15 @@ def _find_login(host: Host, password: str) -> tuple[Host, str]:
 
 def _require_one_phone(phone: str, cable: str) -> None:
     """Refuses several phones on USB: they share one address, and Linux would pick any of them."""
-    if cable.partition(":")[0] != CABLE or len(found := cables.find()) < 2:
+    if cable.partition(":")[0] != CABLE or len(plugged_cables := cables.find()) < 2:
         return
     choices = (
-        f"\n  {hint('adopt', phone=phone, usb=f'{CABLE}%{it.interface}')}"
-        f"    # {it.model} at USB port {it.port}"
-        for it in found
+        f"\n  {hint('adopt', phone=phone, usb=f'{CABLE}%{plugged.interface}')}"
+        f"    # {plugged.model} at USB port {plugged.port}"
+        for plugged in plugged_cables
     )
     raise OperationError(
-        f"{len(found)} phones are on USB, and each has the address {CABLE}. Run "
+        f"{len(plugged_cables)} phones are on USB, and each has the address {CABLE}. Run "
         f"`{hint('adopt', all=True)}`, or unplug the other phones, or choose one:{''.join(choices)}"
     )
 
@@ -252,11 +252,11 @@ def changes(settings: ContactSettings, host: Host, address: str, traits: Traits)
     """Returns the settings that must be added or changed in the phone's entry of the lab config."""
     wanted = {"address": address, "hostKey": host.host_key, "ssh.user": host.user}
     written = _written(settings, host.name)
-    found = {key: value for key, value in wanted.items() if written[key] != value}
+    differing = {key: value for key, value in wanted.items() if written[key] != value}
     is_chosen = settings.phones.get(host.name, KnownPhone()).graphical_interface is not None
     if traits.is_graphical and not is_chosen:
-        found[GRAPHICAL] = "false"
-    return found
+        differing[GRAPHICAL] = "false"
+    return differing
 
 
 def _written(settings: ContactSettings, phone: str) -> dict[str, str | None]:

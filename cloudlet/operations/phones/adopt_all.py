@@ -172,12 +172,12 @@ class _AdoptAll:
         self._keys = contacted | state_edits.host_keys(state) | settings.host_keys
 
     def adopt(self, batch: Sequence[Cable]) -> None:
-        found, problems = self._probe(batch)
-        jobs = self._plan(found, problems)
-        if not found and not problems:
+        phones, problems = self._probe(batch)
+        jobs = self._plan(phones, problems)
+        if not phones and not problems:
             return
         self._prompt_is_last = False
-        self._list(batch, found, jobs, problems)
+        self._list(batch, phones, jobs, problems)
         keys = {job.found.host.host_key for job in jobs}
         if not keys <= self._allowed:
             confirm(
@@ -242,9 +242,11 @@ class _AdoptAll:
 
     def _probe(self, batch: Sequence[Cable]) -> tuple[dict[Cable, CabledPhone], dict[Cable, str]]:
         """Identifies the phones on USB. Returns the reachable ones, and the new errors."""
-        probes = {it: partial(cabled_phone.probe, it, self._settings, self._keys) for it in batch}
+        probes = {
+            cable: partial(cabled_phone.probe, cable, self._settings, self._keys) for cable in batch
+        }
         answers = gather(probes, _PROBE_TIMEOUT_SECONDS)
-        found: dict[Cable, CabledPhone] = {}
+        phones: dict[Cable, CabledPhone] = {}
         problems: dict[Cable, str] = {}
         for cable in batch:
             late = UnreachableError(f"the phone at USB port {cable.port} answers too slowly")
@@ -252,7 +254,7 @@ class _AdoptAll:
             self._seen[cable] = ""
             was_unreachable = self._retry_at.pop(cable, None) is not None
             if isinstance(answer, CabledPhone):
-                found[cable] = answer
+                phones[cable] = answer
                 self._failed.pop(cable.port, None)
                 continue
             self._failed[cable.port] = cable.port
@@ -260,19 +262,19 @@ class _AdoptAll:
                 self._retry_at[cable] = Deadline(RETRY_SECONDS)
             if not (was_unreachable and cable in self._retry_at):
                 problems[cable] = str(answer)
-        return found, problems
+        return phones, problems
 
     def _plan(
-        self, found: Mapping[Cable, CabledPhone], problems: dict[Cable, str]
+        self, phones: Mapping[Cable, CabledPhone], problems: dict[Cable, str]
     ) -> list[_Adoption]:
         """Assigns names and IP addresses to new phones. Adds any failures to ``problems``."""
         settings = self._settings
         static = settings.wifi is not None and settings.wifi.static is not None
         names = free_places.free_names(settings, self._keys)
         addresses = free_places.free_addresses(settings)
-        shown = Counter(phone.host.host_key for phone in found.values())
+        shown = Counter(phone.host.host_key for phone in phones.values())
         jobs: list[_Adoption] = []
-        for cable, phone in found.items():
+        for cable, phone in phones.items():
             key, where = phone.host.host_key, f"the phone at USB port {cable.port}"
             if phone.finished:
                 self._seen[cable] = phone.host.name
@@ -297,14 +299,14 @@ class _AdoptAll:
     def _list(
         self,
         batch: Sequence[Cable],
-        found: Mapping[Cable, CabledPhone],
+        phones: Mapping[Cable, CabledPhone],
         jobs: Sequence[_Adoption],
         problems: Mapping[Cable, str],
     ) -> None:
         rows: dict[Cable, tuple[str, ...]] = dict.fromkeys(
             problems, ("-", "-", "cannot be adopted")
         )
-        for cable, phone in found.items():
+        for cable, phone in phones.items():
             if phone.finished:
                 address = self._settings.address_of(phone.host.name) or "-"
                 rows[cable] = (phone.host.name, address, "already adopted")
@@ -338,11 +340,13 @@ class _AdoptAll:
 
     def _write(self, running: Sequence[_Adoption]) -> None:
         waiting = [job.entry for job in running if job.entry and not job.entry.written.done()]
-        is_due = all(job.entry for job in running) or any(it.deadline.expired for it in waiting)
+        is_due = all(job.entry for job in running) or any(
+            entry.deadline.expired for entry in waiting
+        )
         if not is_due:
             return
         try:
-            if values := {path: text for it in waiting for path, text in it.values.items()}:
+            if values := {path: text for entry in waiting for path, text in entry.values.items()}:
                 self._stack.set_all(values)
         except OperationError as error:
             for entry in waiting:
@@ -380,7 +384,7 @@ class _AdoptAll:
         if graphical:
             self._echo(adopt.graphical_note(graphical, self._stack))
         done = (job.adopted for job in jobs if job.adopted and not job.pulled)
-        public = [it.host for it in done if it.traits.has_public_password]
+        public = [phone.host for phone in done if phone.traits.has_public_password]
         stock_image.offer_new_password(
             self._stack, self._settings, public, self._echo, yes=self._yes
         )

@@ -79,7 +79,7 @@ def probe(cable: Cable, settings: ContactSettings, keys: Mapping[str, str]) -> C
 
 
 def adopt_phone(
-    found: CabledPhone,
+    phone: CabledPhone,
     settings: ContactSettings,
     fixed: str | None,
     step: Callable[[str], None],
@@ -88,13 +88,13 @@ def adopt_phone(
     """Installs the lab's SSH key on the phone, and joins it to the wifi with the static IP address
     ``fixed``, or by DHCP if that is None. ``step`` receives progress messages. ``record`` receives
     the settings for the phone's entry in the lab's configuration file."""
-    settings = settings.for_phone(found.host.name)
+    settings = settings.for_phone(phone.host.name)
     step("installing your SSH key")
-    login = replace(found.host, user=settings.ssh.user)
+    login = replace(phone.host, user=settings.ssh.user)
     host, password = stock_image.find_login(login, settings.phone_password, on_cable=True)
     first_contact(host, password)
     traits = stock_image.detect_traits(host)
-    if not found.known:
+    if not phone.known:
         with logins.connect(host) as session:
             run_script(session, "hostname.sh", host.name)
     if fixed:

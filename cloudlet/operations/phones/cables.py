@@ -42,7 +42,7 @@ class Cable:
 
 def find() -> list[Cable]:
     """Returns the phones connected to this computer by USB, sorted by port. Sends no packet."""
-    found: list[Cable] = []
+    cables: list[Cable] = []
     for interface in INTERFACES.glob("*"):
         # Somebody may pull the cable while we read.
         with suppress(OSError):
@@ -56,8 +56,8 @@ def find() -> list[Cable]:
                     interface=interface.name,
                     model=_text(usb / "product") or "unknown model",
                 )
-                found.append(cable)
-    return sorted(found, key=lambda cable: [int(part) for part in re.findall(r"\d+", cable.port)])
+                cables.append(cable)
+    return sorted(cables, key=lambda cable: [int(part) for part in re.findall(r"\d+", cable.port)])
 
 
 def locate_host(cable: Cable, login: Host) -> Host:

@@ -18,7 +18,7 @@ def free_names(settings: ContactSettings, taken: Collection[str]) -> Iterator[st
     # Pulumi returns the phones sorted as text, with phone-10 before phone-2.
     yield from sorted(settings.phones.keys() - set(taken) - wired, key=_by_number)
     numbered = (re.fullmatch(r"phone-([0-9]+)", name) for name in (*settings.phones, *taken))
-    highest = max((int(found[1]) for found in numbered if found), default=0)
+    highest = max((int(match[1]) for match in numbered if match), default=0)
     for number in itertools.count(highest + 1):
         yield f"phone-{number}"
 

@@ -37,7 +37,7 @@ def drill(
         except PhoneError:
             # The phone's Docker does not answer, so query the managers. This must work, because
             # `status` advises a reboot for a Docker that hangs.
-            node_id = next((it.id for it in list_nodes(managers) if it.phone == phone), "")
+            node_id = next((node.id for node in list_nodes(managers) if node.phone == phone), "")
         before = _entry(managers, node_id)
         if before is None:
             raise OperationError(f"{phone} is not in the swarm; run `{hint('up')}` to add it")

@@ -72,10 +72,10 @@ def detect_traits(host: Host) -> Traits:
     password and graphical interface. Raises PhoneError if the login or the check fails."""
     with connect(host) as session:
         settings = {"PASSWORD": PUBLIC_PASSWORD}
-        found = parse_facts(run_script(session, _SCRIPT, "look", host.user, settings=settings))
+        facts = parse_facts(run_script(session, _SCRIPT, "look", host.user, settings=settings))
     return Traits(
-        has_public_password=found["has_password"] == "yes",
-        is_graphical=found["is_graphical"] == "yes",
+        has_public_password=facts["has_password"] == "yes",
+        is_graphical=facts["is_graphical"] == "yes",
     )
 
 
@@ -108,23 +108,23 @@ def _new_passwords(
     settings: ContactSettings, phones: Sequence[str], *, yes: bool
 ) -> dict[str, str]:
     """Maps each phone to its new password, or to "" if it keeps the default password."""
-    own = {phone: _private_password(settings, phone) for phone in phones}
-    new = "the password in the lab's file" if all(own.values()) else "a new one"
+    passwords = {phone: _private_password(settings, phone) for phone in phones}
+    new = "the password in the lab's file" if all(passwords.values()) else "a new one"
     question = (
         f"{', '.join(phones)} {'has' if len(phones) == 1 else 'have'} the image's password "
         f"{PUBLIC_PASSWORD}, which everybody knows. Replace it by {new}?"
     )
     if not (yes or prompts.agrees(question)):
         return dict.fromkeys(phones, "")
-    if all(own.values()) or not sys.stdin.isatty():
-        return own
+    if all(passwords.values()) or not sys.stdin.isatty():
+        return passwords
     typed = prompts.typed_secret("the new password", twice=True)
-    return {phone: password or typed for phone, password in own.items()}
+    return {phone: password or typed for phone, password in passwords.items()}
 
 
 def _private_password(settings: ContactSettings, phone: str) -> str:
     written = (settings.for_phone(phone).phone_password, settings.phone_password)
-    return next((each for each in written if each not in ("", PUBLIC_PASSWORD)), "")
+    return next((password for password in written if password not in ("", PUBLIC_PASSWORD)), "")
 
 
 def _replace(host: Host, password: str, echo: Callable[[str], None]) -> str:

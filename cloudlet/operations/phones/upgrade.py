@@ -90,7 +90,7 @@ def order(nodes: Collection[SwarmNode], unfinished: Collection[str]) -> list[str
 
 
 def unpinned_volumes(
-    lab: DeployedLab, found: mounted.VolumeInventory, phones: Collection[str]
+    lab: DeployedLab, volumes: mounted.VolumeInventory, phones: Collection[str]
 ) -> list[str]:
     """Returns the volumes in use on ``phones`` whose service Swarm may reschedule on another phone,
     without its data."""
@@ -100,7 +100,7 @@ def unpinned_volumes(
     ]
     return [
         held.volume.name
-        for held in found.held
+        for held in volumes.held
         if held.containers
         and held.phone in phones
         and not held.volume.everywhere
@@ -130,18 +130,18 @@ def _describe_packages(new: Sequence[str]) -> str:
 def _members(lab: DeployedLab) -> dict[str, SwarmNode]:
     """Returns the swarm node of each phone. Raises OperationError if a phone is not ready, because
     no other phone may be taken down then."""
-    found: dict[str, SwarmNode] = {}
+    nodes: dict[str, SwarmNode] = {}
     for _ in poll(HEARTBEAT_TIMEOUT_SECONDS, every=1.0):
         with suppress(OperationError):
-            found.update({node.phone: node for node in list_nodes(lab.managers)})
-        if found and are_known(found.values()):
+            nodes.update({node.phone: node for node in list_nodes(lab.managers)})
+        if nodes and are_known(nodes.values()):
             break
-    if not found:
+    if not nodes:
         list_nodes(lab.managers)
     missing = [
-        f"{name} is {_why_not_ready(found.get(name))}"
+        f"{name} is {_why_not_ready(nodes.get(name))}"
         for name in lab.hosts
-        if name not in found or found[name].state != "ready" or found[name].drained
+        if name not in nodes or nodes[name].state != "ready" or nodes[name].drained
     ]
     if missing:
         raise OperationError(
@@ -149,7 +149,7 @@ def _members(lab: DeployedLab) -> dict[str, SwarmNode]:
             f"because the other phones must take over the services. `{hint('status')}` has the "
             f"reason. Repair the phone, or remove its line from {lab_source()}"
         )
-    return found
+    return nodes
 
 
 def _why_not_ready(node: SwarmNode | None) -> str:
