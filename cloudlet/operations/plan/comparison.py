@@ -38,16 +38,18 @@ class Creation:
     aliases: Mapping[str, Sequence[Props]] = field(default_factory=dict[str, Sequence[Props]])
 
     def steps(self) -> dict[str, EngineStep]:
-        return {it.urn: it for it in begun(self.events) if it.op == "create"}
+        return {step.urn: step for step in begun(self.events) if step.op == "create"}
 
 
 def with_saved_plan(creation: Creation, saved: Props) -> Creation:
     """Adds the inputs and aliases in the file from `pulumi preview --save-plan --show-secrets`."""
-    goals = {urn: it.get("goal", {}) for urn, it in saved["resourcePlans"].items()}
+    goals = {urn: resource.get("goal", {}) for urn, resource in saved["resourcePlans"].items()}
     return replace(
         creation,
-        inputs={urn: _opened(it.get("inputDiff", {}).get("adds", {})) for urn, it in goals.items()},
-        aliases={urn: it.get("structuredAliases", ()) for urn, it in goals.items()},
+        inputs={
+            urn: _opened(goal.get("inputDiff", {}).get("adds", {})) for urn, goal in goals.items()
+        },
+        aliases={urn: goal.get("structuredAliases", ()) for urn, goal in goals.items()},
     )
 
 
@@ -55,25 +57,25 @@ def plan(lab: str, base: Creation, head: Creation) -> Plan:
     """Returns the plan of ``head`` for a lab in which ``base`` is deployed."""
     if head.status:
         return preview.from_events(lab, head.events, head.printed, status=head.status)
-    errors = [Diagnostic(text=it, severity="error") for it in _refusals(base, head)]
-    found = [*events(base, head), *errors]
-    whole = preview.from_events(lab, found, head.printed, status=int(bool(errors)))
+    errors = [Diagnostic(text=refusal, severity="error") for refusal in _refusals(base, head)]
+    all_events = [*events(base, head), *errors]
+    whole = preview.from_events(lab, all_events, head.printed, status=int(bool(errors)))
     # Notes about a new lab, such as "would build", are not about the change.
     unchanged = messages(base.events, base.printed).notes
-    return replace(whole, notes=tuple(it for it in whole.notes if it not in unchanged))
+    return replace(whole, notes=tuple(note for note in whole.notes if note not in unchanged))
 
 
 def events(base: Creation, head: Creation) -> Iterator[Event]:
     """Yields what Pulumi would report for ``head`` if ``base`` were deployed."""
-    yield from (it for it in head.events if isinstance(it, Diagnostic))
+    yield from (event for event in head.events if isinstance(event, Diagnostic))
     olds, news = base.steps(), head.steps()
     kept = renames.old_urns(olds, news, head.aliases)
     sides = handovers.as_saved(olds, base.inputs), handovers.as_saved(news, head.inputs)
     kept |= handovers.renamed_networks(*sides)
     planned = handovers.between(*sides)
     yield from (Diagnostic(text=line) for line in planned.notes)
-    for it in (olds[urn] for urn in olds.keys() - kept.values()):
-        yield replace(it, op="delete", old={**it.new, "outputs": it.inputs}, new={})
+    for gone in (olds[urn] for urn in olds.keys() - kept.values()):
+        yield replace(gone, op="delete", old={**gone.new, "outputs": gone.inputs}, new={})
     for urn, step in news.items():
         if urn in kept:
             yield from _change(olds[kept[urn]], step, base, head, planned.paused)
@@ -97,7 +99,7 @@ def _change(
     was: EngineStep, step: EngineStep, base: Creation, head: Creation, paused: Collection[str]
 ) -> Iterator[Event]:
     old, new = base.inputs.get(was.urn, {}), head.inputs.get(step.urn, {})
-    is_service = all("legend" in it and has_spec(it) for it in (old, new))
+    is_service = all("legend" in side and has_spec(side) for side in (old, new))
     if is_service:
         before = _BUILT if "built" in old else SECRET
         changed = NOT_KNOWN_YET if "built" in new else NEW_SECRET
@@ -105,13 +107,13 @@ def _change(
         old, new = _completed(old, before), _completed(new, before if is_same else changed)
         if UNKNOWN in (old["parts"], new["parts"]):
             old["parts"] = new["parts"] = {}
-    keys = {it for it in {*old, *new} - _NOT_COMPARED if old.get(it) != new.get(it)}
-    inputs = {key: it for key, it in step.inputs.items() if key != SERVICE_PLAN}
+    keys = {key for key in {*old, *new} - _NOT_COMPARED if old.get(key) != new.get(key)}
+    inputs = {key: step_input for key, step_input in step.inputs.items() if key != SERVICE_PLAN}
     replaces = _REPLACED_BY.get(step.kind) in keys
     if is_service and keys and (replaces or not _has_same_definition(old, new)):
         inputs[SERVICE_PLAN] = rollout_plan.describe(old, new)
         replaces |= old["spec"]["Mode"].keys() != new["spec"]["Mode"].keys()
-        yield from (Diagnostic(text=it) for it in rollout_plan.data_messages(old, new))
+        yield from (Diagnostic(text=message) for message in rollout_plan.data_messages(old, new))
     if is_service and new["service"] in paused:
         inputs[HANDOVER] = HandoverProps(pauses=True)
         keys.add(HANDOVER)
@@ -154,7 +156,7 @@ def _completed(rollout: Props, image: str) -> dict[str, Any]:
 
 def _opened(value: Any) -> Any:
     if isinstance(value, list):
-        return [_opened(it) for it in cast("list[Any]", value)]
+        return [_opened(member) for member in cast("list[Any]", value)]
     if not isinstance(value, dict):
         return value
     props = cast("Props", value)

@@ -92,16 +92,18 @@ class Messages:
 
 def begun(events: Iterable[Event]) -> list[EngineStep]:
     """Returns the events that announce a step."""
-    return [it for it in events if isinstance(it, EngineStep) and it.phase is Phase.BEGAN]
+    return [
+        event for event in events if isinstance(event, EngineStep) and event.phase is Phase.BEGAN
+    ]
 
 
 def steps(events: Iterable[Event]) -> list[PreviewStep]:
     """Returns one step for each resource, sorted by name."""
-    found: dict[str, PreviewStep] = {}
+    steps_by_urn: dict[str, PreviewStep] = {}
     announced = begun(events)
-    parents = {it.parent for it in announced}
+    parents = {step.parent for step in announced}
     # A deleted resource still has the name of its component from before an alias.
-    renamed = {it.old["urn"]: it.urn for it in announced if "urn" in it.old and it.new}
+    renamed = {step.old["urn"]: step.urn for step in announced if "urn" in step.old and step.new}
     for step in announced:
         # A run that was refused for a missing alias leaves a component without children.
         if step.deletes and step.is_group and step.urn not in parents:
@@ -114,7 +116,7 @@ def steps(events: Iterable[Event]) -> list[PreviewStep]:
         name = step.urn.split("::", 3)[3]
         if urn != step.parent:
             name = name.replace(name_of(step.parent), parent[1], 1)
-        found[step.urn] = PreviewStep(
+        steps_by_urn[step.urn] = PreviewStep(
             type=_short(step.type),
             name=name,
             parent=(_short(parent[0].rpartition("$")[2]), parent[1]),
@@ -125,15 +127,15 @@ def steps(events: Iterable[Event]) -> list[PreviewStep]:
             outputs=_plain(step.old.get("outputs") or {}),
             changed_inputs=step.changed_inputs,
         )
-    return sorted(found.values(), key=lambda step: (natural(step.name), step.type))
+    return sorted(steps_by_urn.values(), key=lambda step: (natural(step.name), step.type))
 
 
 def messages(events: Iterable[Event], printed: str) -> Messages:
     """Collects the messages from the events and from ``printed``, Pulumi's other output. Resource
     providers cannot send warning events, so they print lines that begin with ``warning:``."""
-    diagnostics = [it for it in events if isinstance(it, Diagnostic)]
+    diagnostics = [event for event in events if isinstance(event, Diagnostic)]
     diagnostics += [Diagnostic(text=line) for line in without_colours(printed).splitlines()]
-    found: list[tuple[str, str]] = []
+    classified: list[tuple[str, str]] = []
     for event in diagnostics:
         text = event.text.rstrip()
         if not text or event.severity == "debug" or event.is_ephemeral:
@@ -141,19 +143,21 @@ def messages(events: Iterable[Event], printed: str) -> Messages:
         if text.startswith(_ENGINE_NOISE):
             continue
         is_printed = event.severity.startswith("info")
-        if is_printed and found and text.startswith(("- ", " ", "\t")):
+        if is_printed and classified and text.startswith(("- ", " ", "\t")):
             # Each printed line is its own event, so join continuation lines to their message.
-            found[-1] = (found[-1][0], f"{found[-1][1]}\n{text}")
+            classified[-1] = (classified[-1][0], f"{classified[-1][1]}\n{text}")
         elif prefix := _SEVERITY.match(text):
-            found.append((prefix[1], text[prefix.end() :]))
+            classified.append((prefix[1], text[prefix.end() :]))
         else:
-            found.append(("info" if is_printed else event.severity, text))
+            classified.append(("info" if is_printed else event.severity, text))
     result = Messages()
-    for severity, text in dict.fromkeys(found):
+    for severity, text in dict.fromkeys(classified):
         {"warning": result.warnings, "error": result.errors}.get(severity, result.notes).append(
             text
         )
-    result.errors = [it for it in result.errors if it not in _GENERIC_FAILURES] or result.errors
+    result.errors = [
+        error for error in result.errors if error not in _GENERIC_FAILURES
+    ] or result.errors
     # Pulumi calls its providers concurrently, so the order of their messages is random.
     result.notes.sort(key=natural)
     result.warnings.sort(key=natural)
@@ -168,7 +172,7 @@ def as_text(value: object) -> str | None:
         pairs = sorted(cast("Props", value).items())
         return ", ".join(f"{key}={as_text(inner) or ''}" for key, inner in pairs) or None
     if isinstance(value, list):
-        return ", ".join(as_text(it) or "" for it in cast("list[object]", value)) or None
+        return ", ".join(as_text(member) or "" for member in cast("list[object]", value)) or None
     return None if value in (None, "") else str(value)
 
 
@@ -178,7 +182,7 @@ def natural(text: str) -> list[str]:
 
 
 def _short(type_: str) -> str:
-    return own[1] if (own := _OWN_TYPE.fullmatch(type_)) else type_
+    return match[1] if (match := _OWN_TYPE.fullmatch(type_)) else type_
 
 
 def _plain(value: Any) -> Any:

@@ -30,7 +30,7 @@ def lost_phones(compatibility: PreviewStep, service: str) -> list[str]:
 def eligible_count(compatibility: PreviewStep, service: str) -> int:
     """Returns the most phones on which a service may run both before and after the change."""
     return min(
-        sum(_may_run(_placement(side, service), it) for it in _nodes(side).values())
+        sum(_may_run(_placement(side, service), node) for node in _nodes(side).values())
         for side in (compatibility.old, compatibility.new)
     )
 
@@ -49,12 +49,12 @@ def _nodes(inputs: Props) -> dict[str, Node]:
     if isinstance(nodes, str):
         return {}
     return {
-        it["name"]: Node(
-            name=it["name"],
-            role=it["role"],
-            labels=section(it, "labels"),
-            availability=it.get("availability", "active"),
-            architecture=it.get("architecture", "").replace(NOT_KNOWN_YET, ""),
+        node["name"]: Node(
+            name=node["name"],
+            role=node["role"],
+            labels=section(node, "labels"),
+            availability=node.get("availability", "active"),
+            architecture=node.get("architecture", "").replace(NOT_KNOWN_YET, ""),
         )
-        for it in nodes
+        for node in nodes
     }

@@ -42,9 +42,9 @@ class Repository:
         for folder in reversed(self.top.parents):
             (copy := root / folder.relative_to("/")).mkdir(exist_ok=True)
             with suppress(PermissionError):
-                for it in folder.iterdir():
-                    if not self.top.is_relative_to(it):
-                        (copy / it.name).symlink_to(it)
+                for path in folder.iterdir():
+                    if not self.top.is_relative_to(path):
+                        (copy / path.name).symlink_to(path)
         return root / self.top.relative_to("/")
 
     def copy(self, target: Path, commit: str | None) -> None:
@@ -65,7 +65,7 @@ class Repository:
                 submodule = Repository(self.top / name)
                 submodule.copy(target / name, commit and submodule.commit(revision))
         listed = [name for name in self._files("--cached", "--others") if name not in submodules]
-        names = [it for it in listed if not commit or (self.top / it / ".git").exists()]
+        names = [name for name in listed if not commit or (self.top / name / ".git").exists()]
         for name in (*names, *self._files("--others", "--ignored", "--directory")):
             if Path(name).name != "__pycache__":
                 _copy(self.top / name, target / name)

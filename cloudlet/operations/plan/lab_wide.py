@@ -21,7 +21,7 @@ _PHONE: Final = " sftp://cloudlet-copies@"
 def names(steps: Sequence[PreviewStep]) -> Iterator[Item]:
     """Yields an entry of the `up` preview for each changed hostname. It reads the routes of only
     one manager's proxy, because all have the same routes."""
-    old, new = _sides([it for it in steps if it.type == "ProxySite"])
+    old, new = _sides([step for step in steps if step.type == "ProxySite"])
     before, after = section(old, "routes"), section(new, "routes")
     for name in sorted({*before, *after}, key=natural):
         one, other = before.get(name), after.get(name)
@@ -95,11 +95,11 @@ def own_resources(steps: Sequence[PreviewStep]) -> Iterator[Item]:
 
 def _sides(steps: Sequence[PreviewStep]) -> tuple[Props, Props]:
     """Returns the old and the new inputs of a resource that exists once on each phone."""
-    changing_first = sorted(steps, key=lambda it: it.action is not PlanAction.CHANGE)
+    changing_first = sorted(steps, key=lambda step: step.action is not PlanAction.CHANGE)
     empty: Props = {}
     return (
-        next((it.old for it in changing_first if it.old), empty),
-        next((it.new for it in changing_first if it.new), empty),
+        next((step.old for step in changing_first if step.old), empty),
+        next((step.new for step in changing_first if step.new), empty),
     )
 
 
@@ -139,16 +139,23 @@ def _backup(props: Props) -> Props:
 def _listed(places: Sequence[str], targets: float) -> list[str]:
     """Returns the destinations of ``backup.to``. Other phones have their own items in the plan."""
     return [
-        it.partition(_PHONE)[0] for at, it in enumerate(places) if at < targets or _PHONE not in it
+        place.partition(_PHONE)[0]
+        for at, place in enumerate(places)
+        if at < targets or _PHONE not in place
     ]
 
 
 def _fewer_copies(steps: Sequence[PreviewStep]) -> Iterator[str]:
     phones: dict[tuple[int, int], list[str]] = {}
-    for it in steps:
-        if it.old and it.new and it.new.get("targets") and it.new["copies"] < it.old["copies"]:
-            counts = int(it.new["copies"]), int(it.old["copies"])
-            phones.setdefault(counts, []).append(it.name.removesuffix("-copies"))
+    for step in steps:
+        if (
+            step.old
+            and step.new
+            and step.new.get("targets")
+            and step.new["copies"] < step.old["copies"]
+        ):
+            counts = int(step.new["copies"]), int(step.old["copies"])
+            phones.setdefault(counts, []).append(step.name.removesuffix("-copies"))
     for (new, old), names in sorted(phones.items()):
         yield (
             f"volumes on {', '.join(sorted(names, key=natural))} get "

@@ -50,14 +50,16 @@ def _list(rows: Sequence[PlanRow]) -> Iterator[str]:
 def _fact(fact: ValueChange | str) -> str:
     if isinstance(fact, str):
         return _code(fact)
-    old, new = ("none" if it is None else _code(it or '""') for it in text.values(fact))
+    old, new = ("none" if side is None else _code(side or '""') for side in text.values(fact))
     return f"{_code(fact.key)} {old} → {new}"
 
 
 def _messages(title: str, messages: Sequence[str]) -> list[str]:
     if not messages:
         return []
-    body = "\n".join(line for it in messages for line in text.message_lines(it, text.WIDTH))
+    body = "\n".join(
+        line for message in messages for line in text.message_lines(message, text.WIDTH)
+    )
     fence = _backticks(body, least=3)
     return [f"#### {title}", f"{fence}text\n{body}\n{fence}"]
 

@@ -95,5 +95,5 @@ def compare(
     """Returns the settings that differ, in the order of ``new``."""
     keys = dict.fromkeys([*new, *old])
     return tuple(
-        ValueChange(it, old.get(it), new.get(it)) for it in keys if old.get(it) != new.get(it)
+        ValueChange(key, old.get(key), new.get(key)) for key in keys if old.get(key) != new.get(key)
     )

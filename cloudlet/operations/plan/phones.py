@@ -28,15 +28,17 @@ _Settings = Mapping[str, str | None]
 def items(steps: Sequence[PreviewStep], *, may_delete_volumes: bool) -> Iterator[Item]:
     """Yields an entry of the `up` preview for each phone that is added, changed or removed.
     ``may_delete_volumes`` is false if the ``cleanup`` of the last `up` no longer counts."""
-    parts: dict[str, dict[str, PreviewStep]] = {it.name: {} for it in steps if it.type == "Phone"}
+    parts: dict[str, dict[str, PreviewStep]] = {
+        step.name: {} for step in steps if step.type == "Phone"
+    }
     for step in steps:
         kind, owner = step.parent
         if kind == "Phone" and owner in parts and not step.is_users:
             parts[owner][step.name.removeprefix(f"{owner}-")] = step
         elif step.type == "Membership" and (name := step.name.removeprefix(f"{owner}-")) in parts:
             parts[name]["membership"] = step
-    swarm = next((it for it in steps if it.type == "SwarmInit"), None)
-    for phone in (it for it in steps if it.type == "Phone"):
+    swarm = next((step for step in steps if step.type == "SwarmInit"), None)
+    for phone in (step for step in steps if step.type == "Phone"):
         if phone.action is PlanAction.REMOVE:
             old = _old_settings(phone.name, parts[phone.name], swarm)
             yield _removed(phone.name, old, may_delete_volumes=may_delete_volumes)
@@ -140,7 +142,7 @@ def _settings(parts: Mapping[str, Props], member: Props) -> dict[str, str | None
     login, wifi = section(parts, "contact", "phone"), section(condition, "wifi_settings")
     labels = section(member or membership, "labels")
     admission = section(condition, "admission")
-    found: dict[str, object] = {
+    settings: dict[str, object] = {
         "name": login.get("name"),
         "role": membership.get("role"),
         "address": condition.get("address"),
@@ -161,9 +163,9 @@ def _settings(parts: Mapping[str, Props], member: Props) -> dict[str, str | None
         **_prefixed("", section(condition, "programs")),
         **_prefixed("daemon.json ", section(condition, "daemon_keys")),
     }
-    if found["ssh.host"] == found["address"]:
-        found["ssh.host"] = None
-    return {key: as_text(value) for key, value in found.items() if value != NOT_KNOWN_YET}
+    if settings["ssh.host"] == settings["address"]:
+        settings["ssh.host"] = None
+    return {key: as_text(value) for key, value in settings.items() if value != NOT_KNOWN_YET}
 
 
 def _prefixed(prefix: str, values: Props) -> dict[str, object]:
@@ -200,12 +202,12 @@ def _is_repaired(condition: PreviewStep | None) -> bool:
     # Imported late, because it loads SSH, which is slow.
     from components.phones import aspects  # noqa: PLC0415
 
-    found = condition.outputs
-    return bool(found.get("logins_differ") or aspects.differing(found, condition.old))
+    outputs = condition.outputs
+    return bool(outputs.get("logins_differ") or aspects.differing(outputs, condition.old))
 
 
 def _effects(changes: Sequence[ValueChange], parts: Mapping[str, PreviewStep]) -> Iterator[Effect]:
-    new = {it.key: it.new for it in changes}
+    new = {change.key: change.new for change in changes}
     if new.get("availability") == "drain" or "address" in new:
         yield Effect.DRAIN
     if (config := parts.get("docker-config")) and config.action is PlanAction.CHANGE:

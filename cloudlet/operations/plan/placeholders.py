@@ -40,7 +40,11 @@ def for_secrets(text: str) -> str:
     top[:] = [(key, node) for key, node in top if key.value == "config"]
     for _, config in top:
         entries = _entries(config)
-        entries[:] = [it for it in entries if it[0].value.rpartition(":")[2] not in _CERTIFICATES]
+        entries[:] = [
+            setting
+            for setting in entries
+            if setting[0].value.rpartition(":")[2] not in _CERTIFICATES
+        ]
     serialize: Any = yaml.serialize  # pyright: ignore[reportUnknownMemberType, reportUnknownVariableType]
     rest = serialize(yaml.MappingNode("tag:yaml.org,2002:map", top)) if top else ""
     return f"encryptionsalt: v1:{b64encode(_SALT).decode()}:{_encrypt('pulumi')}\n{rest}"
@@ -63,7 +67,7 @@ def _placeholder(encrypted: str, key: object = "") -> str:
 def _encrypt(value: str) -> str:
     nonce = os.urandom(12)
     parts = (nonce, _cipher().encrypt(nonce, value.encode(), None))
-    return ":".join(["v1", *(b64encode(it).decode() for it in parts)])
+    return ":".join(["v1", *(b64encode(part).decode() for part in parts)])
 
 
 @cache

@@ -25,8 +25,8 @@ _EMPTY_DUMP: Final = "we have dumped the STDOUT and STDERR streams of the plugin
 
 def run(lab: str) -> tuple[Plan, int]:
     """Runs `pulumi preview`, and returns the plan and Pulumi's exit code."""
-    found, printed, status = events_of(lab, (), {})
-    return from_events(lab, found, printed, status=status), status
+    engine_events, printed, status = events_of(lab, (), {})
+    return from_events(lab, engine_events, printed, status=status), status
 
 
 def events_of(
@@ -40,37 +40,39 @@ def events_of(
     except ToolchainError as error:
         return [], str(error), 1
     done = process.capture(launch, RunOptions(for_plan=True, copy_root=copy_root))
-    found, printed = split(done.stdout)
-    return [*map(parse, found)], printed + done.stderr, done.returncode
+    raw_events, printed = split(done.stdout)
+    return [*map(parse, raw_events)], printed + done.stderr, done.returncode
 
 
 def split(output: str) -> tuple[list[Props], str]:
     """Splits Pulumi's output into its JSON events and its other lines."""
-    found: list[Props] = []
+    raw_events: list[Props] = []
     printed = ""
     # Not splitlines, which also splits at characters that JSON does not escape.
     for line in output.split("\n"):
         if line.startswith('{"') and line.endswith("}"):
-            found.append(json.loads(line))
+            raw_events.append(json.loads(line))
         else:
             printed += f"{line}\n"
-    return found, printed
+    return raw_events, printed
 
 
-def from_events(lab: str, found: Sequence[Event], printed: str = "", *, status: int = 0) -> Plan:
+def from_events(
+    lab: str, engine_events: Sequence[Event], printed: str = "", *, status: int = 0
+) -> Plan:
     """Builds a plan from Pulumi's events, its other output ``printed``, and its exit code."""
-    messages = events.messages(found, printed)
-    steps = events.steps(found)
+    messages = events.messages(engine_events, printed)
+    steps = events.steps(engine_events)
     if status:
         # If cloudlet fails before it starts Pulumi, its message has no prefix.
         errors = messages.errors or [printed.strip() or f"Pulumi ended with exit code {status}"]
-        notes = [it for it in messages.notes if it not in errors[0]]
-        errors = [passphrase_advice(lab, it) or it for it in errors]
+        notes = [note for note in messages.notes if note not in errors[0]]
+        errors = [passphrase_advice(lab, error) or error for error in errors]
         failed = Plan(
             lab=lab, notes=tuple(notes), warnings=tuple(messages.warnings), errors=tuple(errors)
         )
         return secret_names.masked(failed, steps)
-    count = sum(bool(it.action) and it.is_custom for it in steps)
+    count = sum(bool(step.action) and step.is_custom for step in steps)
     may_delete_volumes = bool(cleanup.in_force(["volumes"], lab))
     of_phones = [*phones.items(steps, may_delete_volumes=may_delete_volumes)] if count else []
     items = (
@@ -80,12 +82,14 @@ def from_events(lab: str, found: Sequence[Event], printed: str = "", *, status: 
         *lab_wide.settings(steps, phones_change=bool(of_phones)),
         *lab_wide.own_resources(steps),
     )
-    errors = [it for it in messages.errors if not it.endswith(_EMPTY_DUMP)]
+    errors = [error for error in messages.errors if not error.endswith(_EMPTY_DUMP)]
     plan = Plan(
         lab=lab,
         items=items,
         steps=count,
-        base=STATE if not steps or any(it.action is not PlanAction.ADD for it in steps) else None,
+        base=STATE
+        if not steps or any(step.action is not PlanAction.ADD for step in steps)
+        else None,
         notes=tuple(messages.notes),
         warnings=(*errors, *messages.warnings),
     )

@@ -36,6 +36,6 @@ def _marks(kind: str, inputs: Props) -> set[object]:
         case "KnownManagers":
             return {*inputs.get("endpoints", ())} - {UNKNOWN}
         case "Compatibility":
-            return {(inputs["stack"], it["name"]) for it in inputs["nodes"]}
+            return {(inputs["stack"], node["name"]) for node in inputs["nodes"]}
         case _:
             return set()

@@ -13,27 +13,31 @@ Steps = Mapping[str, EngineStep]
 
 def old_urns(olds: Steps, news: Steps, aliases: Mapping[str, Sequence[Props]]) -> dict[str, str]:
     """Returns the old URN of each resource that stays, by its new one. Parents must come first."""
-    found: dict[str, str] = {}
+    old_by_new: dict[str, str] = {}
     for urn, step in news.items():
-        former = [urn] if urn in olds else _former(step, aliases.get(urn, ()), found)
-        if old := next((it for it in former if it in olds), None):
-            found[urn] = old
-    return found
+        former = [urn] if urn in olds else _former(step, aliases.get(urn, ()), old_by_new)
+        if old := next((candidate for candidate in former if candidate in olds), None):
+            old_by_new[urn] = old
+    return old_by_new
 
 
-def _former(step: EngineStep, aliases: Sequence[Props], found: Mapping[str, str]) -> Iterator[str]:
+def _former(
+    step: EngineStep, aliases: Sequence[Props], old_by_new: Mapping[str, str]
+) -> Iterator[str]:
     def urn(parent: str, name: str, type_: str = step.type) -> str:
         path = parent.split("::")[2] if parent else "pulumi:pulumi:Stack"
         types = f"{path}${type_}".removeprefix("pulumi:pulumi:Stack$")
         return "::".join([*step.urn.split("::")[:2], types, name])
 
     def renamed(kind: str) -> list[tuple[str, str]]:
-        return [it for it in found.items() if f"cloudlet:index:{kind}::" in it[0]]
+        return [urns for urns in old_by_new.items() if f"cloudlet:index:{kind}::" in urns[0]]
 
-    before = found.get(step.parent, step.parent)
-    for it in aliases:
-        parent = "" if it["NoParent"] else found.get(it["Parent"], it["Parent"]) or before
-        yield it["URN"] or urn(parent, it["Name"] or step.name, it["Type"] or step.type)
+    before = old_by_new.get(step.parent, step.parent)
+    for alias in aliases:
+        parent = (
+            "" if alias["NoParent"] else old_by_new.get(alias["Parent"], alias["Parent"]) or before
+        )
+        yield alias["URN"] or urn(parent, alias["Name"] or step.name, alias["Type"] or step.type)
     rest = step.name.removeprefix(name_of(step.parent))
     yield urn(before, step.name if rest == step.name else name_of(before) + rest)
     # The program takes these aliases from the state, which both previews lack.

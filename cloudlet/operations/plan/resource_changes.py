@@ -17,7 +17,9 @@ def between(old: Props, new: Props) -> tuple[ValueChange, ...]:
     """Returns the inputs that differ. If Pulumi hides either value, both are hidden."""
     before, after = dict(_flat(old, "")), dict(_flat(new, ""))
     secret = tuple(
-        f"{key}." for key, it in (*before.items(), *after.items()) if SECRET in (as_text(it) or "")
+        f"{key}."
+        for key, setting in (*before.items(), *after.items())
+        if SECRET in (as_text(setting) or "")
     )
 
     def shown(key: str, value: object) -> str | None:
@@ -54,7 +56,7 @@ def _masked(name: str, value: object) -> object:
         return {key: _masked(label if key == "value" else key, entry[key]) for key in entry}
     if isinstance(value, list):
         return [
-            SECRET if typed_passwords.follows_option(str(one), str(it)) else _masked("", it)
-            for one, it in pairwise(["", *cast("list[object]", value)])
+            SECRET if typed_passwords.follows_option(str(one), str(word)) else _masked("", word)
+            for one, word in pairwise(["", *cast("list[object]", value)])
         ]
     return value

@@ -23,7 +23,7 @@ def masked(plan: Plan, steps: Sequence[PreviewStep]) -> Plan:
     by_stack |= dict.fromkeys(PROXY_STACKS, names)
     return replace(
         plan,
-        items=tuple(_item(it, by_stack.get(it.stack, names)) for it in plan.items),
+        items=tuple(_item(item, by_stack.get(item.stack, names)) for item in plan.items),
         notes=without_names(plan.notes, names),
         warnings=without_names(plan.warnings, names),
         errors=without_names(plan.errors, names),
@@ -38,6 +38,8 @@ def _item(item: Item, names: set[str]) -> Item:
         item,
         name=SECRET if item.kind in _NAMED_BY_FILES and item.name in names else item.name,
         summary=value(item.summary),
-        changes=tuple(ValueChange(it.key, value(it.old), value(it.new)) for it in item.changes),
+        changes=tuple(
+            ValueChange(change.key, value(change.old), value(change.new)) for change in item.changes
+        ),
         remarks=without_names(item.remarks, names),
     )

@@ -24,14 +24,18 @@ _WITHOUT_RESTART: Final = frozenset({"depends_on", "deploy.placement"})
 def items(steps: Sequence[PreviewStep]) -> Iterator[Item]:
     """Yields an entry of the `up` preview for each Swarm stack that is added, changed or removed,
     followed by the entries for its changed services, networks and volumes."""
-    phones = sum(it.type == "Membership" and it.action is not PlanAction.REMOVE for it in steps)
+    phones = sum(
+        step.type == "Membership" and step.action is not PlanAction.REMOVE for step in steps
+    )
     volumes = [*_volumes(steps)]
-    for stack in (it for it in steps if it.type == "Stack"):
-        own = [it for it in steps if it.parent == ("Stack", stack.name) and not it.is_users]
+    for stack in (step for step in steps if step.type == "Stack"):
+        stack_steps = [
+            step for step in steps if step.parent == ("Stack", stack.name) and not step.is_users
+        ]
         parts = [
-            *_services(own, stack.name, phones),
-            *(() if stack.action else _networks(own, stack.name)),
-            *(it for it in volumes if it.stack == stack.name),
+            *_services(stack_steps, stack.name, phones),
+            *(() if stack.action else _networks(stack_steps, stack.name)),
+            *(volume for volume in volumes if volume.stack == stack.name),
         ]
         if parts or stack.action:
             yield Item(
@@ -138,7 +142,7 @@ def _replicas(props: Props) -> int | None:
 
 
 def _summary(changes: Sequence[ValueChange]) -> str:
-    new = {it.key: it.new for it in changes}
+    new = {change.key: change.new for change in changes}
     words = [
         new.get("image"),
         new.get("mode") if new.get("mode") != "replicated" else "",
@@ -191,17 +195,26 @@ def _networks(steps: Sequence[PreviewStep], stack: str) -> Iterator[Item]:
 
 def _volumes(steps: Sequence[PreviewStep]) -> Iterator[Item]:
     """Yields a preview entry for each volume that services start to mount, or no longer mount."""
-    checks = [it for it in steps if it.type == "Compatibility"]
+    checks = [step for step in steps if step.type == "Compatibility"]
     # A component's name may differ from that of its stack in Docker.
-    components = {side.get("stack"): it.parent[1] for it in checks for side in (it.old, it.new)}
-    for step in (it for it in steps if it.type == "Volumes"):
+    components = {
+        side.get("stack"): check.parent[1] for check in checks for side in (check.old, check.new)
+    }
+    for step in (step for step in steps if step.type == "Volumes"):
         old, new = _stacks_by_volume(step.old), _stacks_by_volume(step.new)
         homes = section(step.outputs, "homes")
         for name in sorted(old.keys() ^ new.keys(), key=natural):
             stack = components.get((old | new)[name], (old | new)[name])
-            own = [it for it in steps if it.type == "Rollout" and it.parent == ("Stack", stack)]
+            rollouts = [
+                other
+                for other in steps
+                if other.type == "Rollout" and other.parent == ("Stack", stack)
+            ]
             # A volume may also gain or lose its primary phone while a service keeps using it.
-            if any(_may_mount(it.old if name in new else it.new, name) for it in own):
+            if any(
+                _may_mount(rollout.old if name in new else rollout.new, name)
+                for rollout in rollouts
+            ):
                 continue
             home = as_text(homes.get(name))
             if name in new:
@@ -230,7 +243,7 @@ def _may_mount(rollout: Props, volume: str) -> bool:
         return bool(rollout)
     container = section(rollout, "spec", "TaskTemplate", "ContainerSpec")
     mounts: list[Props] | str = container.get("Mounts", [])
-    return not isinstance(mounts, str) and any(it.get("Source") == volume for it in mounts)
+    return not isinstance(mounts, str) and any(mount.get("Source") == volume for mount in mounts)
 
 
 def _stacks_by_volume(props: Props) -> dict[str, str]:

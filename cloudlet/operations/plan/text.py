@@ -75,14 +75,14 @@ def message_lines(text: str, width: int) -> list[str]:
 
 def values(change: ValueChange) -> tuple[str | None, str | None]:
     """Returns the old and new value, each on one line. Long values are cut to where they differ."""
-    old, new = (it and one_line(it) for it in (change.old, change.new))
+    old, new = (side and one_line(side) for side in (change.old, change.new))
     if not old or not new or max(len(old), len(new)) <= _LONGEST_VALUE:
         return old, new
     same = _equal_start(old, new)
     start = max(same - _CONTEXT, 0)
     end = max(_equal_start(old[same:][::-1], new[same:][::-1]) - _CONTEXT, 0)
     one, other = (
-        "…" * bool(start) + it[start : len(it) - end] + "…" * bool(end) for it in (old, new)
+        "…" * bool(start) + side[start : len(side) - end] + "…" * bool(end) for side in (old, new)
     )
     return one, other
 
@@ -96,7 +96,7 @@ def _table(rows: Sequence[PlanRow], width: int) -> Iterator[list[str]]:
     heads = [_head(row) for row in rows]
     with_facts = [head for head, row in zip(heads, rows, strict=True) if row.fact]
     column = _column(with_facts, min(_WIDEST_NAMES, width // 2))
-    keys = _column((it.fact.key for it in rows if isinstance(it.fact, ValueChange)), _WIDEST_KEY)
+    keys = _column((row.fact.key for row in rows if isinstance(row.fact, ValueChange)), _WIDEST_KEY)
     for at, (head, row) in enumerate(zip(heads, rows, strict=True)):
         above = rows[at - 1] if at else None
         repeats = above and replace(above, fact=row.fact) == row
@@ -118,11 +118,11 @@ def _head(row: PlanRow) -> str:
 
 
 def _column(texts: Iterable[str], widest: int) -> int:
-    return max((size for it in texts if (size := cell_len(it) + 2) <= widest), default=10)
+    return max((size for text in texts if (size := cell_len(text) + 2) <= widest), default=10)
 
 
 def _change_lines(change: ValueChange, start: str, keys: int, width: int) -> list[str]:
-    old, new = ("none" if it is None else it or '""' for it in values(change))
+    old, new = ("none" if side is None else side or '""' for side in values(change))
     key, indent = one_line(change.key), " " * cell_len(start)
     for gap in (max(keys - cell_len(key), 2), 2):
         if cell_len(line := f"{start}{key}{' ' * gap}{old} → {new}") <= width:

@@ -109,8 +109,10 @@ def _creation(stack: PulumiStack, root: Path, *, hides_secrets: bool) -> Creatio
         saved.seek(0)
         # Messages name the user's files, not their copies.
         events = [
-            replace(it, text=it.text.replace(str(root), "")) if isinstance(it, Diagnostic) else it
-            for it in events
+            replace(event, text=event.text.replace(str(root), ""))
+            if isinstance(event, Diagnostic)
+            else event
+            for event in events
         ]
         made = Creation(events, printed=printed, status=status)
         return made if status else comparison.with_saved_plan(made, json.load(saved))
@@ -124,5 +126,5 @@ def _with_paths_below(root: Path, text: str) -> str:
         if key[1:2] == ("lock",) or key[1:4:2] in (("stacks", "file"), ("stacks", "compose"))
     )
     return lab_writes.replaced(
-        text, ((at, json.dumps(f"{root}{it}")) for at, it in paths if it.is_absolute())
+        text, ((at, json.dumps(f"{root}{path}")) for at, path in paths if path.is_absolute())
     )

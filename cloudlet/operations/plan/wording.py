@@ -174,14 +174,14 @@ def listed(names: Sequence[str], *, most: int) -> str:
 
 
 def _stack_rows(plan: Plan, stack: Item) -> list[PlanRow]:
-    parts = [it for it in plan.items if it.stack == stack.name]
-    nested = [PlanRow(it.action, it.names, it.fact, nested=True) for it in _rows(parts)]
+    parts = [item for item in plan.items if item.stack == stack.name]
+    nested = [PlanRow(row.action, row.names, row.fact, nested=True) for row in _rows(parts)]
     return [PlanRow(stack.action, (stack.name,), ""), *nested]
 
 
 def _rows(items: Sequence[Item]) -> list[PlanRow]:
     many = (
-        sum(it.kind is ItemKind.PHONE and it.action is PlanAction.ADD for it in items)
+        sum(item.kind is ItemKind.PHONE and item.action is PlanAction.ADD for item in items)
         > _MOST_NEW_PHONES
     )
     names: dict[tuple[PlanAction, ValueChange | str, str], list[str]] = {}
@@ -190,14 +190,16 @@ def _rows(items: Sequence[Item]) -> list[PlanRow]:
         name = f"{item.kind} {item.name}" if is_part else item.name
         for fact in _facts(item, without_address=many):
             names.setdefault((item.action, fact, name if is_part else ""), []).append(name)
-    rows = [PlanRow(action, tuple(own), fact) for (action, fact, _), own in names.items()]
+    rows = [
+        PlanRow(action, tuple(row_names), fact) for (action, fact, _), row_names in names.items()
+    ]
     first = {row.names: at for at, row in reversed([*enumerate(rows)])}
     return sorted(rows, key=lambda row: first[row.names])
 
 
 def _facts(item: Item, *, without_address: bool) -> Iterable[ValueChange | str]:
     if item.action is PlanAction.ADD and without_address:
-        address = next((it.new for it in item.changes if it.key == "address"), "")
+        address = next((change.new for change in item.changes if change.key == "address"), "")
         return [item.summary.replace(f", {address}", "", 1)]
     if item.action in (PlanAction.ADD, PlanAction.REMOVE):
         return [item.summary]
