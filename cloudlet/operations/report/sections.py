@@ -64,7 +64,9 @@ class BugReport:
             "Debug log": lambda: steps or ["none"],
         }
         parts = [f"# Report of the lab {self._stack.name}, {datetime.now(UTC):%F %T} UTC"]
-        parts += ["\n".join([f"## {title}", *_lines(it)]) for title, it in sections.items()]
+        parts += [
+            "\n".join([f"## {title}", *_lines(section)]) for title, section in sections.items()
+        ]
         self._log.knows_secrets()
         redact = self._log.redactor()
         redact.hide(self._wifis, WIFI)
@@ -76,11 +78,15 @@ class BugReport:
         """The secrets from env files and secret files; None if some secret is not known."""
         if (values := self._decrypted()) is None:
             return None
-        own = {it.removeprefix(NAMESPACE): values[it] for it in values if it.startswith(NAMESPACE)}
+        settings = {
+            key.removeprefix(NAMESPACE): values[key] for key in values if key.startswith(NAMESPACE)
+        }
         try:
-            lab = config.load(own, root=ROOT, name=self._stack.name)
+            lab = config.load(settings, root=ROOT, name=self._stack.name)
             builds = lab.registry is not None
-            specs = [stack_files.load(lab, it, ROOT, builds=builds) for it in lab.stacks.values()]
+            specs = [
+                stack_files.load(lab, stack, ROOT, builds=builds) for stack in lab.stacks.values()
+            ]
         except Exception:  # noqa: BLE001  the bug to report may be in the loader
             return None
         return {value for spec in specs for value in secret_marks.searchable(spec)}
@@ -90,7 +96,7 @@ class BugReport:
         lab_files.check(self._stack.name)
         seen = health.collect(open_without_secrets(self._stack))
         # A phone may still be on its owner's wifi, which the lab's config file does not name.
-        self._wifis = {it.wifi.ssid for it in seen.cluster.surveys.values() if it.wifi}
+        self._wifis = {survey.wifi.ssid for survey in seen.cluster.surveys.values() if survey.wifi}
         return seen
 
     def _status(self) -> Iterator[str]:
@@ -98,10 +104,10 @@ class BugReport:
         if self._stack_secrets is None:
             # These messages quote services, which may print their secrets.
             problems = [
-                replace(it, message=f"{it.subject}: {it.kind} {run_log.WITHHELD}")
-                if it.kind.startswith("service-")
-                else it
-                for it in problems
+                replace(problem, message=f"{problem.subject}: {problem.kind} {run_log.WITHHELD}")
+                if problem.kind.startswith("service-")
+                else problem
+                for problem in problems
             ]
         yield health_report.text(self._seen, problems)
         lab = self._seen.lab.configured

@@ -49,7 +49,9 @@ def run(lab: DeployedLab, hosts: Sequence[Host]) -> Iterator[str]:
 def _encrypted_overlay(managers: Sequence[Host], phones: Sequence[Host]) -> Iterator[str]:
     title = "encrypted overlay network"
     lacking = {host: _result(partial(_script, host, SCRIPT, "encryption")) for host in phones}
-    yield from (f"{it.name}: {title}: not possible: {why}" for it, why in lacking.items() if why)
+    yield from (
+        f"{host.name}: {title}: not possible: {why}" for host, why in lacking.items() if why
+    )
     hosts = [host for host in phones if not lacking[host]]
     manager = next((host for host in managers if host in hosts), None)
     if manager is None:
