@@ -39,13 +39,13 @@ def services(running: SwarmSnapshot, recorded: RecordedState) -> list[SwarmServi
     return [service for service in running.services if is_foreign(service, recorded)]
 
 
-def by_stack(found: Iterable[SwarmService]) -> list[str]:
+def by_stack(unmanaged: Iterable[SwarmService]) -> list[str]:
     """Returns a line per Swarm stack (``the stack a: a_db``), and per service without a stack."""
     stacks: dict[str, list[str]] = {}
-    for service in found:
+    for service in unmanaged:
         stacks.setdefault(service.stack, []).append(service.name)
     alone = [f"the service {name}" for name in stacks.pop("", ())]
-    return [*(f"the stack {it}: {', '.join(names)}" for it, names in stacks.items()), *alone]
+    return [*(f"the stack {stack}: {', '.join(names)}" for stack, names in stacks.items()), *alone]
 
 
 def note(names: Iterable[str]) -> list[str]:
@@ -61,7 +61,7 @@ def unpinned_volumes(running: SwarmSnapshot, recorded: RecordedState) -> Iterato
         if not service.local_volumes or not _may_move(service, running):
             continue
         phones = (running.phone_of(task) for task in running.of(service.name))
-        phone = next((it for it in phones if it), "PHONE")
+        phone = next((name for name in phones if name), "PHONE")
         for volume in service.local_volumes:
             yield Problem(
                 kind="volume-unpinned",
@@ -75,8 +75,11 @@ def unpinned_volumes(running: SwarmSnapshot, recorded: RecordedState) -> Iterato
 
 def warnings(running: SwarmSnapshot, recorded: RecordedState) -> list[str]:
     """Returns warnings about services that have local volumes and that cloudlet did not deploy."""
-    users = (it.name for it in services(running, recorded) if it.local_volumes)
-    return [*note(users), *(f"warning: {it.message}" for it in unpinned_volumes(running, recorded))]
+    users = (service.name for service in services(running, recorded) if service.local_volumes)
+    return [
+        *note(users),
+        *(f"warning: {problem.message}" for problem in unpinned_volumes(running, recorded)),
+    ]
 
 
 def _may_move(service: SwarmService, running: SwarmSnapshot) -> bool:

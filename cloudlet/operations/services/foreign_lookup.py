@@ -13,15 +13,15 @@ TIMEOUT_SECONDS = 5.0
 def stacks(stack: PulumiStack) -> list[str] | None:
     """Lists the Swarm stacks and services not deployed by cloudlet; ``None`` if no manager
     answers."""
-    found = _query(stack)
-    return foreign.by_stack(foreign.services(*found)) if found else None
+    swarm_and_state = _query(stack)
+    return foreign.by_stack(foreign.services(*swarm_and_state)) if swarm_and_state else None
 
 
 def warnings(stack: PulumiStack) -> list[str]:
     """Returns warnings about services that have local volumes and that cloudlet did not deploy.
     Without a manager there are none, as nothing can move those services then."""
-    found = _query(stack)
-    return foreign.warnings(*found) if found else []
+    swarm_and_state = _query(stack)
+    return foreign.warnings(*swarm_and_state) if swarm_and_state else []
 
 
 def _query(stack: PulumiStack) -> tuple[running.SwarmSnapshot, RecordedState] | None:

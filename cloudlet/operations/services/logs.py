@@ -22,9 +22,9 @@ def show(
     Raises:
         OperationError: no manager answers, or the swarm has no such service.
     """
-    manager, found = running.ask_manager(lab.managers)
-    names = [service.name for service in service_lookup.services(name, found, lab.recorded)]
-    sources = names if follow else [" ".join(_in_order(service, found)) for service in names]
+    manager, snapshot = running.ask_manager(lab.managers)
+    names = [service.name for service in service_lookup.services(name, snapshot, lab.recorded)]
+    sources = names if follow else [" ".join(_in_order(service, snapshot)) for service in names]
     options = [
         f"--tail={tail or ('all' if since else LINES)}",
         *([f"--since={since}"] if since else []),
@@ -38,13 +38,13 @@ def show(
     return ssh_command.stream_output(manager, command)
 
 
-def _in_order(service: str, found: running.SwarmSnapshot) -> list[str]:
+def _in_order(service: str, snapshot: running.SwarmSnapshot) -> list[str]:
     """Returns the logs to print for a service, as ``logs.sh`` takes them.
 
     Docker mixes the lines of all tasks, and stops at an old task that it cannot read, such as one
     of a removed phone. So a service is read task by task, and its newest lines come last.
     """
-    earlier = [task for task in (*found.ended, *found.other_tasks) if task.service == service]
-    ready = {node.id for node in found.nodes if node.state == "ready"}
+    earlier = [task for task in (*snapshot.ended, *snapshot.other_tasks) if task.service == service]
+    ready = {node.id for node in snapshot.nodes if node.state == "ready"}
     old = [f"old:{task.id}" for task in earlier if task.container and task.node in ready]
-    return old + [task.id for task in found.of(service) if task.container]
+    return old + [task.id for task in snapshot.of(service) if task.container]

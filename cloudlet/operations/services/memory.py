@@ -20,7 +20,9 @@ def collect(
     """Maps task ids to memory usage in bytes. Omits tasks whose phone does not answer in time."""
     by_phone = running.containers_by_phone(tasks)
     asked = {phone: hosts[phone] for phone in by_phone if phone in hosts}
-    answers = query_reachable(lambda it: _read_usage(it, by_phone[it.name]), asked, TIMEOUT_SECONDS)
+    answers = query_reachable(
+        lambda host: _read_usage(host, by_phone[host.name]), asked, TIMEOUT_SECONDS
+    )
     return {task: used for answer in answers.values() for task, used in answer.items()}
 
 

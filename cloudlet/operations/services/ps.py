@@ -95,16 +95,16 @@ def services_table(services: Sequence[dict[str, Any]], *, wide: bool = False) ->
     """Formats the services that :func:`records` returns as a table with a row for each."""
     rows = [
         (
-            it["name"],
-            f"{it['running']}/{it['wanted']}",
-            it["state"],
-            _phones(it["tasks"]),
-            ", ".join(it["ports"]) or "-",
-            it["image"] or "-",
-            _versions(it["tasks"]),
-            _memory(it["tasks"]),
+            service["name"],
+            f"{service['running']}/{service['wanted']}",
+            service["state"],
+            _phones(service["tasks"]),
+            ", ".join(service["ports"]) or "-",
+            service["image"] or "-",
+            _versions(service["tasks"]),
+            _memory(service["tasks"]),
         )
-        for it in services
+        for service in services
     ]
     if not rows:
         return "The swarm has no services."
@@ -157,14 +157,14 @@ def jobs_table(services: Sequence[dict[str, Any]], *, wide: bool = False) -> lis
     """Formats the scheduled jobs among the services, each with the times of its own zone."""
     rows = [
         (
-            it["name"],
+            service["name"],
             job["cron"],
             _local_time(job["lastRun"], job["timezone"]),
             job["lastResult"] or "-",
             _local_time(job["nextRun"], job["timezone"]),
         )
-        for it in services
-        if (job := it["schedule"])
+        for service in services
+        if (job := service["schedule"])
     ]
     columns = ("job", "schedule", "last run", "result", "next run")
     return table([columns, *rows], wide=wide) if rows else []
@@ -173,9 +173,9 @@ def jobs_table(services: Sequence[dict[str, Any]], *, wide: bool = False) -> lis
 def results_table(services: Sequence[dict[str, Any]], *, wide: bool = False) -> list[str]:
     """Formats the last results of the scheduled jobs among the services."""
     rows = [
-        (it["name"], _local_time(run["began"], job["timezone"]), run["result"], run["error"])
-        for it in services
-        if (job := it["schedule"])
+        (service["name"], _local_time(run["began"], job["timezone"]), run["result"], run["error"])
+        for service in services
+        if (job := service["schedule"])
         for run in job["results"]
     ]
     return table([("job", "run", "result", "error"), *rows], wide=wide) if rows else []
@@ -197,7 +197,8 @@ def _schedule(job: JobState) -> dict[str, Any]:
         "lastResult": job.last and job.last.result,
         "nextRun": int(job.due),
         "results": [
-            {"began": int(it.began), "result": it.result, "error": it.error} for it in job.results
+            {"began": int(run.began), "result": run.result, "error": run.error}
+            for run in job.results
         ],
     }
 

@@ -19,14 +19,18 @@ def restart(lab: RecordedLab, name: str, echo: Callable[[str], None]) -> None:
         OperationError: there is no such service, or it has no tasks.
         PhoneError: the new tasks do not start; the services after this one are not restarted.
     """
-    manager, found = running.ask_manager(lab.managers, phones=lab.hosts)
-    chosen = service_lookup.services(name, found, lab.recorded)
+    manager, snapshot = running.ask_manager(lab.managers, phones=lab.hosts)
+    chosen = service_lookup.services(name, snapshot, lab.recorded)
     service_lookup.refuse_stopped(chosen[0])
     if len(chosen) == 1:
         service_lookup.refuse_completed(chosen[0])
     if any(service.stack == name != service.name for service in chosen):
         # A job, such as a migration, runs again only if the user names it.
-        chosen = [it for it in chosen if not (it.job or it.ended or it.scheduled or it.resting)]
+        chosen = [
+            service
+            for service in chosen
+            if not (service.job or service.ended or service.scheduled or service.resting)
+        ]
     chosen = [service for service in chosen if service.wanted or service.scheduled]
     if not chosen:
         raise OperationError(f"{name} has no task to restart")

@@ -24,8 +24,8 @@ POLL_SECONDS = 0.5
 
 def run(lab: RecordedLab, name: str, echo: Callable[[str], None]) -> None:
     """Runs the job ``name``. Raises OperationError if it is no job, cannot start, or fails."""
-    manager, found = running.ask_manager(lab.managers)
-    service = service_lookup.service(name, found, lab.recorded)
+    manager, snapshot = running.ask_manager(lab.managers)
+    service = service_lookup.service(name, snapshot, lab.recorded)
     service_lookup.refuse_stopped(service)
     service_lookup.refuse_completed(service)
     if service.scheduled is None:
@@ -75,14 +75,18 @@ def _await_end(manager: Engine, name: str, before: JobRun | None) -> JobRun:
     while True:
         job = job_runs.state(manager, inspect_service(manager, name)["Spec"])
         last = job and job.last
-        own = None if last and before and last.label == before.label else last
-        if own and own.has_ended:
-            return own
-        if job and own and own.result == "unreachable":
+        new_run = None if last and before and last.label == before.label else last
+        if new_run and new_run.has_ended:
+            return new_run
+        if job and new_run and new_run.result == "unreachable":
             raise OperationError(f"{name}: {obstacle(name, job)}")
-        if own and not own.error:
+        if new_run and not new_run.error:
             no_start.restart()
         if no_start.expired:
-            why = f"waits for a phone: {own.error}" if own else "was stopped by another command"
+            why = (
+                f"waits for a phone: {new_run.error}"
+                if new_run
+                else "was stopped by another command"
+            )
             raise OperationError(f"the run of {name} {why}")
         clock.sleep(POLL_SECONDS)

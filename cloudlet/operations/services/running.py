@@ -161,8 +161,8 @@ class SwarmSnapshot:
         return there
 
     def of(self, service: str) -> list[Task]:
-        own = (task for task in self.tasks if task.service == service)
-        return sorted(own, key=lambda task: (task.slot, self.phone_of(task)))
+        tasks = (task for task in self.tasks if task.service == service)
+        return sorted(tasks, key=lambda task: (task.slot, self.phone_of(task)))
 
     def failed_of(self, service: str) -> list[Task]:
         """Returns the service's failed tasks, oldest first."""
@@ -178,7 +178,9 @@ class SwarmSnapshot:
         return by_phone
 
     def phone_of(self, task: Task) -> str:
-        return next((it.phone or it.hostname for it in self.nodes if it.id == task.node), "")
+        return next(
+            (node.phone or node.hostname for node in self.nodes if node.id == task.node), ""
+        )
 
 
 NOTHING = SwarmSnapshot(services=(), tasks=())
@@ -192,17 +194,17 @@ def ask_manager(
 ) -> tuple[Host, SwarmSnapshot]:
     """Returns the first manager that answers, and its view of the swarm. Raises OperationError if
     no manager answers. ``phones`` are asked which completed tasks were stopped as unhealthy."""
-    manager, found = first_answer(managers, read_from, seconds, "list the services")
-    return manager, _with_unhealthy_exits(found, phones or {})
+    manager, snapshot = first_answer(managers, read_from, seconds, "list the services")
+    return manager, _with_unhealthy_exits(snapshot, phones or {})
 
 
-def _with_unhealthy_exits(found: SwarmSnapshot, phones: Mapping[str, Host]) -> SwarmSnapshot:
-    ready = (node for node in found.nodes if node.state == "ready")
+def _with_unhealthy_exits(snapshot: SwarmSnapshot, phones: Mapping[str, Host]) -> SwarmSnapshot:
+    ready = (node for node in snapshot.nodes if node.state == "ready")
     hosts = {node.id: phones[node.phone] for node in ready if node.phone in phones}
-    tasks = unhealthy_exits.mark(found.task_objects, hosts, PHONE_TIMEOUT_SECONDS)
-    if tasks == [*found.task_objects]:
-        return found
-    return parse(found.service_objects, tasks, found.nodes)
+    tasks = unhealthy_exits.mark(snapshot.task_objects, hosts, PHONE_TIMEOUT_SECONDS)
+    if tasks == [*snapshot.task_objects]:
+        return snapshot
+    return parse(snapshot.service_objects, tasks, snapshot.nodes)
 
 
 def read_from(host: Host, seconds: float = LIST_TIMEOUT_SECONDS) -> SwarmSnapshot:
@@ -220,16 +222,20 @@ def parse(
     services: Sequence[ServiceObject], tasks: Sequence[TaskObject], known: Sequence[SwarmNode]
 ) -> SwarmSnapshot:
     """Parses the responses of Docker's ``GET /services?status=true`` and ``GET /tasks``."""
-    containers = [it for it in services if "ContainerSpec" in it["Spec"]["TaskTemplate"]]
-    own = tasks_by_service(tasks)
+    containers = [
+        service for service in services if "ContainerSpec" in service["Spec"]["TaskTemplate"]
+    ]
+    tasks_by_id = tasks_by_service(tasks)
     down = {node.id for node in known if node.state == "down"}
     absent = {node.id for node in known if not node.joined}
-    found = (_service(service, own[service["ID"]], down, absent) for service in containers)
+    swarm_services = (
+        _service(service, tasks_by_id[service["ID"]], down, absent) for service in containers
+    )
     current: list[Task] = []
     ended: list[Task] = []
     others: list[Task] = []
     for service in containers:
-        for task in own[service["ID"]]:
+        for task in tasks_by_id[service["ID"]]:
             parsed = _task(service["Spec"]["Name"], task)
             if is_wanted(task) or _is_working(task):
                 current.append(parsed)
@@ -238,7 +244,7 @@ def parse(
             else:
                 others.append(parsed)
     return SwarmSnapshot(
-        services=sorted(found, key=lambda service: service.name),
+        services=sorted(swarm_services, key=lambda service: service.name),
         tasks=current,
         nodes=known,
         ended=sorted(ended, key=lambda task: task.since),
@@ -280,10 +286,11 @@ def _task(service: str, task: TaskObject) -> Task:
         container=container.get("ContainerID", ""),
         pid=container.get("PID", 0),
         addresses={
-            it["Network"]["ID"]: addresses[0].partition("/")[0]
-            for it in networks
+            attachment["Network"]["ID"]: addresses[0].partition("/")[0]
+            for attachment in networks
             # The ingress network has no DNS names.
-            if (addresses := it.get("Addresses")) and not it["Network"]["Spec"].get("Ingress")
+            if (addresses := attachment.get("Addresses"))
+            and not attachment["Network"]["Spec"].get("Ingress")
         },
         image=task["Spec"]["ContainerSpec"]["Image"],
         memory_limit=out_of_memory.limit_of(task),
@@ -318,7 +325,9 @@ def _service(
         is_kept_ended=is_kept_ended(service),
         is_handed_over=Hold.HANDOVER in labels,
         filled_version=labels.get(RELEASE_LABEL, ""),
-        subpaths=[path for it in mounts if (path := it.get("VolumeOptions", {}).get("Subpath"))],
+        subpaths=[
+            path for mount in mounts if (path := mount.get("VolumeOptions", {}).get("Subpath"))
+        ],
         changed=seconds_of(service["UpdatedAt"]),
         waiting=progress.waiting,
         error=_present_error(tasks, progress.failed),
@@ -329,8 +338,10 @@ def _service(
         writes_volume=any(map(_is_writable_volume, mounts)) or any(map(_is_guard, ports)),
         local_volumes=_local_volumes(spec, mounts),
         constraints=constraints_of(spec) or (),
-        ports=[_port(it) for it in ports if not _is_guard(it)],
-        addresses=[it.get("Addr", "").partition("/")[0] for it in endpoint.get("VirtualIPs") or ()],
+        ports=[_port(port) for port in ports if not _is_guard(port)],
+        addresses=[
+            vip.get("Addr", "").partition("/")[0] for vip in endpoint.get("VirtualIPs") or ()
+        ],
         pages=[title for label, title in labels.items() if label.startswith(PAGE_LABEL)],
     )
 
@@ -357,8 +368,10 @@ def _local_volumes(spec: ServiceSpec, mounts: Sequence[MountSpec]) -> list[str]:
     # A global service has a volume of its own on each phone.
     if "Replicated" not in spec["Mode"] or leaves_volume(spec.get("Labels") or {}):
         return []
-    own = (it for it in mounts if _is_writable_volume(it) and not is_remote_mount(it))
-    return sorted({source for it in own if (source := it.get("Source"))})
+    local_mounts = (
+        mount for mount in mounts if _is_writable_volume(mount) and not is_remote_mount(mount)
+    )
+    return sorted({source for mount in local_mounts if (source := mount.get("Source"))})
 
 
 def _is_writable_volume(mount: MountSpec) -> bool:

@@ -18,16 +18,16 @@ def services(name: str, running: SwarmSnapshot, recorded: RecordedState) -> list
     Raises:
         OperationError: there is no such service, or the name fits several.
     """
-    exact = [it for it in running.services if it.name == name]
-    if found := exact or [it for it in running.services if it.stack == name]:
-        return found
+    exact = [service for service in running.services if service.name == name]
+    if matches := exact or [service for service in running.services if service.stack == name]:
+        return matches
     # A missing service counts, or `restart web` would restart the web of a different stack.
-    stacks = {**recorded.stacks, **{it.name: it.stack for it in running.services}}
+    stacks = {**recorded.stacks, **{service.name: service.stack for service in running.services}}
     meant = sorted(full for full, stack in stacks.items() if full == f"{stack}_{name}")
     if len(meant) > 1:
         raise OperationError(f"several stacks have a service {name}; write {' or '.join(meant)}")
-    if found := [it for it in running.services if it.name in meant]:
-        return found
+    if matches := [service for service in running.services if service.name in meant]:
+        return matches
     if meant or name in stacks or name in stacks.values():
         raise OperationError(f"{name} is missing in the swarm; `{hint('refresh up')}` recreates it")
     raise OperationError(f"the swarm has no service {name!r}; {_advice(name, stacks)}")
@@ -35,15 +35,15 @@ def services(name: str, running: SwarmSnapshot, recorded: RecordedState) -> list
 
 def service(name: str, running: SwarmSnapshot, recorded: RecordedState) -> SwarmService:
     """Returns one service, like :func:`services`, but refuses a stack with several services."""
-    found = services(name, running, recorded)
-    if len(found) > 1:
+    matches = services(name, running, recorded)
+    if len(matches) > 1:
         # In many compose files, the main service has the name of its application.
-        own = [it for it in found if it.name == f"{name}_{name}"]
-        if not own:
-            names = ", ".join(it.name for it in found)
+        namesakes = [match for match in matches if match.name == f"{name}_{name}"]
+        if not namesakes:
+            names = ", ".join(match.name for match in matches)
             raise OperationError(f"{name} is a stack; write one of its services: {names}")
-        return own[0]
-    return found[0]
+        return namesakes[0]
+    return matches[0]
 
 
 def task(
@@ -57,10 +57,10 @@ def task(
         OperationError: there is no such task.
     """
     alive = [
-        it
+        task
         for state in ("running", "starting")
-        for it in running.of(chosen.name)
-        if it.state == state and it.container and running.phone_of(it) in hosts
+        for task in running.of(chosen.name)
+        if task.state == state and task.container and running.phone_of(task) in hosts
     ]
     if not alive:
         refuse_stopped(chosen)
@@ -68,7 +68,7 @@ def task(
         if chosen.is_done:
             raise OperationError(f"{chosen.name} has completed, so it has no running task")
         raise OperationError(f"{chosen.name} has no running task; `{hint('status')}` says why")
-    there = [it for it in alive if phone in ("", running.phone_of(it))]
+    there = [task for task in alive if phone in ("", running.phone_of(task))]
     if not there:
         phones = ", ".join(dict.fromkeys(map(running.phone_of, alive)))
         raise OperationError(f"{chosen.name} has no task on {phone!r}; it runs on {phones}")

@@ -13,10 +13,10 @@ from .running import Task
 
 def find(lab: RecordedLab, name: str, phone: str = "") -> tuple[Host, Task]:
     """Returns a running task of the service, and its phone. Raises OperationError without one."""
-    _, found = running.ask_manager(lab.managers)
-    service = service_lookup.service(name, found, lab.recorded)
-    task = service_lookup.task(service, found, lab.hosts, phone)
-    return lab.hosts[found.phone_of(task)], task
+    _, snapshot = running.ask_manager(lab.managers)
+    service = service_lookup.service(name, snapshot, lab.recorded)
+    task = service_lookup.task(service, snapshot, lab.hosts, phone)
+    return lab.hosts[snapshot.phone_of(task)], task
 
 
 def exec_in_task(
