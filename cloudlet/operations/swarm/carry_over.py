@@ -65,50 +65,60 @@ class CarryOver:
 def collect(lab: DeployedLab, ending: MovedSwarm | None) -> CarryOver:
     """Reads what must outlast the state and the swarm ``ending``, and changes nothing. Raises
     CloudletError if the lab's files are invalid, so that `up` could not deploy them."""
-    found, locks = homes.find_homes(lab), lock.load(lab.stack, lab.configured)
+    lab_homes, locks = homes.find_homes(lab), lock.load(lab.stack, lab.configured)
     managers = [*filter(None, [ending.leader])] if ending else lab.managers
-    asked = {it.name: it for it in managers if it.name in found.answering}
-    answers = query_reachable(partial(_labels, found), asked).values()
+    asked = {host.name: host for host in managers if host.name in lab_homes.answering}
+    answers = query_reachable(partial(_labels, lab_homes), asked).values()
     labels = next(iter(answers), None if ending else dict[str, list[str]]())
-    notes = awaited.missing(found.scan, labels, inventory.volumes_of(found.groups))
+    notes = awaited.missing(lab_homes.scan, labels, inventory.volumes_of(lab_homes.groups))
     # In a swarm that stays, `up` reads the digests from its services.
     pinned = _with_running(lab, locks, ending) if ending else locks
-    return CarryOver(lab=lab, found=found, notes=notes, locks=pinned if pinned != locks else None)
+    return CarryOver(
+        lab=lab, found=lab_homes, notes=notes, locks=pinned if pinned != locks else None
+    )
 
 
 def running_images(hosts: Mapping[str, Host]) -> dict[str, str]:
     """Returns the image of each service's newest container. This needs no manager."""
-    tasks = (it for own in query_reachable(on_phones.tasks, hosts).values() for it in own)
+    tasks = (
+        task
+        for phone_tasks in query_reachable(on_phones.tasks, hosts).values()
+        for task in phone_tasks
+    )
     return {service: image for _, service, image in sorted(tasks)}
 
 
 def after_recovery(
     lab: DeployedLab,
     host: Host,
-    found: homes.Homes,
+    lab_homes: homes.Homes,
     ran: Mapping[str, str],
     echo: Callable[[str], None],
 ) -> None:
     """Repeats the updates and moves that the manager ``host`` missed while it was off. The caller
     has read the volumes and the images that ``ran`` before that manager took the lead."""
-    deployed = {name: it.reference() for name, it in recorded.read(lab.stack).versions.items()}
+    deployed = {
+        name: version.reference() for name, version in recorded.read(lab.stack).versions.items()
+    }
     wanted = {
         volume: verdict.homes
-        for group in found.groups
+        for group in lab_homes.groups
         if not group.failover
-        for volume, verdict in choosing.verdicts_of(group, found.scan).items()
+        for volume, verdict in choosing.verdicts_of(group, lab_homes.scan).items()
         if verdict.homes
     }
     with engine(host) as manager:
-        for it in image_records.view_of(manager).deployed:
-            image = deployed.get(it.service, "")
+        for live in image_records.view_of(manager).deployed:
+            image = deployed.get(live.service, "")
             # The state may be outdated, too, so a container or the tag must confirm it.
-            has_run = it.service in ran and is_same_image(ran[it.service], image)
-            is_missed = has_run or (it.service not in ran and is_lower(it.image, image))
-            if is_missed and it.image and not is_same_image(it.image, image):
-                update_spec(manager, f"/services/{it.service}", partial(_set_image, image))
-                echo(f"{it.service} keeps {image.partition('@')[0]}, which {host.name} had missed")
-        holding.hold_older(manager, found.answering, wanted, echo)
+            has_run = live.service in ran and is_same_image(ran[live.service], image)
+            is_missed = has_run or (live.service not in ran and is_lower(live.image, image))
+            if is_missed and live.image and not is_same_image(live.image, image):
+                update_spec(manager, f"/services/{live.service}", partial(_set_image, image))
+                echo(
+                    f"{live.service} keeps {image.partition('@')[0]}, which {host.name} had missed"
+                )
+        holding.hold_older(manager, lab_homes.answering, wanted, echo)
         in_swarm.label(manager, wanted)
 
 
@@ -119,9 +129,11 @@ def _set_image(image: str, spec: ServiceSpec) -> None:
         spec["Mode"] = {"Replicated": {"Replicas": 0}}
 
 
-def _labels(found: homes.Homes, host: Host) -> dict[str, list[str]]:
+def _labels(lab_homes: homes.Homes, host: Host) -> dict[str, list[str]]:
     """Returns each volume's phones in the swarm, by the names that they now have in the file."""
-    names = {own.facts.get("node.id"): phone for phone, own in found.scan.inventories.items()}
+    names = {
+        report.facts.get("node.id"): phone for phone, report in lab_homes.scan.inventories.items()
+    }
     labels: dict[str, list[str]] = {}
     with engine(host, QUERY_TIMEOUT_SECONDS) as manager:
         for key, node in nodes_by_id(manager).items():
@@ -133,15 +145,15 @@ def _labels(found: homes.Homes, host: Host) -> dict[str, list[str]]:
 
 def _with_running(lab: DeployedLab, locks: LockFile, swarm: MovedSwarm) -> LockFile:
     state, specs = recorded.read(lab.stack).versions, lock.stacks_of(lab.configured)
-    images = running_images({it.name: it for it in swarm.members})
+    images = running_images({host.name: host for host in swarm.members})
     if swarm.leader:
         with suppress(PhoneError), engine(swarm.leader) as manager:
-            images |= {it.service: it.image for it in image_records.view_of(manager).deployed}
+            images |= {live.service: live.image for live in image_records.view_of(manager).deployed}
     # The lock file is committed.
-    hidden = [it for it in lab.configured.secret_values if it]
+    hidden = [secret for secret in lab.configured.secret_values if secret]
     running = {
         name: versions.locked(image, [*state.values()])
         for name, image in images.items()
-        if "@" in image and not any(it in image.partition("@")[0] for it in hidden)
+        if "@" in image and not any(secret in image.partition("@")[0] for secret in hidden)
     }
     return lock.keep_running(locks, specs, {**state, **running})

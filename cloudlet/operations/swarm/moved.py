@@ -50,14 +50,18 @@ def find(lab: DeployedLab) -> MovedSwarm | None:
     phones = addresses.survey_all(lab.hosts.values())
     configured = {name: phone.address for name, phone in lab.configured.phones.items()}
     # A phone that is new in the lab's config file does not accept the key yet, and is no member.
-    answers = {name: it for name, it in phones.items() if type(it) is not AuthenticationError}
+    answers = {
+        name: answer for name, answer in phones.items() if type(answer) is not AuthenticationError
+    }
     moved = addresses.moved_managers(answers, configured)
     if not moved:
         return None
     leader, names = None, list[str]()
     with suppress(OperationError):
-        leader, found = running.ask_manager([lab.hosts[it] for it in moved], QUERY_TIMEOUT_SECONDS)
-        names = foreign.by_stack(foreign.services(found, recorded.read(lab.stack)))
+        leader, snapshot = running.ask_manager(
+            [lab.hosts[name] for name in moved], QUERY_TIMEOUT_SECONDS
+        )
+        names = foreign.by_stack(foreign.services(snapshot, recorded.read(lab.stack)))
     members = [
         lab.hosts[name]
         for name, seen in phones.items()

@@ -38,11 +38,11 @@ def recover(lab: DeployedLab, phone: str, echo: Callable[[str], None], *, yes: b
         + "".join(f"\n{line}" for line in homes.warnings(lab)),
         yes=yes,
     )
-    found = homes.find_deployed_homes(lab)
-    ran = carry_over.running_images(found.answering)
+    lab_homes = homes.find_deployed_homes(lab)
+    ran = carry_over.running_images(lab_homes.answering)
     sole_manager.force_new_cluster(lab, host)
     try:
-        carry_over.after_recovery(lab, host, found, ran, echo)
+        carry_over.after_recovery(lab, host, lab_homes, ran, echo)
     except PhoneError as error:
         echo(f"warning: {error}. `{hint('refresh up')}` repeats the changes that {phone} missed")
     state = state_edits.with_volumes_to_check(lab.stack.read_state())
@@ -77,10 +77,10 @@ def _refuse_others(lab: DeployedLab, host: Host) -> None:
 def _refuse_with_quorum(host: Host, others: Sequence[Host]) -> None:
     """Raises OperationError if the swarm has quorum. Queries all managers, because ``host`` may
     only be partitioned; recovering it would then start a second swarm with the same services."""
-    asked = {it.name: it for it in (host, *others)}
+    asked = {manager.name: manager for manager in (host, *others)}
     for nodes in query_reachable(list_nodes_from, asked, LIST_TIMEOUT_SECONDS).values():
         managers = [node for node in nodes if node.is_manager]
-        answering, needed = sum(it.reachable for it in managers), quorum.majority(len(managers))
+        answering, needed = sum(node.reachable for node in managers), quorum.majority(len(managers))
         # A leader keeps listing nodes for a moment after it has lost its quorum.
         if answering >= needed:
             raise OperationError(
