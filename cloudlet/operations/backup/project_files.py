@@ -130,11 +130,8 @@ class _Collection:
         }
         folders = {path.parent for path in (*named, *compose_files)}
         beside = (path for folder in folders for path in folder.glob("*"))
-        candidates = (path for path in beside if path.name not in {*NEVER_SAVED, "__pycache__"})
-        if (
-            others := {self._name(path) for path in candidates if not path.match("Pulumi.*")}
-            - known
-        ):
+        siblings = (path for path in beside if path.name not in {*NEVER_SAVED, "__pycache__"})
+        if others := {self._name(path) for path in siblings if not path.match("Pulumi.*")} - known:
             self.left_out.append(f"{', '.join(sorted(others))}, which the lab's program may read")
 
     def load_stack(self, stack: config.StackConfig, source: StackSource) -> None:
