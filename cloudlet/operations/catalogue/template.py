@@ -282,7 +282,8 @@ def _unused_name(name: str, taken: Container[str], joint: str) -> str:
 def _environment(config: _Config, marks: _Marks) -> dict[str, str]:
     """Returns the template's variables. Dokploy parses each entry as a line of an env file."""
     lines: list[str] = []
-    for item in config.env if isinstance(config.env, list) else [config.env]:
+    definitions = config.env if isinstance(config.env, list) else [config.env]
+    for item in definitions:
         lines += [item] if isinstance(item, str) else [f"{key}={_text(item[key])}" for key in item]
     variables: dict[str, str] = {}
     for line in filter(None, map(_LINE.fullmatch, lines)):

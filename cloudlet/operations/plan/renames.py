@@ -41,8 +41,11 @@ def _former(
     rest = step.name.removeprefix(name_of(step.parent))
     yield urn(before, step.name if rest == step.name else name_of(before) + rest)
     # The program takes these aliases from the state, which both previews lack.
-    for new, old in renamed("Phone") if step.kind == "Membership" else ():
-        if rest == f"-{name_of(new)}":
-            yield urn(before, f"{name_of(before)}-{name_of(old)}")
-    for new, old in renamed("Swarm") if step.kind in ("Volumes", "VolumeLabels") else ():
-        yield old.replace("cloudlet:index:Swarm", step.type) + step.name.removeprefix(name_of(new))
+    if step.kind == "Membership":
+        for new, old in renamed("Phone"):
+            if rest == f"-{name_of(new)}":
+                yield urn(before, f"{name_of(before)}-{name_of(old)}")
+    if step.kind in ("Volumes", "VolumeLabels"):
+        for new, old in renamed("Swarm"):
+            suffix = step.name.removeprefix(name_of(new))
+            yield old.replace("cloudlet:index:Swarm", step.type) + suffix

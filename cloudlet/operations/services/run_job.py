@@ -62,9 +62,10 @@ def run_once(
     update_spec(manager, f"/services/{name}", start)
     echo(f"running {name}; it goes on if you press Ctrl-C")
     ended = _await_end(manager, name, before)
-    with suppress(PhoneError):
-        for line in read_log(manager, f"/tasks/{ended.task}", LINES) if ended.task else ():
-            print(line)
+    if ended.task:
+        with suppress(PhoneError):
+            for line in read_log(manager, f"/tasks/{ended.task}", LINES):
+                print(line)
     if ended.result == "failed":
         raise OperationError(f"{name} has failed: {ended.error}")
     echo(f"{name} has completed")
