@@ -87,7 +87,8 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
     answering = {
         host: route
         for host, route in by_host.items()
-        if web_pages.has_tasks(services[route.service][1])
+        # A stack that the program declares later is not known yet.
+        if route.service not in services or web_pages.has_tasks(services[route.service][1])
     }
     named_pages = _pages(answering, at_localhost)
     links = [*named_pages.items(), *_pages_at_ports(lab, stacks, secrets)]
