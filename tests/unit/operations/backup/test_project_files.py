@@ -87,7 +87,7 @@ def test_an_empty_folder_plans_the_same_services_and_builds(app, back_up, tmp_pa
 
 
 def test_large_folders_are_named_and_a_part_of_one_is_never_mirrored(app, back_up, tmp_path):
-    app.describe("./site:/site:ro", "./site/page:/page", build="image")
+    app.describe("./site:/site:ro", "./site/page:/page:ro", build="image")
     app.write({"site/photo": LARGE, "image/model": LARGE})
     said = restore(back_up(), tmp_path / "new")
     assert "app/site, which has 1 MB" in said
