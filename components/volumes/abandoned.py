@@ -33,9 +33,9 @@ def _last_mounts(
     volumes: Mapping[str, VolumeState],
     declared: Collection[str],
 ) -> Mapping[str, str]:
-    for it in deployed:
-        if it.service == service.service:
-            return it.mounts
+    for candidate in deployed:
+        if candidate.service == service.service:
+            return candidate.mounts
     recorded = {
         name: history.target
         for name, volume in volumes.items()
@@ -47,13 +47,13 @@ def _last_mounts(
             and _is_renamed(key, volume.record, planned)
         )
         if history.target in service.mounts.values()
-        if key == service.service or not any(name in it.mounts for it in planned)
+        if key == service.service or not any(name in peer.mounts for peer in planned)
     }
     renamed = {
         name: target
-        for it in deployed
-        if it.service not in declared and is_same_application(it.image, service.image)
-        for name, target in it.mounts.items()
+        for candidate in deployed
+        if candidate.service not in declared and is_same_application(candidate.image, service.image)
+        for name, target in candidate.mounts.items()
     }
     # These are guesses: the service may have left a volume long ago.
     targets = service.mounts.values()
@@ -68,8 +68,12 @@ def _is_renamed(service: str, record: ImageRecord, planned: Sequence[PlannedServ
     """Whether the stack of a removed ``service`` had the same applications as the ``planned`` one.
     Unrelated stacks often share one image, such as that of their database."""
     stack = service.partition("_")[0]
-    histories = [it for name, it in record.items() if name.startswith(f"{stack}_")]
-    return all(any(_has_run(own, it) for own in histories) for it in planned if not it.is_built)
+    histories = [history for name, history in record.items() if name.startswith(f"{stack}_")]
+    return all(
+        any(_has_run(history, peer) for history in histories)
+        for peer in planned
+        if not peer.is_built
+    )
 
 
 def _abandoned(
@@ -80,7 +84,7 @@ def _abandoned(
     unmatched = [name for name in left if before[name] not in service.mounts.values()]
     for name, target in service.mounts.items():
         if volumes[name].is_empty and name not in before:
-            for old in [it for it in left if before[it] == target] or unmatched:
+            for old in [former for former in left if before[former] == target] or unmatched:
                 folder = service.imports.get(name, "")
                 yield Abandoned(
                     service=service.service, volume=name, target=target, old=old, folder=folder
@@ -99,7 +103,9 @@ def _returned(
     for name, target in service.mounts.items():
         volume = volumes[name]
         if service.service in volume.record and not volume.is_empty and name not in before:
-            for old in (it for it in _left(service, before, volumes) if before[it] == target):
+            for old in (
+                former for former in _left(service, before, volumes) if before[former] == target
+            ):
                 yield Abandoned(
                     service=service.service, volume=name, target=target, old=old, is_stale=True
                 )

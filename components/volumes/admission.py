@@ -135,12 +135,14 @@ class DowngradeCheck:
         while True:
             records = self._read()
             verdict, view = records.check(planned, self._declared), records.view
-            unread = [it for it in verdict.findings if isinstance(it, Unverified)]
+            unread = [finding for finding in verdict.findings if isinstance(finding, Unverified)]
             if not view.managers:
                 # Nothing can be deployed now, and an `up` without changes must not fail.
-                others = [it for it in verdict.findings if it not in unread]
+                others = [finding for finding in verdict.findings if finding not in unread]
                 return records, replace(verdict, findings=others, admitted=verdict.observed)
-            awaited = {phone for it in unread for phone in view.homes[it.volume]} - {*view.down}
+            awaited = {phone for finding in unread for phone in view.homes[finding.volume]} - {
+                *view.down
+            }
             if not awaited or deadline.expired:
                 return records, verdict
             clock.sleep(_MOUNT_POLL_SECONDS)
@@ -171,8 +173,8 @@ def rule(
     findings = verdict.findings
     if update and update.stage is Stage.RESTARTING:
         # The user has accepted that volumes without a backup are not rolled back.
-        findings = [it for it in findings if it.volume in update.volumes]
-    if policy is not Policy.FORCE and any(it.blocks for it in findings):
+        findings = [finding for finding in findings if finding.volume in update.volumes]
+    if policy is not Policy.FORCE and any(finding.blocks for finding in findings):
         return Ruling(refusal=version_messages.refusal(stack, findings))
     lines = version_messages.describe(findings)
     # The same `up` may be about to give the other stack's service the new version, too.

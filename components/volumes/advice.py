@@ -174,7 +174,11 @@ def _step_for_copy(copy: Copy, scan: VolumeScan, waiting: Sequence[VolumeVerdict
     if copy.kind is Kind.BACKUP:
         return ""
     if copy.kind is Kind.SCHEDULED:
-        copied = [it.volume for it in waiting if Kind.SCHEDULED in {c.kind for c in it.copies}]
+        copied = [
+            verdict.volume
+            for verdict in waiting
+            if Kind.SCHEDULED in {c.kind for c in verdict.copies}
+        ]
         return f"`{hint('restore', volumes=' '.join(copied))}` restores the scheduled backup"
     step = f"`{choose_hint(copy.name or copy.volume, copy.phone)}` uses that phone's {copy.kind}"
     if copy.phone not in scan.nodes:

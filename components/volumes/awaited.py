@@ -92,14 +92,16 @@ def _present_copies(scan: VolumeScan, volume: str) -> list[Copy]:
 
 def valid_notes(scan: VolumeScan) -> dict[str, Awaited]:
     """Returns the phones' newest note for each volume, unless it has expired. Does no I/O."""
-    notes = sorted(item for own in scan.inventories.values() for item in own.awaited.items())
+    notes = sorted(
+        item for inventory in scan.inventories.values() for item in inventory.awaited.items()
+    )
     return {
         volume: note
         for volume, note in notes
         if note.generation >= scan.stored.generations.get(volume, NO_GENERATION)
         if not any(
-            it.generation >= note.generation or (it.phone in note.phones and not it.is_empty)
-            for it in scan.holders(volume).values()
+            copy.generation >= note.generation or (copy.phone in note.phones and not copy.is_empty)
+            for copy in scan.holders(volume).values()
         )
     }
 
@@ -108,12 +110,15 @@ def with_notes(scan: VolumeScan) -> VolumeScan:
     """Returns the scan as if Pulumi's state still had the noted volumes. Does no I/O."""
     stored, notes = scan.stored, valid_notes(scan)
     homes = {volume: [*note.phones] or [_SOME_PHONE] for volume, note in notes.items()}
-    absent = {phone for own in homes.values() for phone in own} - {*scan.inventories, *scan.silent}
+    absent = {phone for phones in homes.values() for phone in phones} - {
+        *scan.inventories,
+        *scan.silent,
+    }
     seen = {phone: [volume for volume in homes if phone in homes[volume]] for phone in absent}
     stored = replace(
         stored,
         homes={**stored.homes, **homes},
-        generations={**stored.generations, **{key: it.generation for key, it in notes.items()}},
+        generations={**stored.generations, **{key: note.generation for key, note in notes.items()}},
         seen={**stored.seen, **seen},
         awaited=[*notes],
     )
@@ -122,9 +127,9 @@ def with_notes(scan: VolumeScan) -> VolumeScan:
 
 def store(notes: Mapping[str, Awaited], scan: VolumeScan, hosts: Mapping[str, Host]) -> None:
     """Replaces the notes of each reachable phone of the lab. Raises PhoneError."""
-    lines = [" ".join([name, str(it.generation), *it.phones]) for name, it in notes.items()]
-    for phone, own in scan.inventories.items():
-        if phone in scan.nodes and own.awaited != notes:
+    lines = [" ".join([name, str(note.generation), *note.phones]) for name, note in notes.items()]
+    for phone, inventory in scan.inventories.items():
+        if phone in scan.nodes and inventory.awaited != notes:
             with connect(hosts[phone]) as session:
                 run_script(session, on_phones.HOME, "await", settings={"NOTES": "\n".join(lines)})
 

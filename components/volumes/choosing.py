@@ -43,10 +43,12 @@ def choose(groups: Sequence[VolumeGroup], scan: VolumeScan) -> list[Choice]:
 
     for group in sorted(groups, key=freedom):
         choice = Choice(group=group, home=(), verdicts=verdicts_of(group, scan))
-        found = {volume: verdict.homes for volume, verdict in choice.verdicts.items()}
+        phones_by_volume = {volume: verdict.homes for volume, verdict in choice.verdicts.items()}
         try:
             if not choice.needs_user:
-                home = _phones_with_data(choice, scan) or best_phone(group, found, scan, taken)
+                home = _phones_with_data(choice, scan) or best_phone(
+                    group, phones_by_volume, scan, taken
+                )
                 choice = replace(choice, home=home)
         except HomeError as error:
             problems.append(str(error))
@@ -187,7 +189,7 @@ def _is_in_store(verdict: VolumeVerdict) -> bool:
 
 def best_phone(
     group: VolumeGroup,
-    found: Mapping[str, Sequence[str]],
+    phones_by_volume: Mapping[str, Sequence[str]],
     scan: VolumeScan,
     taken: Mapping[str, int],
 ) -> list[str]:
@@ -197,7 +199,7 @@ def best_phone(
     for copy in scan.in_stores(group.stack) if group.failover else ():
         if copy.is_open and not separation_problem(group, copy.phone, scan.nodes):
             return [copy.phone]
-    for volume, phones in found.items():
+    for volume, phones in phones_by_volume.items():
         earlier = [
             phone
             for phone in phones or scan.stored.homes.get(volume, ())
@@ -210,12 +212,12 @@ def best_phone(
         for phone in _eligible_phones(group, scan.nodes)
         if phone in scan.inventories
     }
-    most_disk = max([1, *(each.free_disk_mb for each in free.values())])
-    most_memory = max([1, *(each.free_memory_mb for each in free.values())])
+    most_disk = max([1, *(inventory.free_disk_mb for inventory in free.values())])
+    most_memory = max([1, *(inventory.free_memory_mb for inventory in free.values())])
 
     def room(phone: str) -> float:
-        own = free[phone]
-        scarcest = min(own.free_disk_mb / most_disk, own.free_memory_mb / most_memory)
+        inventory = free[phone]
+        scarcest = min(inventory.free_disk_mb / most_disk, inventory.free_memory_mb / most_memory)
         return scarcest / (1 + taken[phone])
 
     return [max(free, key=room)] if free else []

@@ -118,9 +118,9 @@ def _read_known(host: Host) -> old_passwords.Known:
 def _apply(olds: _Props, news: _Props) -> _Props:
     hosts = _hosts(news)
     answers = query_reachable(_read_known, hosts)
-    found = [password for known in answers.values() for password in known.passwords]
+    phone_passwords = [password for known in answers.values() for password in known.passwords]
     previous = old_passwords.earlier(
-        news["password"], [*old_passwords.of(olds), *old_passwords.of(news), *found]
+        news["password"], [*old_passwords.of(olds), *old_passwords.of(news), *phone_passwords]
     )
     outputs: _Props = {**news, "previous_passwords": previous}
     ready = {name: hosts[name] for name in answers}

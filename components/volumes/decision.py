@@ -134,7 +134,11 @@ def _gather(volume: str, scan: VolumeScan, group: VolumeGroup | None, stack: str
         scan=scan,
         copies=copies,
         writable=writable,
-        in_use=[it for it in writable if (it.users & group.services.keys() if group else it.users)],
+        in_use=[
+            copy
+            for copy in writable
+            if (copy.users & group.services.keys() if group else copy.users)
+        ],
         agreed=scan.agreed_record(stack),
         has_replicas=bool(group and group.has_replicas),
     )
@@ -176,8 +180,8 @@ def _covers_volume(seen: _Evidence, record: Record) -> bool:
 
 def _is_behind_backup(seen: _Evidence, home: str) -> bool:
     """Whether a backup shows that another phone used the volume after the phone ``home`` did."""
-    written = [it.written for it in seen.copies if it.stack and it.phone == home]
-    made = [it.written for it in seen.copies if it.kind is Kind.BACKUP and it.phone != home]
+    written = [copy.written for copy in seen.copies if copy.stack and copy.phone == home]
+    made = [copy.written for copy in seen.copies if copy.kind is Kind.BACKUP and copy.phone != home]
     return bool(written and made) and max(written) < max(made)
 
 
@@ -193,7 +197,9 @@ def _find_current(seen: _Evidence, claim: _Claim | None, newest: Generation) -> 
     scan = seen.scan
     if claim and claim.generation == newest:
         current = [copy for copy in seen.copies if _fulfils(copy, claim, scan)]
-        awaited = [it for it in claim.phones if it in scan.silent and not scan.is_gone(it)]
+        awaited = [
+            phone for phone in claim.phones if phone in scan.silent and not scan.is_gone(phone)
+        ]
         return replace(_provisional(seen, current, awaited), record=claim.record)
     if newest:
         return _provisional(seen, [copy for copy in seen.writable if copy.generation == newest])
@@ -201,7 +207,9 @@ def _find_current(seen: _Evidence, claim: _Claim | None, newest: Generation) -> 
     if seen.in_use:
         return _provisional(seen, seen.in_use)
     # A phone that was removed from the lab config counts only if the volume is known to exist.
-    if silent := [it for it in _possible_holders(seen) if seen.writable or it in scan.nodes]:
+    if silent := [
+        phone for phone in _possible_holders(seen) if seen.writable or phone in scan.nodes
+    ]:
         return _unsure(_provisional(seen, ()), silent)
     return _provisional(seen, seen.writable)
 
@@ -215,7 +223,9 @@ def _provisional(
         volume=seen.volume,
         outcome=DataState.SERVES if current else DataState.WAITS,
         homes=sorted({*(copy.phone for copy in current), *awaited}),
-        best=max(current, key=lambda it: (it.kind is Kind.LIVE, it.is_writable), default=None),
+        best=max(
+            current, key=lambda copy: (copy.kind is Kind.LIVE, copy.is_writable), default=None
+        ),
         copies=seen.copies,
         silent=awaited,
     )
@@ -237,7 +247,9 @@ def _fulfils(copy: Copy, claim: _Claim, scan: VolumeScan) -> bool:
 def _possible_holders(seen: _Evidence) -> list[str]:
     """Returns the unreachable phones that were never scanned, or last seen with the volume."""
     listed = seen.scan.stored.seen
-    return [it for it in seen.scan.silent if it not in listed or seen.volume in listed[it]]
+    return [
+        phone for phone in seen.scan.silent if phone not in listed or seen.volume in listed[phone]
+    ]
 
 
 # Step 3: may there be newer writes elsewhere?
@@ -260,8 +272,8 @@ def _is_split_brain(seen: _Evidence, verdict: VolumeVerdict) -> bool:
     """Whether two phones each record themselves as the stack's primary with the same epoch
     (version). This happens if two separate swarms each chose a primary phone."""
     for copy in _former_homes(seen, verdict):
-        own = seen.scan.own_record(copy.phone, seen.stack)
-        if (own.epoch, own.home) == (verdict.record.epoch, copy.phone):
+        record = seen.scan.own_record(copy.phone, seen.stack)
+        if (record.epoch, record.home) == (verdict.record.epoch, copy.phone):
             return True
     return False
 
@@ -271,7 +283,9 @@ def _former_homes(seen: _Evidence, verdict: VolumeVerdict) -> list[Copy]:
     the new primary, it keeps any unsent writes as ``NAME.moved-<time>``, and deletes its copy."""
     if not verdict.record.is_on:
         return []
-    return [it for it in seen.copies if it.kind is Kind.LIVE and it.phone not in verdict.homes]
+    return [
+        copy for copy in seen.copies if copy.kind is Kind.LIVE and copy.phone not in verdict.homes
+    ]
 
 
 def _has_newer_rival(seen: _Evidence, verdict: VolumeVerdict) -> bool:
@@ -279,7 +293,9 @@ def _has_newer_rival(seen: _Evidence, verdict: VolumeVerdict) -> bool:
     best, former = verdict.best, _former_homes(seen, verdict)
     if best and best.users:
         return False
-    rivals = [it for it in seen.writable if it.phone not in verdict.homes and it not in former]
+    rivals = [
+        copy for copy in seen.writable if copy.phone not in verdict.homes and copy not in former
+    ]
     if any(copy in seen.in_use for copy in rivals):
         return True
     if best is None:
@@ -308,7 +324,9 @@ def _unreachable_rivals(seen: _Evidence, best: Copy) -> list[str]:
     """Returns unreachable phones last seen with the volume, if the user must still pick a copy."""
     if not _is_undecided(seen) or best.users:
         return []
-    holders = [it for it in seen.scan.silent if seen.volume in seen.scan.stored.seen.get(it, ())]
+    holders = [
+        phone for phone in seen.scan.silent if seen.volume in seen.scan.stored.seen.get(phone, ())
+    ]
     return [phone for phone in holders if not seen.scan.is_gone(phone)]
 
 
@@ -365,7 +383,7 @@ def _find_successor(seen: _Evidence, claim: _Claim | None, verdict: VolumeVerdic
     verdict = replace(verdict, best=best, lost_on=claim.phones if claim else ())
     if best and best.kind is Kind.SNAPSHOT and best.phone == standby:
         # Only the primary phone can have newer data.
-        silent, is_unreadable = [it for it in verdict.lost_on if it in scan.silent], False
+        silent, is_unreadable = [phone for phone in verdict.lost_on if phone in scan.silent], False
     else:
         silent, is_unreadable = _may_have_newer_copy(seen, verdict), seen.volume in scan.unreadable
     if is_unreadable or any(phone in scan.nodes for phone in silent):
@@ -383,7 +401,11 @@ def _may_have_newer_copy(seen: _Evidence, verdict: VolumeVerdict) -> list[str]:
     elif not verdict.best or verdict.best.is_on_phone:
         suspects = _possible_holders(seen)
     silent = [phone for phone in dict.fromkeys(suspects) if phone in seen.scan.silent]
-    return silent + [it for it, own in seen.scan.inventories.items() if seen.stack in own.unmounted]
+    return silent + [
+        phone
+        for phone, inventory in seen.scan.inventories.items()
+        if seen.stack in inventory.unmounted
+    ]
 
 
 def _after_loss(seen: _Evidence, lost: VolumeVerdict) -> VolumeVerdict:

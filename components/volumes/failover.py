@@ -73,7 +73,7 @@ class FailoverProvider(Provider):
 
     def check(self, _olds: dict[str, Any], news: _ProgramProps) -> CheckResult:
         known = [
-            Node(**{key: it for key, it in node.items() if not isinstance(it, Unknown)})
+            Node(**{key: field for key, field in node.items() if not isinstance(field, Unknown)})
             for node in news["nodes"]
         ]
         for name, stack in news["stacks"].items():
@@ -102,7 +102,7 @@ class FailoverProvider(Provider):
     def update(self, _id: str, _olds: _ProgramProps, _news: _ProgramProps) -> UpdateResult:
         outputs = _install_all(_news)
         keys = {host.host_key for host in _hosts(_news).values()}
-        gone = {name: it for name, it in _hosts(_olds).items() if it.host_key not in keys}
+        gone = {name: host for name, host in _hosts(_olds).items() if host.host_key not in keys}
         if gone := {name: host for name, host in gone.items() if name not in _news["phones"]}:
             switching.leave(gone, _hosts(_news), _olds["stacks"])
         return UpdateResult(outputs)
@@ -113,7 +113,9 @@ class FailoverProvider(Provider):
                 _switch_off(_props, protected)
             except PhoneError:
                 # An unreachable phone blocks `up` only while a standby could take over.
-                has_snapshot = any(it["data"] == "snapshot" for it in protected.reports.values())
+                has_snapshot = any(
+                    report["data"] == "snapshot" for report in protected.reports.values()
+                )
                 if run_options.current().command == "up" and has_snapshot:
                     raise
                 switching.rescue(_hosts(_props), protected, _props)
@@ -128,7 +130,9 @@ class StandbyProvider(Provider):
         """Reports drift if a volume is not in the stack's replicated btrfs file system."""
         scan = inventory.scan_hosts(_hosts(props), _stored(props))
         verdicts = [decide(volume, scan) for volume in props["settings"]["volumes"]]
-        is_on = all(it.record.is_on and (it.homes or it.silent) for it in verdicts)
+        is_on = all(
+            verdict.record.is_on and (verdict.homes or verdict.silent) for verdict in verdicts
+        )
         return ReadResult(id_, dict(props) if is_on or scan.silent else {**props, UNSETTLED: True})
 
     def create(self, props: _StandbyProps) -> CreateResult:
@@ -175,9 +179,9 @@ def _install(props: _ProgramProps, phone: str) -> bool:
         for name, place in props["places"].items()
         for address, _, port in [place.lstrip("[").partition("]:")]
     ]
-    own = {"PHONE": phone, "TICK": props["tick"], "MANAGERS": managers}
+    phone_settings = {"PHONE": phone, "TICK": props["tick"], "MANAGERS": managers}
     settings = {
-        "SETTINGS": shell.assignments(own),
+        "SETTINGS": shell.assignments(phone_settings),
         "STACKS": "\n".join(stacks),
         "KEY": copies.private_key(props["secret"], phone),
         "PUBLIC_KEYS": copies.public_keys(props["secret"], list(hosts)),
@@ -201,23 +205,23 @@ def _install(props: _ProgramProps, phone: str) -> bool:
 def _needing_program(props: _ProgramProps) -> list[str]:
     return [
         node.name
-        for node in (Node(**each) for each in props["nodes"])
+        for node in (Node(**fields) for fields in props["nodes"])
         if node.role == "manager"
         or any(meets(node, stack["constraints"]) for stack in props["stacks"].values())
     ]
 
 
 def _settings(stack: StackProps, nodes: Sequence[Node]) -> str:
-    own = {
+    settings = {
         "VOLUMES": " ".join(stack["volumes"]),
         "SIZE": f"{stack['megabytes']:.0f}",
         "FITTING": " ".join(node.name for node in nodes if meets(node, stack["constraints"])),
     }
-    return shell.assignments(own).replace("\n", " ")
+    return shell.assignments(settings).replace("\n", " ")
 
 
 def _stored(props: _StandbyProps) -> StoredHomes:
-    generations = {key: Generation(it) for key, it in props.get("generations", {}).items()}
+    generations = {key: Generation(number) for key, number in props.get("generations", {}).items()}
     return StoredHomes(homes=dict.fromkeys(generations, props["homes"]), generations=generations)
 
 

@@ -46,7 +46,7 @@ def hold_older(
     if not homes or not hosts:
         return
     view = replace(image_records.view_of(manager), homes=homes)
-    used = [name for name in homes if any(name in it.mounts for it in view.deployed)]
+    used = [name for name in homes if any(name in service.mounts for service in view.deployed)]
     for name, volume in image_records.LabRecords(hosts, view).volumes(used).items():
         if not volume.is_empty:
             hold(manager, image_records.older_than(name, volume.record, view.deployed, hosts), echo)
@@ -71,8 +71,10 @@ def admitted(planned: Iterable[PlannedService], specs: Collection[ServiceSpec]) 
         for spec in specs
         if any(reason in _ENDED_BY_ADMISSION for reason in holds.of(spec))
     }
-    held = (it for it in planned if it.service in images)
-    return [it.service for it in held if is_same_image(images[it.service], it.image)]
+    held = (service for service in planned if service.service in images)
+    return [
+        service.service for service in held if is_same_image(images[service.service], service.image)
+    ]
 
 
 def release(manager: Engine, service: str) -> None:

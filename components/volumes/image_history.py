@@ -52,15 +52,17 @@ class History:
         return bool(self.runs) and is_same_image(self.runs[-1].image, image)
 
     def has(self, image: str) -> bool:
-        return any(is_same_image(it.image, image) for it in self.runs)
+        return any(is_same_image(run.image, image) for run in self.runs)
 
     def after(self, image: str, facts: ImageFacts = NO_FACTS) -> list[ImageRun]:
         """Returns the history's entries with a newer version than ``image``. If there is no other
         evidence, and ``image`` has run here, an image that ran later counts as newer."""
         if self.ends_with(image):
             return []
-        own = [index for index, it in enumerate(self.runs) if is_same_image(it.image, image)]
-        position = max(own, default=len(self.runs))
+        positions = [
+            index for index, run in enumerate(self.runs) if is_same_image(run.image, image)
+        ]
+        position = max(positions, default=len(self.runs))
         return [
             run
             for index, run in enumerate(self.runs)
@@ -73,7 +75,7 @@ class History:
         """Returns the history with ``run`` as its last entry. It drops images newer than that one,
         so an accepted downgrade is reported only once. No image is listed twice in a row."""
         later = self.after(run.image, run.facts)
-        kept = replace(self, runs=tuple(it for it in self.runs if it not in later))
+        kept = replace(self, runs=tuple(earlier for earlier in self.runs if earlier not in later))
         if kept.ends_with(run.image):
             return kept
         return replace(self, runs=(*kept.runs, run)[-MAX_RUNS:])
@@ -86,7 +88,7 @@ ImageRecord = Mapping[str, History]
 def is_same_image(one: str, other: str) -> bool:
     """Whether two image references have the same digest. If one has no digest, compares their
     names and tags, because Portainer may drop the digest whenever it edits a service."""
-    digests = [it.partition("@")[2] for it in (one, other)]
+    digests = [image.partition("@")[2] for image in (one, other)]
     return digests[0] == digests[1] if all(digests) else _name(one) == _name(other)
 
 
@@ -98,7 +100,7 @@ def is_same_tag(one: str, other: str) -> bool:
 def facts_in(records: Iterable[ImageRecord]) -> dict[str, ImageFacts]:
     """Returns the facts that the image histories have, by image."""
     histories = (history for record in records for history in record.values())
-    return {run.image: run.facts for it in histories for run in it.runs if run.facts}
+    return {run.image: run.facts for history in histories for run in history.runs if run.facts}
 
 
 def with_facts(record: ImageRecord, facts: Mapping[str, ImageFacts]) -> ImageRecord:
@@ -107,7 +109,10 @@ def with_facts(record: ImageRecord, facts: Mapping[str, ImageFacts]) -> ImageRec
     def completed(run: ImageRun) -> ImageRun:
         return replace(run, facts=run.facts or facts.get(run.image, NO_FACTS))
 
-    return {name: replace(it, runs=tuple(map(completed, it.runs))) for name, it in record.items()}
+    return {
+        name: replace(history, runs=tuple(map(completed, history.runs)))
+        for name, history in record.items()
+    }
 
 
 def dump(record: ImageRecord) -> str:
@@ -119,16 +124,16 @@ def dump(record: ImageRecord) -> str:
 def parse(text: str) -> ImageRecord:
     """Parses a volume's image history. A damaged one reads as empty, so `up` rebuilds it."""
     try:
-        return {name: _history(it) for name, it in json.loads(text)["services"].items()}
+        return {name: _history(history) for name, history in json.loads(text)["services"].items()}
     except (AttributeError, KeyError, TypeError, ValueError):
         return {}
 
 
 def _document(history: History) -> dict[str, Any]:
     runs = [
-        {"image": it.image, "origin": it.origin, "update": it.update}
-        | {key: value for key, value in asdict(it.facts).items() if value}
-        for it in history.runs
+        {"image": run.image, "origin": run.origin, "update": run.update}
+        | {key: value for key, value in asdict(run.facts).items() if value}
+        for run in history.runs
     ]
     beside = {"beside": history.beside} if history.beside else {}
     return {"runs": runs, "target": history.target, **beside}
@@ -140,7 +145,7 @@ def _history(written: Mapping[str, Any]) -> History:
 
 
 def _run(written: Mapping[str, Any]) -> ImageRun:
-    versions = {str(key): str(it) for key, it in written.get("versions", {}).items()}
+    versions = {str(key): str(version) for key, version in written.get("versions", {}).items()}
     return ImageRun(
         image=str(written["image"]),
         origin=ImageOrigin(written["origin"]),

@@ -38,13 +38,13 @@ def view_of(manager: Engine) -> SwarmView:
     """Reads the nodes, services and volume labels that the downgrade check needs."""
     nodes = nodes_by_id(manager).values()
     # A phone that has rejoined also has its old node.
-    alive = [it for it in nodes if it["Status"]["State"] != "down"]
-    specs = [it["Spec"] for it in manager.get("/services")]
+    alive = [node for node in nodes if node["Status"]["State"] != "down"]
+    specs = [service["Spec"] for service in manager.get("/services")]
     return SwarmView(
         homes=in_swarm.homes(manager),
         specs=specs,
         deployed=writers.deployed(specs),
-        managers=sorted(name_of(it) for it in alive if it["Spec"]["Role"] == "manager"),
+        managers=sorted(name_of(node) for node in alive if node["Spec"]["Role"] == "manager"),
         down={*map(name_of, nodes)} - {*map(name_of, alive)},
     )
 
@@ -60,18 +60,25 @@ class LabRecords:
         self._read: dict[str, dict[str, VolumeState]] = {}
 
     def check(self, planned: Sequence[PlannedService], declared: Collection[str]) -> VersionVerdict:
-        volumes = self.volumes({name for it in planned for name in it.mounts})
-        entered = [it for name, it in volumes.items() if not _has_users(name, self.view)]
-        if any(it.is_empty for it in entered):
+        volumes = self.volumes({name for service in planned for name in service.mounts})
+        entered = [volume for name, volume in volumes.items() if not _has_users(name, self.view)]
+        if any(volume.is_empty for volume in entered):
             # A service's previous volume may be on any phone.
             self._read_phones(self._hosts)
-            others = {name for own in self._read.values() for name in own if MOVED not in name}
+            others = {
+                name for states in self._read.values() for name in states if MOVED not in name
+            }
             volumes = self.volumes({*others, *self.view.homes}) | volumes
         elif entered:
             used = [name for name in self.view.homes if _has_users(name, self.view)]
             volumes = self.volumes(used) | volumes
-        deployed, pulled = self.view.deployed, [it for it in planned if not it.is_built]
-        written = {name for it in planned for name in it.mounts if not volumes[name].is_empty}
+        deployed, pulled = (
+            self.view.deployed,
+            [service for service in planned if not service.is_built],
+        )
+        written = {
+            name for service in planned for name in service.mounts if not volumes[name].is_empty
+        }
         records = [version_check.observe(name, volumes[name].record, deployed) for name in written]
         images = version_check.undecided(pulled, records)
         facts = image_facts.look_up(images, self._hosts, self._registries)
@@ -80,9 +87,10 @@ class LabRecords:
     def expect(self, planned: Sequence[PlannedService]) -> None:
         """Counts the ``planned`` images as deployed. Otherwise the check of a second stack on
         their volume would take the images that still run for a rollback."""
-        images = {it.service: it.image for it in planned if it.image}
+        images = {service.service: service.image for service in planned if service.image}
         deployed = [
-            replace(it, image=images.get(it.service, it.image)) for it in self.view.deployed
+            replace(service, image=images.get(service.service, service.image))
+            for service in self.view.deployed
         ]
         self.view = replace(self.view, deployed=deployed)
 
@@ -92,28 +100,32 @@ class LabRecords:
 
     def store(self, records: Mapping[str, ImageRecord]) -> None:
         """Writes each volume's image history to its phones if it has changed. Raises PhoneError."""
-        for phone, own in self._read.items():
+        for phone, states in self._read.items():
             changed = {
-                name: replace(own.get(name, VolumeState()), record=record)
+                name: replace(states.get(name, VolumeState()), record=record)
                 for name, record in records.items()
-                if phone in self._holders(name) and (name in own or name.startswith(OTHER_DATA))
-                if own.get(name, VolumeState()).record != record
+                if phone in self._holders(name) and (name in states or name.startswith(OTHER_DATA))
+                if states.get(name, VolumeState()).record != record
             }
             if changed:
-                texts = {name: image_history.dump(it.record) for name, it in changed.items()}
+                texts = {name: image_history.dump(state.record) for name, state in changed.items()}
                 write(self._hosts[phone], texts)
-                own.update(changed)
+                states.update(changed)
 
     def _holders(self, name: str) -> Sequence[str]:
         if name.startswith(OTHER_DATA):
             return self.view.managers
         # In a new swarm, only the volumes that are in use have a label.
-        return self.view.homes.get(name) or [it for it, own in self._read.items() if name in own]
+        return self.view.homes.get(name) or [
+            phone for phone, states in self._read.items() if name in states
+        ]
 
     def _volume(self, name: str) -> VolumeState:
         holders = self._holders(name)
-        if found := [own[name] for it in holders if name in (own := self._read.get(it, {}))]:
-            return max(found, key=lambda it: (not it.is_empty, bool(it.record)))
+        if copies := [
+            states[name] for phone in holders if name in (states := self._read.get(phone, {}))
+        ]:
+            return max(copies, key=lambda copy: (not copy.is_empty, bool(copy.record)))
         if name.startswith(OTHER_DATA):
             return VolumeState()
         return VolumeState(is_reachable=False) if holders else VolumeState(is_empty=True)
@@ -130,19 +142,23 @@ def record_deployed(manager: Engine, hosts: Mapping[str, Host]) -> None:
     are removed or their volumes are backed up. Raises PhoneError."""
     view = view_of(manager)
     records = LabRecords(hosts, view)
-    names = {*view.homes, *(OTHER_DATA + it.stack for it in view.deployed)}
+    names = {*view.homes, *(OTHER_DATA + service.stack for service in view.deployed)}
     volumes = records.volumes([name for name in names if _has_users(name, view)])
     observed = {
-        name: version_check.observe(name, it.record, view.deployed)
-        for name, it in volumes.items()
+        name: version_check.observe(name, volume.record, view.deployed)
+        for name, volume in volumes.items()
         # Only `up` knows which stacks have unpinned data.
-        if it.record or name in view.homes
+        if volume.record or name in view.homes
     }
     # When the data is used again, neither a phone nor a registry may still have these images.
-    images = {it.image for name in observed for it in version_check.users(name, view.deployed)}
+    images = {
+        service.image for name in observed for service in version_check.users(name, view.deployed)
+    }
     alive = {name: host for name, host in hosts.items() if name not in view.down}
     facts = image_facts.look_up(images - image_history.facts_in(observed.values()).keys(), alive)
-    records.store({name: image_history.with_facts(it, facts) for name, it in observed.items()})
+    records.store(
+        {name: image_history.with_facts(record, facts) for name, record in observed.items()}
+    )
 
 
 def older_than(
@@ -198,7 +214,7 @@ def _edit(host: Host, volumes: Iterable[str], change: Callable[[str, str], str])
     with shared(_Editing), connect(host) as session:
         # An import or a restore may have replaced a record since the caller has read it.
         stored = {name: text for name, _, text in _rows(run_script(session, SCRIPT, "list"))}
-        lines = "\n".join(f"{it} {change(it, stored.get(it, ''))}" for it in volumes)
+        lines = "\n".join(f"{name} {change(name, stored.get(name, ''))}" for name in volumes)
         # An image name may contain a secret, so it must not be on the command line.
         run_script(session, SCRIPT, "write", settings={"RECORDS": lines})
 

@@ -25,17 +25,19 @@ class RecordChangedError(PhoneError):
 
 def homes(manager: Engine) -> dict[str, list[str]]:
     """Returns, for each volume, the phones whose node has the volume's label."""
-    found: dict[str, list[str]] = {}
+    phones_by_volume: dict[str, list[str]] = {}
     for node in sorted(nodes_by_id(manager).values(), key=name_of):
         for key in volume_labels(node["Spec"]):
-            found.setdefault(key.removeprefix(VOLUME_LABEL), []).append(name_of(node))
-    return found
+            phones_by_volume.setdefault(key.removeprefix(VOLUME_LABEL), []).append(name_of(node))
+    return phones_by_volume
 
 
 def phones_down(manager: Engine) -> set[str]:
     """Returns the phones without a node that is up. A phone that has rejoined has two nodes."""
     nodes = nodes_by_id(manager).values()
-    return {*map(name_of, nodes)} - {name_of(it) for it in nodes if it["Status"]["State"] != "down"}
+    return {*map(name_of, nodes)} - {
+        name_of(node) for node in nodes if node["Status"]["State"] != "down"
+    }
 
 
 def volume_labels(node_spec: NodeSpec) -> dict[str, str]:
@@ -89,8 +91,8 @@ def services_to_await(manager: Engine, volumes: Collection[str]) -> list[str]:
 
 def stopped(manager: Engine, volumes: Collection[str], hold: Hold = Hold.MOVE) -> list[str]:
     """Returns the services that cloudlet has stopped to work on the data in ``volumes``."""
-    found = services_of(manager, volumes)
-    return sorted(name for name, spec in found.items() if hold in holds.of(spec))
+    specs = services_of(manager, volumes)
+    return sorted(name for name, spec in specs.items() if hold in holds.of(spec))
 
 
 def resume(
@@ -103,9 +105,13 @@ def resume(
     def change(spec: ServiceSpec) -> None:
         holds.end(spec, hold)
         if pins and "Replicated" in spec["Mode"]:
-            own = constraints_of(spec)
-            own += [it for it in map(home_constraint, mounted(spec, volumes)) if it not in own]
-            set_constraints(spec, own)
+            constraints = constraints_of(spec)
+            constraints += [
+                constraint
+                for constraint in map(home_constraint, mounted(spec, volumes))
+                if constraint not in constraints
+            ]
+            set_constraints(spec, constraints)
 
     started: list[str] = []
     for name, spec in sorted(services_of(manager, volumes).items()):

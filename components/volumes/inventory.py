@@ -85,14 +85,20 @@ def scan_lab(
     key_file = next(iter(hosts.values())).key_file
     hosts |= {name: replace(gone[name], key_file=key_file) for name in gone if name not in renamed}
     scan = scan_hosts(hosts, stored_homes(stored, renamed), seconds, needs_docker=needs_docker)
-    nodes = {it["name"]: _with_facts(it, scan.inventories.get(it["name"])) for it in phones}
+    nodes = {
+        phone["name"]: _with_facts(phone, scan.inventories.get(phone["name"])) for phone in phones
+    }
     return awaited.with_notes(replace(scan, nodes=nodes, replaced=replaced)), hosts
 
 
 def renamed_phones(before: Sequence[PhoneProps], after: Sequence[PhoneProps]) -> dict[str, str]:
     """Returns the new name of each renamed phone, by its old name."""
     old, new = (
-        {it["name"]: it["host"]["host_key"] for it in side if isinstance(it["host"], dict)}  # pyright: ignore[reportUnnecessaryIsInstance]  a preview may not know it
+        {
+            phone["name"]: phone["host"]["host_key"]
+            for phone in side
+            if isinstance(phone["host"], dict)
+        }  # pyright: ignore[reportUnnecessaryIsInstance]  a preview may not know it
         for side in (before, after)
     )
     added = {key: name for name, key in new.items() if name not in old}
@@ -106,7 +112,9 @@ def stored_homes(stored: StoredProps, renamed: Mapping[str, str]) -> StoredHomes
             volume: [renamed.get(phone, phone) for phone in home]
             for volume, home in stored.get("homes", {}).items()
         },
-        generations={key: Generation(each) for key, each in stored.get("generations", {}).items()},
+        generations={
+            key: Generation(number) for key, number in stored.get("generations", {}).items()
+        },
         seen=stored.get("seen", {}),
         in_doubt=[*(stored.get("doubts") or ())],
     )
@@ -123,16 +131,22 @@ def scan_hosts(
     Docker does not respond counts as unreachable."""
 
     def ask(host: Host) -> Inventory | PhoneError:
-        found = read(host, seconds=seconds)
-        return PhoneError(found.fault) if found.fault and needs_docker else found
+        inventory = read(host, seconds=seconds)
+        return PhoneError(inventory.fault) if inventory.fault and needs_docker else inventory
 
     answers = query_all(ask, hosts)
-    errors = {name: it for name, it in answers.items() if isinstance(it, PhoneError)}
+    errors = {name: answer for name, answer in answers.items() if isinstance(answer, PhoneError)}
     return VolumeScan(
         nodes={name: Node(name=name, role="worker") for name in hosts},
-        inventories={name: it for name, it in answers.items() if isinstance(it, Inventory)},
+        inventories={
+            name: answer for name, answer in answers.items() if isinstance(answer, Inventory)
+        },
         silent=[*errors],
-        faults={key: str(it) for key, it in errors.items() if not isinstance(it, UnreachableError)},
+        faults={
+            key: str(error)
+            for key, error in errors.items()
+            if not isinstance(error, UnreachableError)
+        },
         stored=stored or StoredHomes(),
     )
 
@@ -182,23 +196,25 @@ def read(
 
 def parse(phone: str, text: str, users: Mapping[str, Collection[str]]) -> Inventory:
     """Parses the output of ``inventory.sh``. ``users`` maps volume names to their services."""
-    found = Inventory()
+    inventory = Inventory()
     copies: list[Copy] = []
     records: dict[str, dict[str, Record]] = {"record": {}, "agreed": {}}
     seeded_by: dict[str, str] = {}
     for words in map(str.split, text.splitlines()):
         match words:
             case ["room", disk, memory]:
-                found = replace(found, free_disk_mb=int(disk), free_memory_mb=int(memory))
+                inventory = replace(inventory, free_disk_mb=int(disk), free_memory_mb=int(memory))
             case ["unmounted", stack, *file]:
-                found = replace(found, unmounted={**found.unmounted, stack: " ".join(file)})
+                inventory = replace(
+                    inventory, unmounted={**inventory.unmounted, stack: " ".join(file)}
+                )
             case ["awaited", name, generation, *phones] if generation.isdecimal():
                 note = Awaited(generation=Generation(generation), phones=tuple(phones))
-                found = replace(found, awaited={**found.awaited, name: note})
+                inventory = replace(inventory, awaited={**inventory.awaited, name: note})
             case ["seeded", stack, sender]:
                 seeded_by[stack] = sender
             case ["name", name]:
-                found = replace(found, known_as=name)
+                inventory = replace(inventory, known_as=name)
             case [("record" | "agreed") as whose, stack, epoch, *roles] if epoch.isdecimal():
                 record = Record(Epoch(epoch), *roles[:3])
                 records[whose][stack] = max(record, records[whose].get(stack, record))
@@ -221,7 +237,7 @@ def parse(phone: str, text: str, users: Mapping[str, Collection[str]]) -> Invent
                 copies.append(copy)
             case _:
                 pass
-    return replace(found, copies=copies, records=records["record"], agreed=records["agreed"])
+    return replace(inventory, copies=copies, records=records["record"], agreed=records["agreed"])
 
 
 def with_ages(scan: VolumeScan, hosts: Mapping[str, Host], volumes: Collection[str]) -> VolumeScan:
@@ -229,13 +245,13 @@ def with_ages(scan: VolumeScan, hosts: Mapping[str, Host], volumes: Collection[s
     measure every volume."""
     asked = {
         phone: hosts[phone]
-        for phone, own in scan.inventories.items()
-        if any(volumes == ALL or copy.volume in volumes for copy in own.copies)
+        for phone, inventory in scan.inventories.items()
+        if any(volumes == ALL or copy.volume in volumes for copy in inventory.copies)
     }
     measured = query_reachable(lambda host: read(host, sorted(volumes)), asked)
     failed = [phone for phone in asked if phone not in measured]
     latest = {**scan.inventories, **measured}
-    inventories = {phone: it for phone, it in latest.items() if phone not in failed}
+    inventories = {phone: inventory for phone, inventory in latest.items() if phone not in failed}
     return replace(scan, inventories=inventories, silent=[*scan.silent, *failed])
 
 
@@ -254,7 +270,11 @@ def complete(
     """
     verdicts = [decide(volume, scan, group) for volume, group in volumes.items()]
     scan = with_needed_ages(scan, hosts, verdicts)
-    homeless = [it for it in verdicts if not it.homes and it.outcome is not DataState.DIVERGED]
+    homeless = [
+        verdict
+        for verdict in verdicts
+        if not verdict.homes and verdict.outcome is not DataState.DIVERGED
+    ]
     # Old backups remain after backups are disabled. They must not block a new volume.
     wanted = [verdict.volume for verdict in homeless if copies or verdict.needs_user]
     if not wanted:
@@ -351,10 +371,10 @@ def newest_scheduled(
     only outside the lab. Raises PhoneError if the phone ``asked`` finds none, and cannot read some
     restic repository."""
     task, seconds = "newest_away" if only_away else "newest", on_phones.FILES_SECONDS
-    found = on_phones.run(hosts[asked], READ_SCRIPT, task, volume, maker, seconds=seconds)
-    if not found.strip():
+    printed = on_phones.run(hosts[asked], READ_SCRIPT, task, volume, maker, seconds=seconds)
+    if not printed.strip():
         return None
-    snapshot = Snapshot.parse(found.splitlines()[0])
+    snapshot = Snapshot.parse(printed.splitlines()[0])
     key = hosts[snapshot.maker].host_key if snapshot.maker in hosts else ""
     return Copy(
         volume=volume,

@@ -152,7 +152,7 @@ class VolumeScan:
 
     @property
     def all_copies(self) -> list[Copy]:
-        on_phones = (copy for each in self.inventories.values() for copy in each.copies)
+        on_phones = (copy for inventory in self.inventories.values() for copy in inventory.copies)
         return [*on_phones, *self.archived]
 
     def copies(self, volume: str) -> list[Copy]:
@@ -162,11 +162,14 @@ class VolumeScan:
         return [copy for copy in self.all_copies if copy.stack == stack]
 
     def without(self, kind: Kind) -> Self:
-        def filtered(own: Inventory) -> Inventory:
-            return replace(own, copies=[copy for copy in own.copies if copy.kind is not kind])
+        def filtered(inventory: Inventory) -> Inventory:
+            return replace(
+                inventory, copies=[copy for copy in inventory.copies if copy.kind is not kind]
+            )
 
         return replace(
-            self, inventories={key: filtered(it) for key, it in self.inventories.items()}
+            self,
+            inventories={key: filtered(inventory) for key, inventory in self.inventories.items()},
         )
 
     def with_generations(self, claimed: Mapping[str, Generation]) -> Self:
@@ -181,7 +184,7 @@ class VolumeScan:
 
     def agreed_record(self, stack: str) -> Record:
         """Returns the stack's primary and standby from Swarm; empty if no manager reports them."""
-        known = (each.agreed.get(stack, Record()) for each in self.inventories.values())
+        known = (inventory.agreed.get(stack, Record()) for inventory in self.inventories.values())
         return self._with_present_names(max(known, default=Record()))
 
     def record(self, stack: str) -> Record:
@@ -189,17 +192,17 @@ class VolumeScan:
         prefers the primary phone's own, as the others may have that phone's former name."""
         known = [(self.agreed_record(stack), False)]
         for phone in self.inventories:
-            own = self.own_record(phone, stack)
-            known.append((own, own.home == phone))
-        return max(known, key=lambda each: (each[0].epoch, each[1]))[0]
+            record = self.own_record(phone, stack)
+            known.append((record, record.home == phone))
+        return max(known, key=lambda candidate: (candidate[0].epoch, candidate[1]))[0]
 
     @cached_property
     def renamed(self) -> dict[str, str]:
         """Maps each renamed phone's old name, which its failover daemon uses, to its new name."""
         return {
-            each.known_as: phone
-            for phone, each in self.inventories.items()
-            if each.known_as and each.known_as not in (*self.inventories, *self.silent)
+            inventory.known_as: phone
+            for phone, inventory in self.inventories.items()
+            if inventory.known_as and inventory.known_as not in (*self.inventories, *self.silent)
         }
 
     def _with_present_names(self, record: Record) -> Record:

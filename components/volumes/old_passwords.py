@@ -67,12 +67,12 @@ def parse_known(text: str) -> Known:
 
 def parse_renewal(place: str, text: str) -> Renewal:
     """Parses the output of ``copy_passwords.sh renew``."""
-    found: dict[str, list[Leftover]] = {"left": [], "foreign": []}
+    leftovers: dict[str, list[Leftover]] = {"left": [], "foreign": []}
     for line in text.splitlines():
         kind, name, *reason = line.split()
         volume = "" if name == "-" else name
-        found[kind].append(Leftover(place=place, volume=volume, reason=" ".join(reason)))
-    return Renewal(left=found["left"], foreign=found["foreign"])
+        leftovers[kind].append(Leftover(place=place, volume=volume, reason=" ".join(reason)))
+    return Renewal(left=leftovers["left"], foreign=leftovers["foreign"])
 
 
 def failed_renewal(place: str, reason: str) -> Renewal:

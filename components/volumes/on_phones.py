@@ -20,13 +20,13 @@ _SERVICE_LABEL = "com.docker.swarm.service.name"
 
 def users(host: Host, seconds: float = REQUEST_TIMEOUT_SECONDS) -> dict[str, set[str]]:
     """Maps each of the phone's volumes to the running services and containers that mount it."""
-    found: dict[str, set[str]] = {}
+    users_by_volume: dict[str, set[str]] = {}
     with engine(host, seconds) as client:
         for container in client.get("/containers/json"):
             name = container["Labels"].get(_SERVICE_LABEL) or container["Names"][0].lstrip("/")
             for mount in container["Mounts"]:
-                found.setdefault(mount.get("Name", ""), set()).add(name)
-    return found
+                users_by_volume.setdefault(mount.get("Name", ""), set()).add(name)
+    return users_by_volume
 
 
 def unmanaged_users(host: Host, volume: str) -> list[str]:
@@ -45,17 +45,21 @@ def tasks(host: Host) -> list[tuple[int, str, str]]:
     if its service does not run on the phone, because it may be that of a failed update."""
     with engine(host) as client:
         listed = client.get("/containers/json", all=True)
-    containers = [it for it in listed if _SERVICE_LABEL in it["Labels"]]
-    running = {it["Labels"][_SERVICE_LABEL] for it in containers if it["State"] == "running"}
-    found: list[tuple[int, str, str]] = []
+    containers = [container for container in listed if _SERVICE_LABEL in container["Labels"]]
+    running = {
+        container["Labels"][_SERVICE_LABEL]
+        for container in containers
+        if container["State"] == "running"
+    }
+    task_images: list[tuple[int, str, str]] = []
     for container in containers:
         service = container["Labels"][_SERVICE_LABEL]
         if service in running and container["State"] != "running":
             continue
         # Docker shows only the id of an image that has lost its name.
         if not container["Image"].startswith("sha256:"):
-            found.append((container["Created"], service, container["Image"]))
-    return found
+            task_images.append((container["Created"], service, container["Image"]))
+    return task_images
 
 
 def stack_of(host: Host, volume: str) -> str:

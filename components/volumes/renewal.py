@@ -30,10 +30,10 @@ def anonymous_volumes(spec: ServiceSpec) -> dict[str, str]:
     """Returns the path of each volume that cloudlet has named for the service."""
     prefix = f"{_stack_of(spec)}_"
     return {
-        name: it["Target"]
-        for it in mounts_of(spec)
-        for name in [prefix + key_of(f"{spec['Name'].removeprefix(prefix)}{it['Target']}", "of")]
-        if it.get("Source") == name
+        name: mount["Target"]
+        for mount in mounts_of(spec)
+        for name in [prefix + key_of(f"{spec['Name'].removeprefix(prefix)}{mount['Target']}", "of")]
+        if mount.get("Source") == name
     }
 
 
@@ -66,7 +66,7 @@ def renew(manager: Engine, spec: ServiceSpec) -> bool:
         stopping.await_no_tasks(manager, user)
     hosts, homes = host_cache.all_hosts(manager), in_swarm.homes(manager)
     for volume in volumes:
-        for host in (hosts[it] for it in homes.get(volume, hosts) if it in hosts):
+        for host in (hosts[phone] for phone in homes.get(volume, hosts) if phone in hosts):
             if replacing.room(host, volume).used:
                 new = replacing.VolumeReplacement(volume=volume, stack=_stack_of(spec), host=host)
                 replacing.replace([new], partial(replacing.stage_empty, host, volume), echo_once)

@@ -86,8 +86,8 @@ def replace(
     """
     # What an interrupted run has staged would count against the free disk.
     discarded = () if resumes else replacements
-    for each in discarded:
-        abandon(each.host, each.volume, echo)
+    for replacement in discarded:
+        abandon(replacement.host, replacement.volume, echo)
     check_room(replacements)
     if writers and stops_first:
         writers.stop()
@@ -95,37 +95,41 @@ def replace(
         stage()
     except Exception:
         with suppress(PhoneError):
-            for each in discarded:
-                abandon(each.host, each.volume, echo)
+            for replacement in discarded:
+                abandon(replacement.host, replacement.volume, echo)
         raise
     if writers and not stops_first:
         writers.stop()
-    for own in _by_phone(replacements):
-        _commit(own, echo)
+    for on_phone in _by_phone(replacements):
+        _commit(on_phone, echo)
     if writers:
         writers.start()
 
 
 def check_room(replacements: Sequence[VolumeReplacement]) -> None:
     """Raises NoRoomError unless each disk and btrfs disk image can hold the old and new files."""
-    for own in _by_phone([each for each in replacements if each.size]):
-        rooms = [(each, room(each.host, each.volume)) for each in own]
-        stored = [(each, found) for each, found in rooms if found.is_in_store]
-        for each, found in stored:
-            needed = sum(it.size for it, _ in stored if it.stack == each.stack)
-            where = f"the store of {each.stack} on {each.host.name}"
-            remedy = f"raise stacks.{each.stack}.failoverSize, and run `{hint('up')}`"
-            _require(needed + STORE_SPARE_MB * _MB, found.beside, where, remedy)
+    for on_phone in _by_phone([replacement for replacement in replacements if replacement.size]):
+        rooms = [
+            (replacement, room(replacement.host, replacement.volume)) for replacement in on_phone
+        ]
+        stored = [(replacement, space) for replacement, space in rooms if space.is_in_store]
+        for replacement, space in stored:
+            needed = sum(other.size for other, _ in stored if other.stack == replacement.stack)
+            where = f"the store of {replacement.stack} on {replacement.host.name}"
+            remedy = f"raise stacks.{replacement.stack}.failoverSize, and run `{hint('up')}`"
+            _require(needed + STORE_SPARE_MB * _MB, space.beside, where, remedy)
         # Old files in a failover store are set aside by copying them to the disk.
-        needed = sum(found.used if found.is_in_store else each.size for each, found in rooms)
+        needed = sum(
+            space.used if space.is_in_store else replacement.size for replacement, space in rooms
+        )
         remedy = f"make room: `{hint('volumes')}` lists old copies that you may delete"
-        _require(needed + SPARE_MB * _MB, rooms[0][1].disk, own[0].host.name, remedy)
+        _require(needed + SPARE_MB * _MB, rooms[0][1].disk, on_phone[0].host.name, remedy)
 
 
 def room(host: Host, volume: str) -> Room:
     """Returns the used and free disk space for a volume, which need not exist on the phone."""
     *numbers, in_store = _run(host, "room", volume).split()
-    used, beside, disk = (int(each) * _KB for each in numbers)
+    used, beside, disk = (int(number) * _KB for number in numbers)
     return Room(used=used, beside=beside, disk=disk, is_in_store=in_store == "yes")
 
 
@@ -152,12 +156,17 @@ def abandon(host: Host, volume: str, echo: Callable[[str], None]) -> None:
         echo(stores.kept_as(name, host.name))
 
 
-def _commit(own: Sequence[VolumeReplacement], echo: Callable[[str], None]) -> None:
+def _commit(replacements: Sequence[VolumeReplacement], echo: Callable[[str], None]) -> None:
     words: list[str] = []
-    for each in own:
-        words += [each.volume, each.stack, str(each.generation), each.kept_as or "-"]
-    for name in _run(own[0].host, "commit", *words).split():
-        echo(stores.kept_as(name, own[0].host.name))
+    for replacement in replacements:
+        words += [
+            replacement.volume,
+            replacement.stack,
+            str(replacement.generation),
+            replacement.kept_as or "-",
+        ]
+    for name in _run(replacements[0].host, "commit", *words).split():
+        echo(stores.kept_as(name, replacements[0].host.name))
 
 
 def _require(needed: int, free: int, where: str, remedy: str) -> None:
@@ -169,10 +178,10 @@ def _require(needed: int, free: int, where: str, remedy: str) -> None:
 
 
 def _by_phone(replacements: Iterable[VolumeReplacement]) -> Iterable[list[VolumeReplacement]]:
-    found: dict[str, list[VolumeReplacement]] = {}
-    for each in replacements:
-        found.setdefault(each.host.name, []).append(each)
-    return found.values()
+    replacements_by_phone: dict[str, list[VolumeReplacement]] = {}
+    for replacement in replacements:
+        replacements_by_phone.setdefault(replacement.host.name, []).append(replacement)
+    return replacements_by_phone.values()
 
 
 def _run(host: Host, *arguments: str) -> str:

@@ -40,11 +40,15 @@ class Protected:
 
     @property
     def record(self) -> Record:
-        return max((Record.parse(it["record"]) for it in self.reports.values()), default=Record())
+        return max(
+            (Record.parse(report["record"]) for report in self.reports.values()), default=Record()
+        )
 
     @property
     def volumes(self) -> list[str]:
-        return sorted({name for it in self.reports.values() for name in it["volumes"].split()})
+        return sorted(
+            {name for report in self.reports.values() for name in report["volumes"].split()}
+        )
 
     @property
     def pair(self) -> dict[str, Mapping[str, str]]:
@@ -89,12 +93,14 @@ def ask(
     return {
         stack: Protected(
             stack=stack,
-            reports=own,
+            reports=stack_reports,
             without_btrfs=lacking,
-            without_program=[key for key, it in answers.items() if it[0] and key not in own],
+            without_program=[
+                key for key, answer in answers.items() if answer[0] and key not in stack_reports
+            ],
             silent=sorted({*hosts, *silent} - answers.keys()),
         )
-        for stack, own in sorted(reports.items())
+        for stack, stack_reports in sorted(reports.items())
     }
 
 
@@ -111,9 +117,9 @@ def check_kernels(
     if not protected:
         return
     answering = {phone: hosts[phone] for phone in scan.nodes if phone in scan.inventories}
-    found = ask(answering, [group.stack for group in protected])
+    status_by_stack = ask(answering, [group.stack for group in protected])
     for group in protected:
-        for phone in found[group.stack].without_btrfs:
+        for phone in status_by_stack[group.stack].without_btrfs:
             if not group.unmet_constraint(scan.nodes[phone]):
                 raise HomeError(
                     f"stacks.{group.stack}.failover: the kernel of {phone} lacks btrfs or loop "

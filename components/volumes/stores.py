@@ -42,7 +42,11 @@ def dissolve(
 def phones_with(scan: VolumeScan, stack: str) -> list[str]:
     """Returns the reachable phones that have the stack's btrfs image or a record of its primary."""
     with_data = {copy.phone for copy in scan.in_stores(stack)}
-    return [it for it in scan.inventories if it in with_data or scan.own_record(it, stack).epoch]
+    return [
+        phone
+        for phone in scan.inventories
+        if phone in with_data or scan.own_record(phone, stack).epoch
+    ]
 
 
 def outdated(scan: VolumeScan, stack: str, verdicts: Collection[VolumeVerdict]) -> list[str]:
@@ -107,7 +111,7 @@ def outrank_outdated(
     if scan.silent or not record.is_on or not outdated(scan, stack, verdicts):
         return {}
     claimed: dict[str, Generation] = {}
-    for verdict in (it for it in verdicts if it.outcome is DataState.SERVES):
+    for verdict in (verdict for verdict in verdicts if verdict.outcome is DataState.SERVES):
         last = max(begun_at(scan.generation(verdict.volume)), begun_at(record.epoch))
         claimed[verdict.volume] = on_phones.next_generation(last)
         for phone in verdict.homes:

@@ -121,7 +121,7 @@ def switch_off(protected: Protected, phones: Mapping[str, Host], swarm: SwarmPro
     if serving:
         stores.dissolve_outdated(scan, phones, stack, serving, echo)
         home = max(serving, key=lambda verdict: verdict.record.is_on).homes[0]
-        if any(it.phone == home and it.kind is Kind.LIVE for it in scan.in_stores(stack)):
+        if any(copy.phone == home and copy.kind is Kind.LIVE for copy in scan.in_stores(stack)):
             standby.on(phones[home], stack, "prepare_off")
         if record.is_on or (record.home != home and scan.in_stores(stack)):
             # This record stays, so that a standby that is off now can never take over.
@@ -131,7 +131,9 @@ def switch_off(protected: Protected, phones: Mapping[str, Host], swarm: SwarmPro
         show(f"{stack}: its services stop while {home} copies their data out of its store")
         for host in hosts.values():
             standby.on(host, stack, "learn", *record)
-        standby.wait(hosts, stack, lambda now: all(now.fact(it, "data") != "live" for it in hosts))
+        standby.wait(
+            hosts, stack, lambda now: all(now.fact(phone, "data") != "live" for phone in hosts)
+        )
         # Pulumi's state may name a former primary. Swarm would start an empty volume there once
         # that phone's failover settings are removed.
         with suppress(NoManagerError), manager_of(swarm) as manager:
@@ -186,7 +188,11 @@ def leave(gone: Mapping[str, Host], staying: Mapping[str, Host], stacks: Iterabl
     scan = inventory.scan_hosts({**staying, **gone})
     for stack in stacks:
         verdicts = [decide(copy.volume, scan) for copy in scan.in_stores(stack)]
-        needed = {it.best.phone for it in verdicts if it.best and it.outcome is not DataState.WAITS}
+        needed = {
+            verdict.best.phone
+            for verdict in verdicts
+            if verdict.best and verdict.outcome is not DataState.WAITS
+        }
         for phone in gone.keys() & scan.inventories.keys() - needed:
             with suppress(PhoneError):
                 _forget({phone: gone[phone]}, stack, verdicts)

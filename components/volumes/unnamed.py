@@ -34,7 +34,11 @@ def refuse_stop(
     Only the services of ``stacks`` count, which are those under ``compose:``."""
     if not stacks:
         return
-    for spec in (it["Spec"] for it in manager.get("/services") if it["Spec"]["Name"] in services):
+    for spec in (
+        service["Spec"]
+        for service in manager.get("/services")
+        if service["Spec"]["Name"] in services
+    ):
         if spec.get("Labels", {}).get(NAMESPACE_LABEL) in stacks and can_be_kept(spec):
             _refuse(_of_task(manager, hosts, spec["Name"])[1])
 
@@ -52,23 +56,25 @@ def carry_over(
     Raises:
         PhoneError: ``new`` would lose the data, or a step has failed. The next call resumes.
     """
-    name, mounts = new["Name"], {it["Target"]: it for it in mounts_of(new)}
+    name, mounts = new["Name"], {mount["Target"]: mount for mount in mounts_of(new)}
     holder = f"cloudlet-keeps-{name}"
     resumed = inspect_service(manager, name)["Spec"].get("Labels", {}).get(_MOVING_FROM, "")
-    host, found = _of_task(manager, hosts, name)
+    host, unnamed = _of_task(manager, hosts, name)
     if resumed in hosts:
-        host, found = hosts[resumed], _held(hosts[resumed], holder, name)
-    _refuse(it for it in found if it.path not in mounts)
-    found = [
-        it for it in found if mounts[it.path]["Type"] == "volume" and mounts[it.path].get("Source")
+        host, unnamed = hosts[resumed], _held(hosts[resumed], holder, name)
+    _refuse(data for data in unnamed if data.path not in mounts)
+    unnamed = [
+        data
+        for data in unnamed
+        if mounts[data.path]["Type"] == "volume" and mounts[data.path].get("Source")
     ]
-    if not (host and found):
+    if not (host and unnamed):
         return bool(resumed)
     homes, stack = in_swarm.homes(manager), new.get("Labels", {})[NAMESPACE_LABEL]
     targets: dict[UnnamedData, replacing.VolumeReplacement] = {}
-    for data in found:
+    for data in unnamed:
         volume = mounts[data.path].get("Source", "")
-        home = next((hosts[it] for it in homes.get(volume, ()) if it in hosts), None)
+        home = next((hosts[phone] for phone in homes.get(volume, ()) if phone in hosts), None)
         size = replacing.room(host, data.volume).used
         if not home or not _is_free(home, volume):
             volume += MOVED + time.strftime("%Y%m%d-%H%M%S", time.gmtime())
@@ -77,15 +83,15 @@ def carry_over(
         )
     replacing.check_room([*targets.values()])
     if not resumed:
-        _hold(host, holder, found)
+        _hold(host, holder, unnamed)
         label = {_MOVING_FROM: host.name}
-        update_spec(manager, f"/services/{name}", lambda it: it["Labels"].update(label))
+        update_spec(manager, f"/services/{name}", lambda spec: spec["Labels"].update(label))
     drain(manager, name)
     for data, target in targets.items():
         _copy(host, data, target, echo)
     with engine(host) as phone:
         phone.delete(f"/containers/{holder}", v=True)
-        for data in found:
+        for data in unnamed:
             with suppress_status(HTTPStatus.NOT_FOUND):
                 phone.delete(f"/volumes/{data.volume}")
     return True
@@ -104,7 +110,7 @@ def _of_task(
     node = nodes_by_id(manager).get(tasks[0].get("NodeID", "")) if len(tasks) == 1 else None
     if not node or node["Status"]["State"] != "ready" or not (host := hosts.get(name_of(node))):
         return None, []
-    return host, [it for it in _on_phone(host, service) if it.service == service]
+    return host, [data for data in _on_phone(host, service) if data.service == service]
 
 
 def _on_phone(host: Host, service: str) -> list[UnnamedData]:
@@ -121,10 +127,10 @@ def _on_phone(host: Host, service: str) -> list[UnnamedData]:
         ) from None
 
 
-def _hold(host: Host, holder: str, found: list[UnnamedData]) -> None:
+def _hold(host: Host, holder: str, unnamed: list[UnnamedData]) -> None:
     """Creates a container that never starts. Docker deletes no volume that a container has."""
-    mounts = [{"Type": "volume", "Source": it.volume, "Target": it.path} for it in found]
-    spec = {"Image": found[0].image, "Cmd": ["never"], "HostConfig": {"Mounts": mounts}}
+    mounts = [{"Type": "volume", "Source": data.volume, "Target": data.path} for data in unnamed]
+    spec = {"Image": unnamed[0].image, "Cmd": ["never"], "HostConfig": {"Mounts": mounts}}
     with engine(host) as phone:
         with suppress_status(HTTPStatus.NOT_FOUND):
             phone.delete(f"/containers/{holder}", v=True)
@@ -136,8 +142,8 @@ def _held(host: Host, holder: str, service: str) -> list[UnnamedData]:
     with engine(host) as phone, suppress_status(HTTPStatus.NOT_FOUND):
         mounts = phone.get(f"/containers/{holder}/json")["HostConfig"]["Mounts"]
     return [
-        UnnamedData(service=service, image="", volume=it["Source"], path=it["Target"])
-        for it in mounts
+        UnnamedData(service=service, image="", volume=mount["Source"], path=mount["Target"])
+        for mount in mounts
     ]
 
 

@@ -167,14 +167,14 @@ def undecided(
     services: Iterable[PlannedService | DeployedService], records: Collection[ImageRecord]
 ) -> set[str]:
     """Returns the images that their tags cannot order, and whose facts the ``records`` lack."""
-    found: set[str] = set()
-    for it, record in product(services, records):
-        if not record.get(it.service, History()).ends_with(it.image):
-            for run in (run for own in record.values() for run in own.runs[-_RECENT_RUNS:]):
-                is_related = is_same_application(it.image, run.image)
-                if is_related and compare(it.image, run.image) is Order.UNKNOWN:
-                    found |= {it.image, run.image}
-    return found - facts_in(records).keys()
+    images: set[str] = set()
+    for service, record in product(services, records):
+        if not record.get(service.service, History()).ends_with(service.image):
+            for run in (run for history in record.values() for run in history.runs[-_RECENT_RUNS:]):
+                is_related = is_same_application(service.image, run.image)
+                if is_related and compare(service.image, run.image) is Order.UNKNOWN:
+                    images |= {service.image, run.image}
+    return images - facts_in(records).keys()
 
 
 def older_than(
@@ -188,40 +188,46 @@ def older_than(
     facts = {**(facts or {}), **facts_in([record])}
     record = with_facts(record, facts)
     starting = [
-        PlannedService(service=it.service, image=it.image, facts=facts.get(it.image, NO_FACTS))
-        for it in users(volume, deployed)
+        PlannedService(
+            service=service.service, image=service.image, facts=facts.get(service.image, NO_FACTS)
+        )
+        for service in users(volume, deployed)
     ]
-    declared = [it.service for it in deployed]
-    former = {it.service: _former_names(it, starting, record, declared) for it in starting}
+    declared = [service.service for service in deployed]
+    former = {
+        service.service: _former_names(service, starting, record, declared) for service in starting
+    }
     return [*_downgrades(volume, starting, record, former)]
 
 
 def users(volume: str, deployed: Sequence[DeployedService]) -> list[DeployedService]:
     """Returns all services of the stacks that write the volume, except those `update` stopped."""
-    stacks = {it.stack for it in deployed if volume in it.mounts}
-    return [it for it in deployed if it.stack in stacks and it.image]
+    stacks = {service.stack for service in deployed if volume in service.mounts}
+    return [service for service in deployed if service.stack in stacks and service.image]
 
 
 def observe(volume: str, record: ImageRecord, deployed: Sequence[DeployedService]) -> ImageRecord:
     """Returns the volume's image history plus changes made outside `up`, such as an edit in
     Portainer or a rollback by Swarm."""
-    found = dict(record)
+    observed = dict(record)
     for service in users(volume, deployed):
-        history = found.get(service.service, History(target=service.mounts.get(volume, "")))
+        history = observed.get(service.service, History(target=service.mounts.get(volume, "")))
         # An older image that is scaled to zero has not touched the data.
         if service.is_running or not history.after(service.image):
             first = ImageOrigin.FILES if service.is_as_written else ImageOrigin.UNKNOWN
             origin = ImageOrigin.MANUAL if history.runs else first
-            found[service.service] = history.with_run(ImageRun(image=service.image, origin=origin))
-    return found
+            observed[service.service] = history.with_run(
+                ImageRun(image=service.image, origin=origin)
+            )
+    return observed
 
 
 def _runs_already(service: PlannedService, volume: str, running: Sequence[DeployedService]) -> bool:
     return any(
-        is_same_image(it.image, service.image)
-        and (volume in it.mounts) >= (volume in service.mounts)
-        for it in running
-        if it.service == service.service
+        is_same_image(deployed.image, service.image)
+        and (volume in deployed.mounts) >= (volume in service.mounts)
+        for deployed in running
+        if deployed.service == service.service
     )
 
 
@@ -235,12 +241,12 @@ def _former_names(
 
     def is_predecessor(history: History) -> bool:
         # A renamed stack may run two versions of one image, each in its own service.
-        if successors := [it for it in planned if history.ends_with(it.image)]:
+        if successors := [candidate for candidate in planned if history.ends_with(candidate.image)]:
             return service in successors
         return any(is_same_application(run.image, service.image) for run in history.runs)
 
     def likeness(name: str) -> tuple[bool, bool]:
-        return record[name].ends_with(service.image), any(it.update for it in record[name].runs)
+        return record[name].ends_with(service.image), any(run.update for run in record[name].runs)
 
     gone = (name for name in record if name not in declared)
     renamed = sorted((name for name in gone if is_predecessor(record[name])), key=likeness)
@@ -253,10 +259,14 @@ def _downgrades(
     record: ImageRecord,
     former: Mapping[str, list[str]],
 ) -> Iterator[Downgrade]:
-    for it in planned:
-        if later := _later(it, former[it.service], record, former):
+    for service in planned:
+        if later := _later(service, former[service.service], record, former):
             yield Downgrade(
-                service=it.service, volume=volume, image=it.image, later=later, is_built=it.is_built
+                service=service.service,
+                volume=volume,
+                image=service.image,
+                later=later,
+                is_built=service.is_built,
             )
 
 
@@ -266,11 +276,15 @@ def _behind_peers(
     record: ImageRecord,
     former: Mapping[str, list[str]],
 ) -> Iterator[Downgrade]:
-    for it in planned:
-        for peer in _peers(it, volume, record, former[it.service]):
-            if later := _later(it, [peer], record, former):
+    for service in planned:
+        for peer in _peers(service, volume, record, former[service.service]):
+            if later := _later(service, [peer], record, former):
                 yield Downgrade(
-                    service=it.service, volume=volume, image=it.image, later=later, peer=peer
+                    service=service.service,
+                    volume=volume,
+                    image=service.image,
+                    later=later,
+                    peer=peer,
                 )
 
 
@@ -281,25 +295,25 @@ def _later(
     former: Mapping[str, list[str]],
 ) -> list[ImageRun]:
     """Returns the newer images that the services ``names`` have run, except accepted ones."""
-    own = former[service.service][-1:]
-    accepted = [image for name in own for image in record[name].beside]
+    last_names = former[service.service][-1:]
+    accepted = [image for name in last_names for image in record[name].beside]
     return [
         run
         for name in names
         for run in record[name].after(_as_recorded(service, record[name]), service.facts)
-        if name in own or run.image not in accepted
+        if name in last_names or run.image not in accepted
     ]
 
 
 def _as_recorded(service: PlannedService, history: History) -> str:
     """Returns the service's image as the history has it. The tag of a built image is a hash of its
     source, and a second build of that source has a new digest."""
-    same = [it.image for it in history.runs if is_same_tag(it.image, service.image)]
+    same = [run.image for run in history.runs if is_same_tag(run.image, service.image)]
     return same[-1] if same and service.is_built else service.image
 
 
 def _peers(
-    service: PlannedService, volume: str, record: ImageRecord, own: Collection[str]
+    service: PlannedService, volume: str, record: ImageRecord, own_names: Collection[str]
 ) -> list[str]:
     """Returns the other services that have used the volume's data with the same application.
 
@@ -311,7 +325,7 @@ def _peers(
     return [
         name
         for name, history in record.items()
-        if name not in own and bool(history.target) == mounts and not service.is_built
+        if name not in own_names and bool(history.target) == mounts and not service.is_built
         if any(is_related(run.image, service.image) for run in history.runs)
     ]
 
@@ -322,38 +336,53 @@ def _unordered(
     record: ImageRecord,
     former: Mapping[str, list[str]],
 ) -> Iterator[Unordered]:
-    for it in (it for it in planned if not it.is_built):
-        names = former[it.service]
-        if any(record[name].has(it.image) for name in names):
+    for service in (service for service in planned if not service.is_built):
+        names = former[service.service]
+        if any(record[name].has(service.image) for name in names):
             continue
-        histories = (record[name] for name in (*names, *_peers(it, volume, record, names)))
-        for last in (own.runs[-1] for own in histories if own.runs and not own.has(it.image)):
+        histories = (record[name] for name in (*names, *_peers(service, volume, record, names)))
+        for last in (
+            history.runs[-1]
+            for history in histories
+            if history.runs and not history.has(service.image)
+        ):
             # A different program that does not mount the volume, such as a new proxy, is harmless.
-            matters = it.mounts.get(volume) or is_same_application(it.image, last.image)
-            if matters and compare(it.image, last.image, it.facts, last.facts) is Order.UNKNOWN:
-                yield Unordered(service=it.service, volume=volume, image=it.image, last=last.image)
+            matters = service.mounts.get(volume) or is_same_application(service.image, last.image)
+            if (
+                matters
+                and compare(service.image, last.image, service.facts, last.facts) is Order.UNKNOWN
+            ):
+                yield Unordered(
+                    service=service.service, volume=volume, image=service.image, last=last.image
+                )
 
 
 def _overtaken(
     volume: str, planned: Sequence[PlannedService], before: ImageRecord, staying: ImageRecord
 ) -> Iterator[Overtaken]:
-    for it in planned:
-        is_new = it.mounts.get(volume) and not any(own.has(it.image) for own in before.values())
-        for name in sorted(_peers(it, volume, staying, [it.service])) if is_new else ():
+    for service in planned:
+        is_new = service.mounts.get(volume) and not any(
+            history.has(service.image) for history in before.values()
+        )
+        for name in sorted(_peers(service, volume, staying, [service.service])) if is_new else ():
             last = staying[name].runs[-1]
-            if compare(last.image, it.image, last.facts, it.facts) is Order.OLDER:
+            if compare(last.image, service.image, last.facts, service.facts) is Order.OLDER:
                 yield Overtaken(
-                    service=name, volume=volume, image=last.image, peer=it.service, newer=it.image
+                    service=name,
+                    volume=volume,
+                    image=last.image,
+                    peer=service.service,
+                    newer=service.image,
                 )
 
 
 def _unverified(
     volume: str, planned: Sequence[PlannedService], record: ImageRecord
 ) -> Iterator[Unverified]:
-    for it in planned:
-        is_deployed = record.get(it.service, History()).ends_with(it.image)
-        if volume in it.mounts and not is_deployed:
-            yield Unverified(service=it.service, volume=volume, image=it.image)
+    for service in planned:
+        is_deployed = record.get(service.service, History()).ends_with(service.image)
+        if volume in service.mounts and not is_deployed:
+            yield Unverified(service=service.service, volume=volume, image=service.image)
 
 
 def _admit(
@@ -363,17 +392,17 @@ def _admit(
     former: Mapping[str, list[str]],
 ) -> ImageRecord:
     inherited = {name for names in former.values() for name in names}
-    found = {name: history for name, history in record.items() if name not in inherited}
-    for it in planned:
-        names = former[it.service]
-        runs = _runs_with(it, record[names[-1]] if names else History())
-        found[it.service] = History(runs=runs, target=it.mounts.get(volume, ""))
-    for it in planned:
-        peers = (found[name] for name in _peers(it, volume, found, [it.service]))
-        own = found[it.service].runs[-1]
-        beside = {run.image for peer in peers for run in peer.after(own.image, own.facts)}
-        found[it.service] = replace(found[it.service], beside=tuple(sorted(beside)))
-    return found
+    admitted = {name: history for name, history in record.items() if name not in inherited}
+    for service in planned:
+        names = former[service.service]
+        runs = _runs_with(service, record[names[-1]] if names else History())
+        admitted[service.service] = History(runs=runs, target=service.mounts.get(volume, ""))
+    for service in planned:
+        peers = (admitted[name] for name in _peers(service, volume, admitted, [service.service]))
+        last_run = admitted[service.service].runs[-1]
+        beside = {run.image for peer in peers for run in peer.after(last_run.image, last_run.facts)}
+        admitted[service.service] = replace(admitted[service.service], beside=tuple(sorted(beside)))
+    return admitted
 
 
 def _runs_with(service: PlannedService, history: History) -> tuple[ImageRun, ...]:

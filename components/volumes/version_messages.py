@@ -21,32 +21,34 @@ _INSTALLED = {
 def describe(findings: Sequence[Finding]) -> list[str]:
     """Returns a line for each downgrade finding; a service gets one line for all its volumes."""
     lines: list[str] = []
-    for it in findings:
-        match it:
+    for finding in findings:
+        match finding:
             case Downgrade():
-                same = (one for one in findings if one.service == it.service)
+                same = (one for one in findings if one.service == finding.service)
                 lines.append(_downgrade([one for one in same if isinstance(one, Downgrade)]))
             case Unordered():
-                last, image = contrast(it.last, it.image)
+                last, image = contrast(finding.last, finding.image)
                 lines.append(
-                    f"{it.service}: cloudlet cannot tell whether {image} is older than {last}, "
-                    "which may have migrated its data: no version or build date shows it"
+                    f"{finding.service}: cloudlet cannot tell whether {image} is older than "
+                    f"{last}, which may have migrated its data: no version or build date shows it"
                 )
             case Overtaken():
-                newer, older = contrast(it.newer, it.image)
+                newer, older = contrast(finding.newer, finding.image)
                 lines.append(
-                    f"{it.service} still runs {older} on {it.volume}, which {it.peer} may migrate "
-                    f"with {newer}; give both the same version"
+                    f"{finding.service} still runs {older} on {finding.volume}, which "
+                    f"{finding.peer} may migrate with {newer}; give both the same version"
                 )
             case Abandoned():
                 same = (
-                    one for one in findings if (one.service, one.volume) == (it.service, it.volume)
+                    one
+                    for one in findings
+                    if (one.service, one.volume) == (finding.service, finding.volume)
                 )
                 lines.append(_abandoned([one for one in same if isinstance(one, Abandoned)]))
             case Unverified():
                 lines.append(
-                    f"{it.service}: no phone serves {it.volume} now, so cloudlet cannot check "
-                    f"whether {it.image.partition('@')[0]} is older than its data"
+                    f"{finding.service}: no phone serves {finding.volume} now, so cloudlet cannot "
+                    f"check whether {finding.image.partition('@')[0]} is older than its data"
                 )
     return [*dict.fromkeys(lines)]
 
@@ -59,8 +61,8 @@ def refusal(stack: str, findings: Sequence[Finding]) -> str:
 def describe_new_images(images: Sequence[NewImage]) -> list[str]:
     """Returns a line for each service whose new image would start without a backup."""
     lines: list[str] = []
-    for service, found in {image.service: image for image in images}.items():
-        last, image = contrast(found.last, found.image)
+    for service, new_image in {image.service: image for image in images}.items():
+        last, image = contrast(new_image.last, new_image.image)
         data = _data_in(other.volume for other in images if other.service == service)
         lines.append(f"{service}: {last} → {image} may migrate {data}, and `up` makes no backup")
     return lines
@@ -80,7 +82,7 @@ def is_update_offered(question: str, stack: str = "") -> bool:
 
 def keep_volume(*candidates: Abandoned) -> str:
     """Returns advice on keeping the data of a renamed volume or folder."""
-    names = " or ".join(f"`name: {it.old}`" for it in candidates)
+    names = " or ".join(f"`name: {candidate.old}`" for candidate in candidates)
     advice = (
         f"To keep the data, take the edit back, or mount a volume with {names} at "
         f"{candidates[0].target}"
@@ -101,14 +103,14 @@ def describe_held_service(finding: Downgrade) -> str:
 
 def contrast(one: str, other: str) -> list[str]:
     """Formats two images for comparison. Short digests are shown only if the tags are equal."""
-    parts = [it.partition("@") for it in (one, other)]
+    parts = [image.partition("@") for image in (one, other)]
     if parts[0][0] != parts[1][0]:
         return [name for name, _, _ in parts]
     return [f"{name}{at}{digest[:_SHORT_DIGEST]}" for name, at, digest in parts]
 
 
 def _abandoned(candidates: Sequence[Abandoned]) -> str:
-    first, olds = candidates[0], " or ".join(it.old for it in candidates)
+    first, olds = candidates[0], " or ".join(candidate.old for candidate in candidates)
     start = f"the empty volume {first.volume}"
     if first.is_stale:
         start = f"its earlier data in {first.volume}"
@@ -124,7 +126,7 @@ def _abandoned(candidates: Sequence[Abandoned]) -> str:
 
 
 def _downgrade(findings: Sequence[Downgrade]) -> str:
-    worst = max(findings, key=lambda it: it.blocks)
+    worst = max(findings, key=lambda finding: finding.blocks)
     last = worst.later[-1]
     newer, older = contrast(last.image, worst.image)
     whose = f" of {worst.peer}" if worst.peer else ""

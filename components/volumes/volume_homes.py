@@ -62,7 +62,9 @@ class VolumesProvider(Provider):
         renamed = inventory.renamed_phones(olds.get("phones", ()), news["phones"])
         homes = inventory.stored_homes(olds, renamed).homes
         # Pulumi's state does not show whether a stack with failover has moved to another phone.
-        for group in (VolumeGroup(**each) for each in news["groups"] if "failover" not in each):
+        for group in (
+            VolumeGroup(**fields) for fields in news["groups"] if "failover" not in fields
+        ):
             for phone in sorted({one for name in group.volumes for one in homes.get(name, ())}):
                 if line := choosing.drain_warning(group, phone, nodes):
                     yield line
@@ -88,7 +90,9 @@ class VolumesProvider(Provider):
         if not props.get("homes"):
             return ReadResult(id_, dict(props))
         scan, _ = inventory.scan_lab(props.get("phones", []), props)
-        is_settled = all(_is_settled(VolumeGroup(**it), scan) for it in props.get("groups", ()))
+        is_settled = all(
+            _is_settled(VolumeGroup(**group), scan) for group in props.get("groups", ())
+        )
         return ReadResult(id_, dict(props) if is_settled else {**props, UNSETTLED: True})
 
 
@@ -124,7 +128,11 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
             "phones": [dict(phone) for phone in phones],
             # Omits the key for a stack without failover, so that its plan stays empty.
             "groups": [
-                {key: it for key, it in asdict(group).items() if it or key != "failover"}
+                {
+                    key: setting
+                    for key, setting in asdict(group).items()
+                    if setting or key != "failover"
+                }
                 for group in groups
             ],
             "copies": copies,
@@ -145,7 +153,9 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
 
         def without(known: list[Any]) -> dict[str, list[str]]:
             homes, doubts = known
-            return {volume: it for volume, it in homes.items() if volume not in (doubts or ())}
+            return {
+                volume: phones for volume, phones in homes.items() if volume not in (doubts or ())
+            }
 
         return pulumi.Output.all(self.homes, self.doubts).apply(without)
 
@@ -264,7 +274,7 @@ def _volumes_seen(scan: VolumeScan) -> dict[str, Sequence[str]]:
 
 def _unprotecting(stored: _Outputs, choices: Sequence[Choice], scan: VolumeScan) -> list[str]:
     """Returns the stacks that no longer use failover, but may still have its btrfs disk image."""
-    before = {it["stack"] for it in stored.get("groups", ()) if it.get("failover")}
+    before = {group["stack"] for group in stored.get("groups", ()) if group.get("failover")}
     before.update(stored.get(UNPROTECTING, ()))
     return sorted(
         {
@@ -317,7 +327,7 @@ def _clear_stores(
     verdicts = [verdict for choice in choices for verdict in choice.verdicts.values()]
     is_protected = any(choice.group.failover for choice in choices)
     cleared = stores.dissolve_outdated(scan, hosts, stack, verdicts, echo_once)
-    stranded = [it for it in verdicts if not is_protected and _is_stranded(it, scan)]
+    stranded = [verdict for verdict in verdicts if not is_protected and _is_stranded(verdict, scan)]
     if stranded:
         cleared = stores.take_out(scan, hosts, stranded, echo_once)
     elif not cleared:
@@ -332,7 +342,11 @@ def _is_stranded(verdict: VolumeVerdict, scan: VolumeScan) -> bool:
     best = verdict.best
     if verdict.outcome is not DataState.SERVES or not best or not best.stack:
         return False
-    has_peers = any(own.known_as for phone, own in scan.inventories.items() if phone != best.phone)
+    has_peers = any(
+        phone_inventory.known_as
+        for phone, phone_inventory in scan.inventories.items()
+        if phone != best.phone
+    )
     # The managers of a running lab may only have lost their quorum.
     may_run = verdict.volume in scan.stored.homes and not _standby_has_left(
         verdict, best.stack, scan
@@ -351,8 +365,8 @@ def _standby_has_left(verdict: VolumeVerdict, stack: str, scan: VolumeScan) -> b
 def _spread_record(stack: str, scan: VolumeScan, hosts: Mapping[str, Host]) -> None:
     record = scan.record(stack)
     for phone in stores.phones_with(scan, stack):
-        own = scan.own_record(phone, stack)
-        if own.home == phone and own.epoch < record.epoch and not scan.renamed:
+        own_record = scan.own_record(phone, stack)
+        if own_record.home == phone and own_record.epoch < record.epoch and not scan.renamed:
             # A phone without the failover program serves no data, so the error is harmless.
             with suppress(PhoneError):
                 standby.on(hosts[phone], stack, "learn", *record)
@@ -377,14 +391,21 @@ def _names_on(phone: str, scan: VolumeScan) -> list[str]:
 def _with_former_phones(
     props: _Inputs, stored: _Outputs, scan: VolumeScan, hosts: Mapping[str, Host]
 ) -> list[inventory.PhoneProps]:
-    former = [it for it in stored.get("phones", ()) if it["name"] in hosts]
-    by_name = {it["name"]: it for it in props["phones"]}
-    return [*(by_name | {it["name"]: it for it in former if scan.is_gone(it["name"])}).values()]
+    former = [phone for phone in stored.get("phones", ()) if phone["name"] in hosts]
+    by_name = {phone["name"]: phone for phone in props["phones"]}
+    return [
+        *(
+            by_name | {phone["name"]: phone for phone in former if scan.is_gone(phone["name"])}
+        ).values()
+    ]
 
 
 def _removed_members(scan: VolumeScan, hosts: Mapping[str, Host]) -> list[str]:
     """Asks Swarm for nodes that are not in the lab config, as old Pulumi states don't list them."""
-    members = {each.facts.get("node.id"): phone for phone, each in scan.inventories.items()}
+    members = {
+        phone_inventory.facts.get("node.id"): phone
+        for phone, phone_inventory in scan.inventories.items()
+    }
     for phone in (phone for node_id, phone in members.items() if node_id):
         with suppress(PhoneError), engine(hosts[phone]) as manager:
             return [

@@ -50,12 +50,12 @@ class VolumeLabelsProvider(Provider):
     def read(self, id_: str, props: _Props) -> ReadResult:
         try:
             with manager_of(props) as manager:
-                found = in_swarm.homes(manager)
+                homes = in_swarm.homes(manager)
         except PhoneError as error:
             echo_once(str(error))
             return ReadResult(id_, dict(props))
         known = {key: value for key, value in props.items() if key != MISLABELLED}
-        wrong = sorted(name for name, home in _labelled(props).items() if found.get(name) != home)
+        wrong = sorted(name for name, home in _labelled(props).items() if homes.get(name) != home)
         return ReadResult(id_, {**known, MISLABELLED: wrong} if wrong else known)
 
 
@@ -82,7 +82,11 @@ class VolumeLabels(Resource, module="cloudlet", name="VolumeLabels"):
 
 
 def _labelled(props: _Props) -> dict[str, list[str]]:
-    return {key: it for key, it in props["homes"].items() if key not in props.get("protected", ())}
+    return {
+        key: phones
+        for key, phones in props["homes"].items()
+        if key not in props.get("protected", ())
+    }
 
 
 def _apply(props: _Props) -> None:

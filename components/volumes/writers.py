@@ -22,7 +22,7 @@ _NO_IMAGE = "none"
 
 def has_data(spec: StackSpec) -> bool:
     """Whether the stack writes anything that outlives a task."""
-    return any(it.mounts for it in planned(spec, {}, StackLock()))
+    return any(service.mounts for service in planned(spec, {}, StackLock()))
 
 
 def declared(specs: Iterable[StackSpec]) -> list[str]:
@@ -32,22 +32,24 @@ def declared(specs: Iterable[StackSpec]) -> list[str]:
 
 def planned(spec: StackSpec, images: Mapping[str, str], lock: StackLock) -> list[PlannedService]:
     """Lists the stack's services. ``images`` has the image of each service about to start."""
-    found: list[PlannedService] = []
-    imports = {it.volume: one_line(it.path) for it in spec.data_folders if it.has_files}
+    services: list[PlannedService] = []
+    imports = {
+        folder.volume: one_line(folder.path) for folder in spec.data_folders if folder.has_files
+    }
     for key, service in spec.services.items():
         name, mounts = f"{spec.name}_{key}", _written_data(spec.name, service)
-        if not _is_filler(name, {it.source: it.target for it in service.mounts}):
+        if not _is_filler(name, {mount.source: mount.target for mount in service.mounts}):
             image, is_built = images.get(name, ""), service.build is not None
             plain = PlannedService(
                 service=name, image=image, mounts=mounts, is_built=is_built, imports=imports
             )
-            found.append(plain if is_built else _with_origin(plain, service.image, lock))
-    return found
+            services.append(plain if is_built else _with_origin(plain, service.image, lock))
+    return services
 
 
 def deployed(specs: Iterable[ServiceSpec]) -> list[DeployedService]:
     """Lists the deployed services, except placeholders and services outside any stack."""
-    found: list[DeployedService] = []
+    services: list[DeployedService] = []
     for spec in specs:
         labels: Mapping[str, str] = spec.get("Labels") or {}
         container = spec["TaskTemplate"].get("ContainerSpec") or {}
@@ -62,8 +64,8 @@ def deployed(specs: Iterable[ServiceSpec]) -> list[DeployedService]:
                 is_running=spec["Mode"].get("Replicated", {}).get("Replicas") != 0,
                 is_as_written=is_same_tag(labels.get(IMAGE_LABEL, ""), image),
             )
-            found.append(service)
-    return found
+            services.append(service)
+    return services
 
 
 def predecessors(
@@ -71,7 +73,9 @@ def predecessors(
 ) -> list[str]:
     """Returns the services that were removed from the compose files, and whose volume another
     service of the stack is about to mount. It finds them by their placement constraints."""
-    constraints: dict[str, set[str]] = {it["Name"]: {*constraints_of(it)} for it in specs}
+    constraints: dict[str, set[str]] = {
+        deployed_spec["Name"]: {*constraints_of(deployed_spec)} for deployed_spec in specs
+    }
     gained = {
         constraint
         for key, service in spec.services.items()
@@ -79,7 +83,9 @@ def predecessors(
         if constraint not in constraints.get(f"{spec.name}_{key}", ())
     }
     return sorted(
-        name for name, own in constraints.items() if name not in declared and own & gained
+        name
+        for name, service_constraints in constraints.items()
+        if name not in declared and service_constraints & gained
     )
 
 
@@ -87,9 +93,9 @@ def written_volumes(container: ContainerSpec) -> dict[str, str]:
     """Returns the mount path of each named volume that a ``ContainerSpec`` may write."""
     mounts = container.get("Mounts") or []
     return {
-        it.get("Source", ""): it["Target"]
-        for it in mounts
-        if it["Type"] == "volume" and it.get("Source") and not it.get("ReadOnly")
+        mount.get("Source", ""): mount["Target"]
+        for mount in mounts
+        if mount["Type"] == "volume" and mount.get("Source") and not mount.get("ReadOnly")
     }
 
 
@@ -107,14 +113,14 @@ def _is_filler(service: str, mounts: Mapping[str, str]) -> bool:
 
 
 def _written_data(stack: str, service: Service) -> dict[str, str]:
-    found: dict[str, str] = {}
-    for mount in (it for it in service.mounts if not it.read_only):
+    target_by_volume: dict[str, str] = {}
+    for mount in (mount for mount in service.mounts if not mount.read_only):
         is_remote = storage.is_remote(mount.volume_driver, mount.volume_driver_options)
         if mount.source in service.pinned_volumes:
-            found[mount.source] = mount.target
+            target_by_volume[mount.source] = mount.target
         elif is_remote or storage.is_local_data(mount):
-            found[OTHER_DATA + stack] = ""
-    return found
+            target_by_volume[OTHER_DATA + stack] = ""
+    return target_by_volume
 
 
 def _with_origin(service: PlannedService, written: str, lock: StackLock) -> PlannedService:
