@@ -45,7 +45,7 @@ class AppFolder:
 
     def contents(self, volume: str, files: Iterable[DiskEntry]) -> dict[str, FileContent]:
         cache = self._root / ".cloudlet" / "checksums" / f"{volume}.json"
-        return checksums.contents({it.path: self._folder / it.path for it in files}, cache)
+        return checksums.contents({file.path: self._folder / file.path for file in files}, cache)
 
     def tracked(self, path: str) -> frozenset[str]:
         return git_files.tracked(self._original(path))
@@ -77,7 +77,7 @@ class AppFolder:
     def _walk(self, path: str, skip: Callable[[str], bool], depth: int) -> Iterator[DiskEntry]:
         user_files.check_folder_depth(self._at(path), depth)
         with os.scandir(self._at(path)) as listing:
-            files = sorted(listing, key=lambda it: it.name)
+            files = sorted(listing, key=lambda file: file.name)
         for file in files:
             inner = posixpath.normpath(f"{path}/{file.name}")
             if skip(inner):

@@ -19,21 +19,21 @@ _Cache = dict[str, tuple[str, bool]]
 def contents(files: Mapping[str, Path], cache: Path) -> dict[str, FileContent]:
     """Describes the content of each file. Raises OSError, but not for the file ``cache``."""
     before, after, now = _read(cache), _Cache(), time.time_ns()
-    found: dict[str, FileContent] = {}
+    content_by_name: dict[str, FileContent] = {}
     for name, file in files.items():
         status = file.stat()
         stamp = f"{status.st_ino} {status.st_size} {status.st_mtime_ns} {status.st_ctime_ns} {name}"
         checksum, is_sqlite = before.get(stamp) or _inspect(file)
         if now - status.st_ctime_ns >= SETTLED_NANOSECONDS:
             after[stamp] = checksum, is_sqlite
-        found[name] = FileContent(
+        content_by_name[name] = FileContent(
             origin=str(file), checksum=checksum, size=status.st_size, is_sqlite=is_sqlite
         )
     if after != before:
         with suppress(OSError):
             cache.parent.mkdir(exist_ok=True)
             atomic_file.write(cache, json.dumps(after), mode=0o600)
-    return found
+    return content_by_name
 
 
 def _inspect(file: Path) -> tuple[str, bool]:

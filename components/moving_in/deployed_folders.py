@@ -44,7 +44,7 @@ def refusals(
 ) -> Iterator[str]:
     """Yields an error for each folder that would change its role unasked, or leave files behind.
     Raises PhoneError."""
-    folders = [it for it in folders if it.release_volume not in run_options.pruned()]
+    folders = [folder for folder in folders if folder.release_volume not in run_options.pruned()]
     answers = _ask(folders, hosts if folders else {})
     for folder in folders:
         is_release = folder.role is FolderRole.RELEASE
@@ -77,9 +77,11 @@ def _ask(folders: Sequence[DataFolder], hosts: Mapping[str, Host]) -> Mapping[st
 
     def list_on(host: Host) -> str:
         # A mirror may have millions of files, which matter only if a release takes its place.
-        replaced = [it.plain_volume for it in folders if it.role is FolderRole.RELEASE]
-        staying = [it.plain_volume for it in folders if it.role is not FolderRole.RELEASE]
-        releases = [it.release_volume for it in folders]
+        replaced = [folder.plain_volume for folder in folders if folder.role is FolderRole.RELEASE]
+        staying = [
+            folder.plain_volume for folder in folders if folder.role is not FolderRole.RELEASE
+        ]
+        releases = [folder.release_volume for folder in folders]
         return on_phones.run(host, _SCRIPT, "list", *replaced, *releases, "--", *staying)
 
     answers = query_all(list_on, hosts)
@@ -91,20 +93,20 @@ def _ask(folders: Sequence[DataFolder], hosts: Mapping[str, Host]) -> Mapping[st
 
 
 def _parse(folder: DataFolder, answers: Mapping[str, str]) -> list[_DeployedFolder]:
-    found: dict[tuple[str, str], _DeployedFolder] = {}
+    copies: dict[tuple[str, str], _DeployedFolder] = {}
     for phone, printed in sorted(answers.items()):
         for line in printed.split("\n"):
             if not line.startswith(f"{folder.plain_volume} "):
                 continue
             _, source, fact = line.split(" ", 2)
-            copy = found.setdefault((phone, source), _DeployedFolder(phone=phone, source=source))
+            copy = copies.setdefault((phone, source), _DeployedFolder(phone=phone, source=source))
             if fact == f"./{KEEP_FILE}":
                 copy.is_restored = True
             elif fact.startswith("./"):
                 copy.files.update(filter(listing.is_sent, [fact.removeprefix("./")]))
             else:
                 copy.role = FolderRole(fact)
-    return [*found.values()]
+    return [*copies.values()]
 
 
 def _changed_role(folder: DataFolder, deployed: Sequence[_DeployedFolder]) -> str:
@@ -112,8 +114,10 @@ def _changed_role(folder: DataFolder, deployed: Sequence[_DeployedFolder]) -> st
     mirror, which share their volume, ``steps.py`` follows the phones without a question."""
     if not folder.has_default_role:
         return ""
-    release = next((it for it in deployed if it.role is FolderRole.RELEASE), None)
-    other = next((it for it in deployed if it.role in (FolderRole.IMPORT, FolderRole.MIRROR)), None)
+    release = next((copy for copy in deployed if copy.role is FolderRole.RELEASE), None)
+    other = next(
+        (copy for copy in deployed if copy.role in (FolderRole.IMPORT, FolderRole.MIRROR)), None
+    )
     as_release = folder.mount_line(FolderRole.RELEASE)
     if folder.role is FolderRole.RELEASE and other and other.role and other.files:
         error = _keep_role_advice(folder, other.phone, other.role)
@@ -154,7 +158,10 @@ def _left_behind(
         had = [had_here(folder)]
         # After a restore, this computer's receipts do not count.
         if folder.has_files and not copy.is_restored:
-            had += [receipts.of_own(it).had for it in (folder.plain_volume, folder.release_volume)]
+            had += [
+                receipts.of_own(volume).had
+                for volume in (folder.plain_volume, folder.release_volume)
+            ]
         if lacking := sorted(copy.files.difference(*had)):
             return _fetch_advice(folder, copy, f"files that {copy.phone} has", lacking)
         if copy.role is not FolderRole.RELEASE and (edited := _edited(folder, hosts[copy.phone])):

@@ -28,18 +28,21 @@ def copy_all(
     copies = [_FirstCopy(stack, folder, host) for folder, host in hosts.items()]
 
     def stage() -> None:
-        for each in copies:
-            each.send(echo, show)
-        for each in copies:
-            _require_unchanged(each.found, _survey_readable(each.folder))
-        for each in copies:
-            each.finish()
+        for copy in copies:
+            copy.send(echo, show)
+        for copy in copies:
+            _require_unchanged(copy.found, _survey_readable(copy.folder))
+        for copy in copies:
+            copy.finish()
 
     messages: list[str] = []
-    replacing.replace([it.target for it in copies], stage, messages.append, resumes=True)
-    for line in (*messages, *(f"copied {it.where}: {format_size(it.found.size)}" for it in copies)):
+    replacing.replace([copy.target for copy in copies], stage, messages.append, resumes=True)
+    for line in (
+        *messages,
+        *(f"copied {copy.where}: {format_size(copy.found.size)}" for copy in copies),
+    ):
         echo(line)
-    return {it.folder: it.record for it in copies}
+    return {copy.folder: copy.record for copy in copies}
 
 
 class _FirstCopy:
@@ -75,16 +78,16 @@ class _FirstCopy:
 
 
 def _survey_readable(folder: DataFolder) -> Source:
-    found = source.survey(folder)
-    if found.unreadable:
-        raise CloudletError(f"{str(found.folder / found.unreadable[0])!r} cannot be read")
-    if len(found.files) < 2:
+    survey = source.survey(folder)
+    if survey.unreadable:
+        raise CloudletError(f"{str(survey.folder / survey.unreadable[0])!r} cannot be read")
+    if len(survey.files) < 2:
         raise CloudletError(f"{folder.path!r} has no files any more")
-    return found
+    return survey
 
 
 def _require_unchanged(before: Source, after: Source) -> None:
     """Raises CloudletError if a file changed during its import, which would corrupt a database."""
     names = before.files.keys() | after.files.keys()
-    if different := [it for it in names if before.files.get(it) != after.files.get(it)]:
+    if different := [name for name in names if before.files.get(name) != after.files.get(name)]:
         raise source.changed(before.folder / max(different))

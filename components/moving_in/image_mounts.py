@@ -42,28 +42,32 @@ class ImageMounts:
 
     def add(self, spec: StackSpec, lock: image_lock.Lock, folder: Path) -> StackSpec:
         """Returns the stack with the volumes. ``folder`` has its first compose file."""
-        helpers = {it.volume for it in spec.data_folders}
+        helpers = {data_folder.volume for data_folder in spec.data_folders}
         services = {
-            key: it
-            for key, it in spec.services.items()
-            if image_volumes.keeps_image_volumes(it) and f"{spec.name}_{key}" not in helpers
+            key: service
+            for key, service in spec.services.items()
+            if image_volumes.keeps_image_volumes(service) and f"{spec.name}_{key}" not in helpers
         }
         warnings: list[str] = []
         choose = partial(self._choose, spec, lock, folder, warnings.append)
-        found = dict(zip(services, map_all(choose, services.values(), REGISTRY_LIMIT), strict=True))
+        volumes_by_service = dict(
+            zip(services, map_all(choose, services.values(), REGISTRY_LIMIT), strict=True)
+        )
         named = ", ".join(
             f"{path} of {key} is {image_volumes.volume_for(spec.name, services[key], path)}"
-            for key, it in found.items()
-            for path in it.paths
+            for key, volumes in volumes_by_service.items()
+            for path in volumes.paths
         )
         note = one_line(f"stacks.{spec.name}: folders that an image declares as VOLUME: {named}")
-        for key, it in found.items():
-            services[key] = image_volumes.with_volumes(spec.name, services[key], it.paths)
+        for key, volumes in volumes_by_service.items():
+            services[key] = image_volumes.with_volumes(spec.name, services[key], volumes.paths)
         return replace(
             spec,
             services={**spec.services, **services},
-            image_volumes={key: _NONE for key, it in spec.services.items() if it.as_compose}
-            | found,
+            image_volumes={
+                key: _NONE for key, service in spec.services.items() if service.as_compose
+            }
+            | volumes_by_service,
             notes=(*spec.notes, note) if named else spec.notes,
             warnings=(*spec.warnings, *sorted(warnings)),
         )
@@ -77,15 +81,17 @@ class ImageMounts:
         service: Service,
     ) -> ImageVolumes:
         last = self.last.services.get(f"{spec.name}_{service.name}")
-        (image, own, now), is_same_image = _choose_reading(spec, service, lock, folder, last)
+        (image, added_paths, now), is_same_image = _choose_reading(
+            spec, service, lock, folder, last
+        )
         if last and last.definition in ("", now.definition):
             # A failed `up` may have moved the data, without recording the service's new mount.
             name = partial(image_volumes.volume_for, spec.name, service)
-            known = image_volumes.uncovered(service, [*own, *(self.cached(image) or ())])
-            paths = [*last.paths, *(it for it in known if name(it) in self.last.volumes)]
+            known = image_volumes.uncovered(service, [*added_paths, *(self.cached(image) or ())])
+            paths = [*last.paths, *(path for path in known if name(path) in self.last.volumes)]
         else:
             declared = self.query(image) if image else []
-            paths = [*own, *(declared or ())]
+            paths = [*added_paths, *(declared or ())]
             if declared is None:
                 now = replace(now, definition=_UNKNOWN)
             # The tag may have moved, while the service keeps its digest.
@@ -120,8 +126,8 @@ def _choose_reading(
     """Returns the reading that applies to the service, and whether it has the image of ``last``."""
 
     def read_with(reader: _DockerfileReader) -> _Reading:
-        image, own = _origin(service, lock, folder, reader)
-        return _Reading(image, own, _hashes(spec, service, image, own))
+        image, added_paths = _origin(service, lock, folder, reader)
+        return _Reading(image, added_paths, _hashes(spec, service, image, added_paths))
 
     present = read_with(dockerfile_volumes.volumes)
     if last is None:
@@ -139,13 +145,15 @@ def _choose_reading(
     return present if is_edited else legacy, True
 
 
-def _hashes(spec: StackSpec, service: Service, image: str, own: list[str]) -> ImageVolumes:
+def _hashes(spec: StackSpec, service: Service, image: str, added_paths: list[str]) -> ImageVolumes:
     """Returns the service's record without paths. ``image`` and ``own`` are its :func:`_origin`."""
     contents = [spec.configs[config.source] for config in service.configs]
     contents += [spec.secrets[secret.source] for secret in service.secrets]
     return ImageVolumes(
-        image=mark_of(service.name, " ".join([image, *own]).encode()),
-        definition=spec_digest(replace(service, image=image), [*map(content_name, contents), *own]),
+        image=mark_of(service.name, " ".join([image, *added_paths]).encode()),
+        definition=spec_digest(
+            replace(service, image=image), [*map(content_name, contents), *added_paths]
+        ),
     )
 
 

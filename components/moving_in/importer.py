@@ -80,17 +80,23 @@ class Importer:
         """Copies the stack's local folders into volumes; returns whether its services may run."""
         deployed = self._swarm.mounted
         due = [
-            it
-            for it in folders
-            if it.role or it.has_files or it.has_filler or it.volume not in deployed
+            folder
+            for folder in folders
+            if folder.role or folder.has_files or folder.has_filler or folder.volume not in deployed
         ]
         facts = self._query(due)
         decisions = decide(facts)
         # A folder that is planned as an import has not been read yet, and reading may fail.
-        read = (it for it in due if decisions[it].step is ImportStep.MIRROR and not it.source)
+        read = (
+            folder
+            for folder in due
+            if decisions[folder].step is ImportStep.MIRROR and not folder.source
+        )
         with suppress(CloudletError, OSError):
-            mirrors = {it: Mirror(it, self._receipts, consent) for it in read}
-            if all(_is_settled(facts[it], decisions[it], mirrors.get(it)) for it in due):
+            mirrors = {folder: Mirror(folder, self._receipts, consent) for folder in read}
+            if all(
+                _is_settled(facts[folder], decisions[folder], mirrors.get(folder)) for folder in due
+            ):
                 self._note_roles(facts)
                 return Ruling(warnings=_unchecked(facts) + _kept(mirrors.values()))
         with self._mutex:
@@ -102,24 +108,30 @@ class Importer:
 
         def bring_to(host: Host) -> Ruling:
             try:
-                mirrors = [Mirror(it, self._receipts, consent, host.name) for it in folders]
-                due = [it for it in mirrors if it.is_due()]
-                facts = _facts_on(host, [it.folder for it in due]) if due else {}
-                own = {it: host for it in due if it.is_due(facts[it.folder])}
-                if question := self._mirror(stack, own, facts, ()):
+                mirrors = [Mirror(folder, self._receipts, consent, host.name) for folder in folders]
+                due = [mirror for mirror in mirrors if mirror.is_due()]
+                facts = _facts_on(host, [mirror.folder for mirror in due]) if due else {}
+                host_by_mirror = {
+                    mirror: host for mirror in due if mirror.is_due(facts[mirror.folder])
+                }
+                if question := self._mirror(stack, host_by_mirror, facts, ()):
                     return Ruling(question=question)
-                for it in own:
-                    if facts[it.folder].is_kept != bool(it.kept):
-                        _mark(host, it.folder, FolderRole.MIRROR, stops_filler=bool(it.kept))
+                for mirror in host_by_mirror:
+                    if facts[mirror.folder].is_kept != bool(mirror.kept):
+                        _mark(
+                            host, mirror.folder, FolderRole.MIRROR, stops_filler=bool(mirror.kept)
+                        )
             except (CloudletError, OSError) as error:
                 return Ruling(warnings=[_failure(folders, error)])
             return Ruling(warnings=_kept(mirrors))
 
         with self._mutex:
-            found = map_all(bring_to, self._swarm.hosts)
+            rulings = map_all(bring_to, self._swarm.hosts)
         return Ruling(
-            question="\n".join(dict.fromkeys(it.question for it in found if it.question)),
-            warnings=[*dict.fromkeys(line for it in found for line in it.warnings)],
+            question="\n".join(
+                dict.fromkeys(ruling.question for ruling in rulings if ruling.question)
+            ),
+            warnings=[*dict.fromkeys(line for ruling in rulings for line in ruling.warnings)],
         )
 
     def _bring(
@@ -199,18 +211,24 @@ class Importer:
         adopted: Collection[DataFolder],
     ) -> str:
         """Runs the transfers; or none of them, and returns a question for the user."""
-        due = {it: host for it, host in hosts.items() if not it.leave_to_filler(facts[it.folder])}
+        due = {
+            mirror: host
+            for mirror, host in hosts.items()
+            if not mirror.leave_to_filler(facts[mirror.folder])
+        }
         with ExitStack() as opened:
             phones = {host.name: host for host in due.values()}
-            sessions = {name: opened.enter_context(connect(it)) for name, it in phones.items()}
+            sessions = {name: opened.enter_context(connect(host)) for name, host in phones.items()}
             questions = [
-                it.prepare(sessions[host.name], facts[it.folder], adopts=it.folder in adopted)
-                for it, host in due.items()
+                mirror.prepare(
+                    sessions[host.name], facts[mirror.folder], adopts=mirror.folder in adopted
+                )
+                for mirror, host in due.items()
             ]
-            for it, host in () if any(questions) else due.items():
-                edit = it.run(self._echo, partial(self._counter, stack, it.folder, host))
-                if edit["paths"] and it.folder.last_mark:
-                    self.edits.setdefault(it.folder.volume, {})[host.name] = edit
+            for mirror, host in () if any(questions) else due.items():
+                edit = mirror.run(self._echo, partial(self._counter, stack, mirror.folder, host))
+                if edit["paths"] and mirror.folder.last_mark:
+                    self.edits.setdefault(mirror.folder.volume, {})[host.name] = edit
         return "\n".join(filter(None, questions))
 
     def _counter(
@@ -235,7 +253,9 @@ class Importer:
             self._echo(f"warning: the role of {folder.volume} is not recorded: {error}")
 
     def _note_roles(self, facts: Mapping[DataFolder, VolumeFacts]) -> None:
-        self.roles |= {it.volume: role for it in facts if (role := role_of(it, facts[it]))}
+        self.roles |= {
+            folder.volume: role for folder in facts if (role := role_of(folder, facts[folder]))
+        }
 
     @cached_property
     def _swarm(self) -> _SwarmFacts:
@@ -244,28 +264,33 @@ class Importer:
                 homes = {**self._homes, **in_swarm.homes(manager)}
                 # A phone that is down would cost a timeout.
                 down = in_swarm.phones_down(manager)
-                homes = {name: it for name, it in homes.items() if down.isdisjoint(it)}
-                tasks = [it["Spec"]["TaskTemplate"] for it in manager.get("/services")]
+                homes = {name: phones for name, phones in homes.items() if down.isdisjoint(phones)}
+                tasks = [service["Spec"]["TaskTemplate"] for service in manager.get("/services")]
         except PhoneError:
             return _SwarmFacts(self._homes, (), [*self._hosts.values()])
-        mounts = (it for task in tasks for it in task.get("ContainerSpec", {}).get("Mounts", ()))
-        hosts = [it for name, it in self._hosts.items() if name not in down]
+        mounts = (
+            mount for task in tasks for mount in task.get("ContainerSpec", {}).get("Mounts", ())
+        )
+        hosts = [host for name, host in self._hosts.items() if name not in down]
         return _SwarmFacts(homes, {mount.get("Source", "") for mount in mounts}, hosts)
 
     def _host(self, folder: DataFolder) -> Host | None:
-        phones = [it for it in self._swarm.homes.get(folder.volume, ()) if it in self._hosts]
+        phones = [
+            phone for phone in self._swarm.homes.get(folder.volume, ()) if phone in self._hosts
+        ]
         return self._hosts[phones[0]] if len(phones) == 1 else None
 
     def _query(self, folders: Sequence[DataFolder]) -> dict[DataFolder, VolumeFacts]:
-        found = {it: VolumeFacts() for it in folders}
+        facts = {folder: VolumeFacts() for folder in folders}
         for host in self._hosts.values():
-            if own := [it for it in folders if self._host(it) is host]:
+            if host_folders := [folder for folder in folders if self._host(folder) is host]:
                 try:
-                    found |= _facts_on(host, own)
+                    facts |= _facts_on(host, host_folders)
                 except PhoneError as error:
-                    found |= dict.fromkeys(own, VolumeFacts(error=str(error)))
+                    facts |= dict.fromkeys(host_folders, VolumeFacts(error=str(error)))
         return {
-            it: replace(found[it], is_deployed=it.volume in self._swarm.mounted) for it in folders
+            folder: replace(facts[folder], is_deployed=folder.volume in self._swarm.mounted)
+            for folder in folders
         }
 
 
@@ -274,8 +299,10 @@ def _mark(host: Host, folder: DataFolder, role: FolderRole, *, stops_filler: boo
 
 
 def _facts_on(host: Host, folders: Sequence[DataFolder]) -> dict[DataFolder, VolumeFacts]:
-    lines = on_phones.run(host, SCRIPT, "facts", *(it.volume for it in folders)).split("\n")
-    return {it: _parse_facts(it, line) for it, line in zip(folders, lines, strict=False)}
+    lines = on_phones.run(host, SCRIPT, "facts", *(folder.volume for folder in folders)).split("\n")
+    return {
+        folder: _parse_facts(folder, line) for folder, line in zip(folders, lines, strict=False)
+    }
 
 
 def _parse_facts(folder: DataFolder, line: str) -> VolumeFacts:
@@ -291,9 +318,9 @@ def _parse_facts(folder: DataFolder, line: str) -> VolumeFacts:
     )
     if not folder.has_files or role_of(folder, facts) is not FolderRole.IMPORT:
         return facts
-    found = source.survey(folder)
-    is_newer = found.is_newer_than(facts.imported)
-    return replace(facts, source=found.fingerprint, is_source_newer=is_newer)
+    survey = source.survey(folder)
+    is_newer = survey.is_newer_than(facts.imported)
+    return replace(facts, source=survey.fingerprint, is_source_newer=is_newer)
 
 
 def _is_settled(facts: VolumeFacts, decision: FolderDecision, mirror: Mirror | None) -> bool:
@@ -312,24 +339,25 @@ def _with_kept(decision: FolderDecision, mirror: Mirror | None) -> FolderDecisio
 
 
 def _kept(mirrors: Iterable[Mirror]) -> list[str]:
-    return [line for it in mirrors for line in it.warnings()]
+    return [line for mirror in mirrors for line in mirror.warnings()]
 
 
 def _unchecked(facts: Mapping[DataFolder, VolumeFacts]) -> list[str]:
     return [
         one_line(
-            f"no phone serves {it.volume} now, so edits of {it.path} wait for the next "
-            f"`{hint('up')}`; {_why_unknown(found)}"
+            f"no phone serves {folder.volume} now, so edits of {folder.path} wait for the next "
+            f"`{hint('up')}`; {_why_unknown(volume_facts)}"
         )
-        for it, found in facts.items()
-        if found.contents is VolumeImportState.UNKNOWN
-        if it.role is FolderRole.MIRROR and (it.needs_transfer or it.is_edited)
+        for folder, volume_facts in facts.items()
+        if volume_facts.contents is VolumeImportState.UNKNOWN
+        if folder.role is FolderRole.MIRROR and (folder.needs_transfer or folder.is_edited)
     ]
 
 
 def _failure(folders: Collection[DataFolder], error: Exception) -> str:
     volumes, paths = (
-        ", ".join(it) for it in zip(*((it.volume, it.path) for it in folders), strict=True)
+        ", ".join(column)
+        for column in zip(*((folder.volume, folder.path) for folder in folders), strict=True)
     )
     return (
         f"{volumes} {'has' if len(folders) == 1 else 'have'} not received {one_line(paths)}: "
@@ -346,10 +374,10 @@ def _not_copied(folder: DataFolder, step: ImportStep, facts: VolumeFacts) -> str
             "copy it again"
         )
         # The whole folder would replace what the services have written since.
-        found = source.survey(folder)
-        edited = found.edited_since(facts.imported)
+        survey = source.survey(folder)
+        edited = survey.edited_since(facts.imported)
         name = edited[0] if len(edited) == 1 else "<file>"
-        command = copy_hint(str(found.folder / name), f"{folder.volume}:/{name}")
+        command = copy_hint(str(survey.folder / name), f"{folder.volume}:/{name}")
         advice = f"`{command}` copies the file that you edited"
     return f"{start}. If the phone has the right data, move {folder.path} away; otherwise {advice}"
 

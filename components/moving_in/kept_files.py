@@ -52,12 +52,12 @@ class Receipt:
 
 def versions(files: Mapping[str, MirroredFile]) -> dict[str, list[str]]:
     """Returns the files as a receipt has them."""
-    return {path: [it.checksum] for path, it in files.items() if it.kind != "folder"}
+    return {path: [file.checksum] for path, file in files.items() if file.kind != "folder"}
 
 
 def of_missing(comparison: Comparison, had: Versions) -> dict[str, KeptBecause]:
     """Returns which of the files that the folder lacks may not be removed unasked."""
-    sizes = {it: comparison.present[it].size for it in comparison.dropped()}
+    sizes = {path: comparison.present[path].size for path in comparison.dropped()}
     foreign, many = absent_files.to_keep(sizes, comparison.old_list, comparison.wanted, had)
     return dict.fromkeys(foreign, KeptBecause.ABSENT) | dict.fromkeys(many, KeptBecause.MANY)
 
@@ -95,8 +95,8 @@ def written_since(comparison: Comparison, imported: int, source: Mapping[str, in
     """Returns the volume's files that are newer than their import, or than their ``source``."""
     return {
         path: KeptBecause.WRITTEN
-        for path, it in comparison.present.items()
-        if path in source and not it.is_folder and it.modified > min(imported - 1, source[path])
+        for path, file in comparison.present.items()
+        if path in source and not file.is_folder and file.modified > min(imported - 1, source[path])
     }
 
 

@@ -41,19 +41,22 @@ def storage_of(
 ) -> dict[str, Any]:
     """Returns the input for the service ``key``. ``roles`` are those that the phones have, and
     ``edits`` are for ``mirror_undo.py``."""
-    mounted = {it.source for it in spec.services[key].mounts}
+    mounted = {mount.source for mount in spec.services[key].mounts}
     folders = {
-        it.volume: {"role": str(roles.get(it.volume, it.role or "")), "mark": it.mark}
-        | ({"written": True} if it.is_written else {})
-        | ({"files": [file.name for file in it.shared_files]} if it.shared_files else {})
-        | ({"edits": edits[it.volume]} if edits and it.volume in edits else {})
-        for it in spec.data_folders
-        if it.volume in mounted and it.place
+        folder.volume: {
+            "role": str(roles.get(folder.volume, folder.role or "")),
+            "mark": folder.mark,
+        }
+        | ({"written": True} if folder.is_written else {})
+        | ({"files": [file.name for file in folder.shared_files]} if folder.shared_files else {})
+        | ({"edits": edits[folder.volume]} if edits and folder.volume in edits else {})
+        for folder in spec.data_folders
+        if folder.volume in mounted and folder.place
     }
-    found: dict[str, Any] = {"folders": folders} if folders else {}
-    if own := spec.image_volumes.get(key):
-        found["image"] = asdict(own) | {"paths": [*own.paths]}
-    return found
+    storage: dict[str, Any] = {"folders": folders} if folders else {}
+    if image_volumes := spec.image_volumes.get(key):
+        storage["image"] = asdict(image_volumes) | {"paths": [*image_volumes.paths]}
+    return storage
 
 
 def parse(resources: Iterable[SavedResource]) -> LastDeployment:
@@ -62,31 +65,31 @@ def parse(resources: Iterable[SavedResource]) -> LastDeployment:
     inferred: dict[str, KnownFolder] = {}
     folders: dict[str, KnownFolder] = {}
     services: dict[str, ImageVolumes] = {}
-    for inputs in (_mapping(it, "inputs") for it in of_type(resources, "Rollout")):
+    for inputs in (_mapping(rollout, "inputs") for rollout in of_type(resources, "Rollout")):
         image = _mapping(inputs, "storage", "image")
         services[str(inputs.get("service"))] = ImageVolumes(
             paths=tuple(image.get("paths", ())),
             image=image.get("image", ""),
             definition=image.get("definition", ""),
         )
-        for volume, it in _mapping(inputs, "storage", "folders").items():
-            role = FolderRole(it["role"]) if it["role"] else None
+        for volume, folder in _mapping(inputs, "storage", "folders").items():
+            role = FolderRole(folder["role"]) if folder["role"] else None
             earlier = folders.get(volume, KnownFolder())
             users = earlier.services
             if RELEASE_LABEL not in _mapping(inputs, "spec", "Labels"):
                 users = frozenset([*users, str(inputs.get("service"))])
             folders[volume] = KnownFolder(
                 role=role,
-                mark=it["mark"],
-                is_written="written" in it,
+                mark=folder["mark"],
+                is_written="written" in folder,
                 services=users,
-                shared_files=earlier.shared_files.union(it.get("files", ())),
+                shared_files=earlier.shared_files.union(folder.get("files", ())),
             )
         for volume, known in () if "storage" in inputs else _inferred(inputs):
             if known.mark or volume not in inferred:
                 inferred[volume] = known
-    homes = (_mapping(it, "outputs", "homes") for it in of_type(resources, "Volumes"))
-    volumes = frozenset(name for each in homes for name in each)
+    homes = (_mapping(resource, "outputs", "homes") for resource in of_type(resources, "Volumes"))
+    volumes = frozenset(name for phones_by_volume in homes for name in phones_by_volume)
     configs = _file_configs(resources)
     folders = {
         volume: replace(known, file_configs=configs)
@@ -103,14 +106,20 @@ def _file_configs(resources: Sequence[SavedResource]) -> frozenset[str]:
 
 def archive_parts(resources: Sequence[SavedResource], volume: str, version: str) -> list[str]:
     """Returns the configs of a folder's version in Base64, from a decrypted state."""
-    inputs = [_mapping(it, "inputs") for it in resources]
-    for spec in (_mapping(it, "spec") for it in inputs):
+    inputs = [_mapping(resource, "inputs") for resource in resources]
+    for spec in (_mapping(props, "spec") for props in inputs):
         container = _mapping(spec, "TaskTemplate", "ContainerSpec")
         is_version = plain(_mapping(spec, "Labels").get(RELEASE_LABEL)) == version
         if is_version and plain(plain(container["Mounts"])[0]["Source"]) == volume:
-            names = sorted(plain(it["ConfigName"]) for it in plain(container.get("Configs", ())))
-            data = {plain(it.get("name")): plain(it["data"]) for it in inputs if "data" in it}
-            return [data[it] for it in names] if data.keys() >= {*names} else []
+            names = sorted(
+                plain(config["ConfigName"]) for config in plain(container.get("Configs", ()))
+            )
+            data = {
+                plain(props.get("name")): plain(props["data"])
+                for props in inputs
+                if "data" in props
+            }
+            return [data[name] for name in names] if data.keys() >= {*names} else []
     return []
 
 
@@ -124,12 +133,14 @@ def _inferred(inputs: Mapping[str, Any]) -> Iterator[tuple[str, KnownFolder]]:
     }
     for mount in container.get("Mounts") or ():
         if isinstance(volume := _mapping(mount).get("Source"), str) and not is_release(volume):
-            mark = next((it for end, it in marks.items() if volume.endswith(end)), "")
+            mark = next(
+                (label_mark for end, label_mark in marks.items() if volume.endswith(end)), ""
+            )
             role = FolderRole.MIRROR if mark else None
             yield volume, KnownFolder(role=role, mark=mark, is_inferred=True)
 
 
 def _mapping(value: object, *keys: str) -> Mapping[str, Any]:
     value = plain(value)
-    found = cast("Mapping[str, Any]", value if isinstance(value, dict) else {})
-    return _mapping(found.get(keys[0]), *keys[1:]) if keys else found
+    mapping = cast("Mapping[str, Any]", value if isinstance(value, dict) else {})
+    return _mapping(mapping.get(keys[0]), *keys[1:]) if keys else mapping

@@ -41,7 +41,9 @@ Counter = Callable[[int], None]
 def fingerprint(files: Files, listed_checksum: str) -> str:
     """Identifies a finished transfer of ``files``. It includes the checksum of the volume's list,
     which a filler, a restore or an interrupted transfer changes."""
-    facts = [(path, it.kind, it.mode, it.owner, it.checksum) for path, it in files.items()]
+    facts = [
+        (path, file.kind, file.mode, file.owner, file.checksum) for path, file in files.items()
+    ]
     return hashlib.sha256(ascii([listed_checksum, facts]).encode()).hexdigest()[:20]
 
 
@@ -68,10 +70,18 @@ class MirrorTransfer:
         self.edit = MirrorEdit(paths=[], set_aside="")
         self._listing = on_phone.listing(session, folder.volume, "")
         self._present = dict(self._listing.tree)
-        own = {LIST: it} if (it := self._present.get(LIST)) and it.is_file else {}
-        arriving = on_phone.get(session, self._listing.folder, own, lambda _: ()) if own else ()
+        list_tree = (
+            {LIST: list_file}
+            if (list_file := self._present.get(LIST)) and list_file.is_file
+            else {}
+        )
+        arriving = (
+            on_phone.get(session, self._listing.folder, list_tree, lambda _: ())
+            if list_tree
+            else ()
+        )
         old_list = parse_list(b"".join(piece for *_, content in arriving for piece in content))
-        self._list = dump_list(old_list) if own else None
+        self._list = dump_list(old_list) if list_tree else None
         self.comparison = Comparison(
             wanted=files,
             present=self._listing.tree,
@@ -109,7 +119,9 @@ class MirrorTransfer:
         self._set_folder_rights()
         changed = sent | {path: self._present[path] for path in plan.set_aside}
         small = {
-            path for path, it in changed.items() if not it.is_folder and it.size <= _MAX_CODE_BYTES
+            path
+            for path, file in changed.items()
+            if not file.is_folder and file.size <= _MAX_CODE_BYTES
         }
         self.edit["paths"] = sorted(small - media(small))
         if plan.set_aside:
@@ -120,10 +132,12 @@ class MirrorTransfer:
                 f"{volume}: set {first_names(plan.set_aside)} aside for up to {set_aside.DAYS} "
                 f"days; `{back}` puts them back"
             )
-        unfinished = {it: {UNFINISHED, *plan.new_list[it]} for it in sent if it in plan.new_list}
+        unfinished = {
+            path: {UNFINISHED, *plan.new_list[path]} for path in sent if path in plan.new_list
+        }
         self._write_list(dump_list(self.comparison.old_list, unfinished))
         self._remove(plan.blocking)
-        size = sum(it.size for it in sent.values())
+        size = sum(file.size for file in sent.values())
         if sent:
             count = progress(size)
             self._put(sent, lambda path: _read(self._files[path].content, count))
@@ -135,12 +149,17 @@ class MirrorTransfer:
 
     def _contents(self, paths: Sequence[str]) -> dict[str, FileContent]:
         entries = {path: self._present[path] for path in paths}
-        files = [path for path, it in entries.items() if it.is_file]
+        files = [path for path, file in entries.items() if file.is_file]
         sums = on_phone.checksums(self._session, self._listing.folder, files) if files else {}
         sums |= {
-            path: (link_checksum(it.link), False) for path, it in entries.items() if it.is_link
+            path: (link_checksum(file.link), False)
+            for path, file in entries.items()
+            if file.is_link
         }
-        return {path: FileContent(checksum=it[0], is_sqlite=it[1]) for path, it in sums.items()}
+        return {
+            path: FileContent(checksum=file_sum[0], is_sqlite=file_sum[1])
+            for path, file_sum in sums.items()
+        }
 
     def _make_room(self, files: Sequence[FileEntry], echo: Callable[[str], object]) -> list[str]:
         """Lets set-aside files expire, and returns the names that their folders had."""
@@ -201,10 +220,10 @@ class MirrorTransfer:
 
     def _report(self, plan: MirrorPlan, size: int) -> Iterator[str]:
         volume, gone = self._folder.volume, {*plan.removed, *plan.blocking}
-        files = (path for path, it in self._listing.tree.items() if not it.is_folder)
+        files = (path for path, file in self._listing.tree.items() if not file.is_folder)
         removed = sum(not gone.isdisjoint((path, *parents(path))) for path in files)
         if plan.sent or removed:
-            sent = sum(self._files[it].kind != "folder" for it in plan.sent)
+            sent = sum(self._files[path].kind != "folder" for path in plan.sent)
             yield (
                 f"mirrored {shown(self._folder.path)} to {volume} on {self._session.host.name}: "
                 f"{sent} sent ({format_size(size)}), {removed} removed"

@@ -82,13 +82,17 @@ class Comparison:
     def dropped(self) -> list[str]:
         """Returns the volume's mirrored files and links that the folder lacks."""
         return [
-            path for path, it in self.present.items() if not it.is_folder and self._is_dropped(path)
+            path
+            for path, file in self.present.items()
+            if not file.is_folder and self._is_dropped(path)
         ]
 
     def suspects(self) -> list[str]:
         """Returns the volume's files and links whose content decides whether they change."""
         due = (
-            path for path, it in self.present.items() if not it.is_folder and self.may_differ(path)
+            path
+            for path, file in self.present.items()
+            if not file.is_folder and self.may_differ(path)
         )
         return sorted({*due, *(self.dropped() if self.is_writable else ())})
 
@@ -305,15 +309,20 @@ def entry_of(file: MirroredFile, modified: int = 0) -> FileEntry:
 
 def parse_list(text: bytes) -> dict[str, set[str]]:
     """Parses a volume's list of the files that cloudlet has written."""
-    found: dict[str, set[str]] = {}
+    checksums_by_path: dict[str, set[str]] = {}
     for line in os.fsdecode(text).split("\n"):
         checksum, _, path = line.partition(" ./")
         if path:
-            found.setdefault(path, set()).add(checksum)
-    return found
+            checksums_by_path.setdefault(path, set()).add(checksum)
+    return checksums_by_path
 
 
 def dump_list(*lists: Mapping[str, Collection[str]]) -> bytes:
     """Returns the text of a list with the entries of all ``lists``."""
-    lines = {f"{it} ./{path}\n" for each in lists for path, own in each.items() for it in own}
+    lines = {
+        f"{checksum} ./{path}\n"
+        for file_list in lists
+        for path, checksums in file_list.items()
+        for checksum in checksums
+    }
     return b"".join(sorted(map(os.fsencode, lines)))

@@ -66,7 +66,7 @@ def _put_back(session: Session, volume: str, edit: MirrorEdit) -> Obstacles:
     """Returns the edited files that stay as they are."""
     files = dict(_old_files(session, volume, edit)) if edit["set_aside"] else {}
     owner = on_phone.listing(session, volume, "", 0).tree[""].owner
-    above = {"", *(it for path in files for it in parents(path))}
+    above = {"", *(parent for path in files for parent in parents(path))}
     files |= dict.fromkeys(above, MirroredFile(kind="folder", mode=0o755, owner=owner))
     # The filler has the new files. The next `up` lets it work again.
     run_script(session, SCRIPT, "mark", volume, FolderRole.MIRROR, "yes")
@@ -77,7 +77,7 @@ def _put_back(session: Session, volume: str, edit: MirrorEdit) -> Obstacles:
     old_list = transfer.comparison.old_list
     others = old_list.keys() - edit["paths"]
     plan = transfer.plan(spared=others)
-    plan = replace(plan, new_list={**plan.new_list, **{it: old_list[it] for it in others}})
+    plan = replace(plan, new_list={**plan.new_list, **{path: old_list[path] for path in others}})
     transfer.run(plan, lambda _: None, lambda _: lambda _: None)
     return {path: why for path, why in transfer.obstacles(plan).items() if path not in others}
 
@@ -90,18 +90,22 @@ def _old_files(
         {*edit["paths"]},
     )
     with tarfile.open(fileobj=stream, mode="r|", ignore_zeros=True) as archive:
-        for it in archive:
-            if (path := it.name.removeprefix("./")) not in paths or it.isdir():
+        for member in archive:
+            if (path := member.name.removeprefix("./")) not in paths or member.isdir():
                 continue
-            file = None if it.issym() else archive.extractfile(it)
+            file = None if member.issym() else archive.extractfile(member)
             data = file.read() if file else b""
             content = FileContent(
                 checksum=hashlib.sha256(data).hexdigest(), size=len(data), data=data
             )
-            kind, owner = "file" if file else "link", f"{it.uid}:{it.gid}"
+            kind, owner = "file" if file else "link", f"{member.uid}:{member.gid}"
             yield (
                 path,
                 MirroredFile(
-                    kind=kind, mode=it.mode & 0o777, owner=owner, link=it.linkname, content=content
+                    kind=kind,
+                    mode=member.mode & 0o777,
+                    owner=owner,
+                    link=member.linkname,
+                    content=content,
                 ),
             )

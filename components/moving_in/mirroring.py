@@ -157,9 +157,9 @@ class Mirror:
         kept = {path: last.kept[path] for path in self._plan.spared}
         owed = {path: last.had[path] for path, why in kept.items() if why is KeptBecause.MANY}
         removed = {
-            it: last.had[it]
-            for it in self._plan.set_aside
-            if it in last.had and it not in self._now
+            path: last.had[path]
+            for path in self._plan.set_aside
+            if path in last.had and path not in self._now
         }
         self._store(replace(last, had={**self._now, **owed}, kept=kept, done=done, removed=removed))
         return self._transfer.edit

@@ -22,27 +22,27 @@ class Receipts:
 
     def read(self, folder: DataFolder, phone: str = "") -> Receipt:
         """Returns the folder's receipt. A missing or damaged one is empty, and removes nothing."""
-        found = self.of_volume(folder.volume, phone)
-        return found if found.origin and found.origin == self._origin(folder) else Receipt()
+        receipt = self.of_volume(folder.volume, phone)
+        return receipt if receipt.origin and receipt.origin == self._origin(folder) else Receipt()
 
     def of_own(self, volume: str) -> Receipt:
         """Works like :meth:`read`, before the volume's folder is known."""
-        found = self.of_volume(volume)
-        is_own = found.origin and found.origin.startswith(f"{self._folder.stat().st_ino} ")
-        return found if is_own else Receipt()
+        receipt = self.of_volume(volume)
+        is_own = receipt.origin and receipt.origin.startswith(f"{self._folder.stat().st_ino} ")
+        return receipt if is_own else Receipt()
 
     def of_volume(self, volume: str, phone: str = "") -> Receipt:
         try:
-            found = Receipt(**json.loads(self._file(volume, phone).read_bytes()))
-            kept = {path: KeptBecause(why) for path, why in found.kept.items()}
-            return replace(found, had={**found.had}, kept=kept, unsent={**found.unsent})
+            receipt = Receipt(**json.loads(self._file(volume, phone).read_bytes()))
+            kept = {path: KeptBecause(why) for path, why in receipt.kept.items()}
+            return replace(receipt, had={**receipt.had}, kept=kept, unsent={**receipt.unsent})
         except (AttributeError, OSError, RecursionError, TypeError, ValueError):
             return Receipt()
 
     def phones(self, volume: str) -> list[str]:
         """Returns the ``phone`` of each receipt for the volume."""
-        names = (it.stem.partition("@") for it in self._folder.glob("*.json"))
-        return sorted(phone for own, _, phone in names if own == volume)
+        names = (file.stem.partition("@") for file in self._folder.glob("*.json"))
+        return sorted(phone for name, _, phone in names if name == volume)
 
     def write(self, folder: DataFolder, receipt: Receipt, phone: str = "") -> None:
         """Raises OSError."""

@@ -65,8 +65,8 @@ def check(
     has_backups: bool = False,
 ) -> str:
     """Returns why these new folders may not be deployed; empty if they may."""
-    released = [it for it in folders if it.role is FolderRole.RELEASE]
-    for folder in (it for it in released if it.is_expected and not it.is_chosen):
+    released = [folder for folder in folders if folder.role is FolderRole.RELEASE]
+    for folder in (folder for folder in released if folder.is_expected and not folder.is_chosen):
         return one_line(
             f"{folder.path} has no data to import on this computer; run `{hint('up')}` where the "
             "data is, or remove the folder from the stack's imports in the lab's file"
@@ -76,7 +76,7 @@ def check(
             nodes, down = nodes_by_id(engine).values(), in_swarm.phones_down(engine)
             homes = in_swarm.homes(engine)
         # A phone that is down would cost a timeout.
-        up = {name: it for name, it in hosts.items() if name not in down}
+        up = {name: host for name, host in hosts.items() if name not in down}
         return old_engines(released, nodes) or "\n".join(
             refusals(folders, up, receipts, homes, has_backups=has_backups)
         )
@@ -91,8 +91,8 @@ def old_engines(folders: Sequence[DataFolder], nodes: Iterable[NodeObject]) -> s
         if folders and () < tuple(map(int, re.findall(r"\d+", version))) < _FIRST_WITH_SUBPATH:
             return one_line(
                 f"{name_of(node)} has Docker {version}, but the versions of "
-                f"{', '.join(it.path for it in folders)} need 26.1; run `{hint('upgrade')}`, or "
-                f"write {ROLE}: mirror at each mount"
+                f"{', '.join(folder.path for folder in folders)} need 26.1; run "
+                f"`{hint('upgrade')}`, or write {ROLE}: mirror at each mount"
             )
     return ""
 

@@ -31,8 +31,10 @@ class Review:
 def review(specs: Mapping[str, StackSpec], root: Path) -> Review:
     """Checks each local folder that `up` copies over SSH. ``root`` is the lab's folder."""
     result = Review()
-    every = [(name, it) for name, spec in specs.items() for it in spec.data_folders]
-    mounted = {it.source for _, own in services_by_name(specs).values() for it in own.mounts}
+    every = [(name, folder) for name, spec in specs.items() for folder in spec.data_folders]
+    mounted = {
+        mount.source for _, service in services_by_name(specs).values() for mount in service.mounts
+    }
     for stack, folder in every:
         plain = folder.volume.removesuffix(RELEASE_SUFFIX)
         if plain != folder.volume and plain in mounted:
@@ -55,34 +57,36 @@ def review(specs: Mapping[str, StackSpec], root: Path) -> Review:
             continue
         if not folder.source:
             continue
-        found = survey(folder)
-        if found.unreadable:
-            result.problems.append(one_line(f"{start} {_unreadable(folder, found, root)}"))
-        result.warnings += (one_line(f"{start} {it}") for it in _warnings(folder, found, root))
+        source = survey(folder)
+        if source.unreadable:
+            result.problems.append(one_line(f"{start} {_unreadable(folder, source, root)}"))
+        result.warnings += (
+            one_line(f"{start} {warning}") for warning in _warnings(folder, source, root)
+        )
     return result
 
 
-def _unreadable(folder: DataFolder, found: Source, root: Path) -> str:
-    first, *others = found.unreadable
+def _unreadable(folder: DataFolder, source: Source, root: Path) -> str:
+    first, *others = source.unreadable
     more = f" and {len(others)} more" if others else ""
     whole = shlex.quote(portable(Path(folder.source), root))
     return (
-        f"cannot be copied, because your user cannot read {portable(found.folder / first, root)}"
+        f"cannot be copied, because your user cannot read {portable(source.folder / first, root)}"
         f"{more}; `sudo setfacl -R -m u:$USER:rX {whole}` allows that, and keeps the owners"
     )
 
 
-def _warnings(folder: DataFolder, found: Source, root: Path) -> Iterator[str]:
-    names = {posixpath.basename(name) for name in found.files}
+def _warnings(folder: DataFolder, source: Source, root: Path) -> Iterator[str]:
+    names = {posixpath.basename(name) for name in source.files}
     for server in (_SERVERS[name] for name in sorted(names & _SERVERS.keys())):
         yield (
             f"has the files of {server}, which may be unusable on a different kind of processor; "
             "if the old server's differs from the phone's, move the folder away, and import a "
             "dump. If `up` has already copied the folder, also mount one with a new name instead"
         )
-    if found.special:
-        yield f"has sockets, pipes or devices, which are not copied, such as {found.special[0]}"
-    yield from _git_warnings(Path(folder.source), format_size(found.size), root)
+    if source.special:
+        yield f"has sockets, pipes or devices, which are not copied, such as {source.special[0]}"
+    yield from _git_warnings(Path(folder.source), format_size(source.size), root)
 
 
 def _git_warnings(path: Path, size: str, root: Path) -> Iterator[str]:

@@ -62,16 +62,16 @@ class Source:
     @property
     def fingerprint(self) -> str:
         """A hash of the files' names, sizes and times."""
-        files = ((name, it) for name, it in self.files.items() if not it.is_folder)
-        facts = sorted((name, it.size, it.modified, it.link) for name, it in files)
+        files = ((name, file) for name, file in self.files.items() if not file.is_folder)
+        facts = sorted((name, file.size, file.modified, file.link) for name, file in files)
         return hashlib.sha256(ascii(facts).encode()).hexdigest()[:20]
 
     def is_newer_than(self, seconds: int) -> bool:
-        return any(it.modified // 10**9 > seconds for it in self.files.values())
+        return any(file.modified // 10**9 > seconds for file in self.files.values())
 
     def edited_since(self, seconds: int) -> list[str]:
-        files = ((name, it) for name, it in self.files.items() if not it.is_folder)
-        return [name for name, it in files if it.modified // 10**9 >= seconds]
+        files = ((name, file) for name, file in self.files.items() if not file.is_folder)
+        return [name for name, file in files if file.modified // 10**9 >= seconds]
 
     def read(self, name: str) -> Iterator[bytes]:
         """Yields a file's content, up to the size that it had when it was listed. Raises
@@ -121,8 +121,10 @@ def survey(folder: DataFolder) -> Source:
                 special.append(name)
                 continue
             if file.is_folder:
-                inner = (f"{name}/{it.name}".removeprefix("/") for it in path.iterdir())
-                waiting += sorted((it for it in inner if it not in folder.left_out), reverse=True)
+                inner = (f"{name}/{child.name}".removeprefix("/") for child in path.iterdir())
+                waiting += sorted(
+                    (child for child in inner if child not in folder.left_out), reverse=True
+                )
             elif stat.S_ISREG(file.mode) and not os.access(path, os.R_OK):
                 unreadable.append(name)
             elif stat.S_ISREG(file.mode) and status.st_nlink > 1:
@@ -165,8 +167,8 @@ def _without_acl(path: Path, mode: int) -> int:
 def _with_owners(files: dict[str, SourceFile], folder: DataFolder) -> dict[str, SourceFile]:
     """Makes the service's user the owner of ``files`` if the current user owns them all. They were
     then probably copied without root, and a service with another user could not write them."""
-    own = (file for name, file in files.items() if name or not folder.is_file)
-    if not folder.user or any(file.uid != os.getuid() for file in own):
+    copied_files = (file for name, file in files.items() if name or not folder.is_file)
+    if not folder.user or any(file.uid != os.getuid() for file in copied_files):
         return files
     uid, _, gid = folder.user.partition(":")
-    return {name: replace(it, uid=int(uid), gid=int(gid or uid)) for name, it in files.items()}
+    return {name: replace(file, uid=int(uid), gid=int(gid or uid)) for name, file in files.items()}

@@ -31,10 +31,10 @@ class StackSource:
     def unused(self, names: Iterable[str]) -> list[str]:
         """Returns warnings about those of the variables ``names`` that no file uses, and about
         files that only `docker compose` would read."""
-        own = {self.folder.path_of(file): text_of(file, self.root) for file in self.files}
-        users, unread = [*own.values()], list[str]()
+        text_by_path = {self.folder.path_of(file): text_of(file, self.root) for file in self.files}
+        users, unread = [*text_by_path.values()], list[str]()
         if not self.as_compose:
-            unread += unread_files(self.name, own, self.variables, self.folder)
+            unread += unread_files(self.name, text_by_path, self.variables, self.folder)
         elif (env := self.files[0].with_name(".env")).is_file():
             users.append(text_of(env, self.root))
         return [*unread, *compose.unused_variables(self.name, users, names)]

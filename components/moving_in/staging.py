@@ -50,7 +50,9 @@ class Staging:
         script = shell.script(SCRIPT)
         line = shell.command_for_data(script, "put", self._volume)
         # Folders come last, because each new file changes its folder's time.
-        ordered = dict(sorted(missing.items(), key=lambda it: it[1].is_folder))
+        ordered = dict(
+            sorted(missing.items(), key=lambda name_and_file: name_and_file[1].is_folder)
+        )
         for batch in batches(ordered, BATCH_BYTES, BATCH_FILES):
             members = (self._member(name, file, count) for name, file in batch.items())
             pieces = tar_pieces(chain(members, [_stamps(batch)]))

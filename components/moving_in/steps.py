@@ -85,8 +85,8 @@ def role_of(folder: DataFolder, facts: VolumeFacts) -> FolderRole | None:
 def decide(folders: Mapping[DataFolder, VolumeFacts]) -> dict[DataFolder, FolderDecision]:
     """Decides for all folders of one stack. The caller copies those with ``COPY`` as one unit, and
     acts on none if one has ``REFUSE``."""
-    is_resumed = any(it.contents is VolumeImportState.BEGUN for it in folders.values())
-    found: dict[DataFolder, FolderDecision] = {}
+    is_resumed = any(facts.contents is VolumeImportState.BEGUN for facts in folders.values())
+    decisions: dict[DataFolder, FolderDecision] = {}
     for folder, facts in folders.items():
         role = role_of(folder, facts)
         if _is_elsewhere(folder, facts):
@@ -106,8 +106,8 @@ def decide(folders: Mapping[DataFolder, VolumeFacts]) -> dict[DataFolder, Folder
         stops = folder.has_filler and harms and record is not None
         # Only a transfer can tell that the volume has nothing left to protect.
         stops |= role is FolderRole.MIRROR and step is ImportStep.NOTHING and facts.is_kept
-        found[folder] = FolderDecision(step=step, record=record, stops_filler=stops)
-    return found
+        decisions[folder] = FolderDecision(step=step, record=record, stops_filler=stops)
+    return decisions
 
 
 def _is_elsewhere(folder: DataFolder, facts: VolumeFacts) -> bool:
