@@ -29,9 +29,9 @@ class Declaration:
 
     @classmethod
     def parse(cls, text: str) -> Self:
-        found = json.loads(text)
-        nodes = [Node(**it) for it in found["nodes"]]
-        return cls(nodes=nodes, groups=[VolumeGroup(**it) for it in found["groups"]])
+        document = json.loads(text)
+        nodes = [Node(**node) for node in document["nodes"]]
+        return cls(nodes=nodes, groups=[VolumeGroup(**group) for group in document["groups"]])
 
 
 def _as_dict(value: Any) -> dict[str, Any]:

@@ -48,9 +48,9 @@ class DeclaredStacks:
             "that waits for the swarm. Its arguments may be Outputs"
         )
         services, late = spec.services.values(), f"the stack {spec.name} is created too late"
-        if guard_data and any(it.pinned_volumes for it in services):
+        if guard_data and any(service.pinned_volumes for service in services):
             raise ArgumentValueError(f"{late} to tie its volumes to phones; {advice}")
-        if any(it.schedule or it.host_ports for it in services):
+        if any(service.schedule or service.host_ports for service in services):
             pulumi.warn(f"{late} to schedule its jobs, or open its ports; {advice}")
 
     async def _wait(self) -> None:

@@ -25,7 +25,13 @@ def make(
     stacks = {
         group.stack: StackProps(
             volumes=sorted(group.volumes),
-            constraints=sorted({each for own in group.services.values() for each in own}),
+            constraints=sorted(
+                {
+                    constraint
+                    for constraints in group.services.values()
+                    for constraint in constraints
+                }
+            ),
             megabytes=stores[group.stack],
         )
         for group in groups
@@ -37,7 +43,7 @@ def make(
     inputs = {
         "places": dict(ssh_places),
         # Failover does not depend on this fact, so a refresh that finds it must plan no update.
-        "nodes": [{key: it[key] for key in it if key != "can_encrypt"} for it in swarm.nodes],
+        "nodes": [{key: node[key] for key in node if key != "can_encrypt"} for node in swarm.nodes],
         "stacks": stacks,
         # This token already lets its holder become a manager, so deriving keys from it adds no
         # risk.
@@ -52,7 +58,7 @@ def make(
 
     def standby(name: str, stack: StackProps) -> Standby:
         names = stack["volumes"]
-        own = common | {
+        standby_inputs = common | {
             "stack": name,
             "settings": stack,
             "homes": volumes.settled_homes.apply(lambda homes: homes.get(names[0], [])),
@@ -60,6 +66,6 @@ def make(
                 lambda known: {key: known[key] for key in names if key in known}
             ),
         }
-        return Standby(failover.StandbyProvider(), f"{name}-standby", own, after)
+        return Standby(failover.StandbyProvider(), f"{name}-standby", standby_inputs, after)
 
     return [standby(name, stack) for name, stack in stacks.items()]

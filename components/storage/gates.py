@@ -118,8 +118,8 @@ class Gates:
             self._holds[stack] = asyncio.ensure_future(self._decide(stack, images))
             failure = asyncio.ensure_future(self._fail_if_held(stack))
             return {
-                it: pulumi.Output.from_input(self._wait_at_gate(stack, it, failure))
-                for it in images
+                service: pulumi.Output.from_input(self._wait_at_gate(stack, service, failure))
+                for service in images
             }
 
         return gate
@@ -137,7 +137,7 @@ class Gates:
     async def _decide(self, stack: str, images: Mapping[str, pulumi.Input[str]]) -> _Hold:
         spec, lock = self._specs[stack], self._lock.own(stack)
         doubt = await self._check_volumes(spec)
-        starting = {name: it for name, it in images.items() if name not in doubt.services}
+        starting = {name: image for name, image in images.items() if name not in doubt.services}
         planned = writers.planned(spec, await _resolved(starting), lock)
         ruling = await self._check_versions(stack, planned) if _has_versions(spec) else Ruling()
         # The version check comes first: it detects a service that would switch to an empty volume.
@@ -174,10 +174,14 @@ class Gates:
         have a copy of one of the stack's volumes and it is unclear which copy is current."""
         homes = await self._homes
         doubts = (await homes.volumes.doubts.future() if homes else None) or {}
-        if not (own := [doubts[it] for it in sorted(_pinned_volumes(spec) & doubts.keys())]):
+        if not (
+            reasons := [doubts[volume] for volume in sorted(_pinned_volumes(spec) & doubts.keys())]
+        ):
             return _Hold()
-        pinned = [f"{spec.name}_{key}" for key, it in spec.services.items() if it.pinned_volumes]
-        return _Hold(services=with_dependents(self._specs, self._plan, pinned), reasons=own)
+        pinned = [
+            f"{spec.name}_{key}" for key, service in spec.services.items() if service.pinned_volumes
+        ]
+        return _Hold(services=with_dependents(self._specs, self._plan, pinned), reasons=reasons)
 
     async def _check_releases(self, spec: StackSpec) -> Ruling | None:
         """Refuses a new folder if it would leave files behind, or cannot be mounted."""
@@ -185,7 +189,7 @@ class Gates:
         if first := _new_folders(spec):
             hosts, manager, _ = await self._phones()
             backups = self.backups if _released(spec) else ()
-            await _resolved({"backups": [it.id for it in backups]})
+            await _resolved({"backups": [backup.id for backup in backups]})
             check = partial(releases.check, has_backups=bool(backups))
             if refusal := await in_thread(check, first, hosts, manager, receipts):
                 return Ruling(refusal=refusal)
@@ -199,8 +203,10 @@ class Gates:
 
     async def _import(self, stack: str) -> Ruling:
         """Copies local folders into a stack's volumes, including those another stack defines."""
-        own, specs = _pinned_volumes(self._specs[stack]), self._specs.values()
-        folders = [it for spec in specs for it in spec.data_folders if it.volume in own]
+        volumes, specs = _pinned_volumes(self._specs[stack]), self._specs.values()
+        folders = [
+            folder for spec in specs for folder in spec.data_folders if folder.volume in volumes
+        ]
         spread = _spread_mirrors(self._specs[stack])
         if not (folders or spread):
             return Ruling()
@@ -258,7 +264,7 @@ class Gates:
         homes = made.volumes.homes if made else dict[str, list[str]]()
         known = await _resolved({"hosts": swarm.hosts, "homes": homes})
         return (
-            {name: Host.from_inputs(it) for name, it in known["hosts"].items()},
+            {name: Host.from_inputs(host) for name, host in known["hosts"].items()},
             partial(manager_of, await _resolved(swarm.access.to_inputs())),
             known["homes"],
         )
@@ -282,14 +288,14 @@ class Gates:
         await self._wait_for_others(self._held_services(holds), names)
         raise self._refusal(stack, holds)
 
-    async def refuse_if_held(self, own: str, others: Collection[str]) -> None:
+    async def refuse_if_held(self, stack: str, others: Collection[str]) -> None:
         """Raises pulumi.RunError at once if one of these stacks is blocked. It does not wait for a
         stack that may itself wait for ``own``."""
         independent = self._first or self._plan.order
-        names = [own, *(name for name in others if name in independent)]
+        names = [stack, *(name for name in others if name in independent)]
         holds = [await hold for name, hold in self._holds.items() if name in names]
         if any(hold.services for hold in holds):
-            raise self._refusal(own, holds)
+            raise self._refusal(stack, holds)
 
     def _held_services(self, holds: Sequence[_Hold]) -> set[str]:
         stopped = [service for hold in holds for service in hold.services]
@@ -297,9 +303,9 @@ class Gates:
 
     def _refusal(self, stack: str, holds: Sequence[_Hold]) -> pulumi.RunError:
         held = self._held_services(holds)
-        if questions := [it.question for it in holds if it.question]:
+        if questions := [hold.question for hold in holds if hold.question]:
             _write_question("\n".join(questions))
-        stacks = [name for name, it in self._specs.items() if held & {*writers.declared([it])}]
+        stacks = [name for name, spec in self._specs.items() if held & {*writers.declared([spec])}]
         headline = f"`up` has not deployed {', '.join(stacks)}, because you must decide about data:"
         reasons = (reason for hold in holds for reason in hold.reasons)
         error = pulumi.RunError("\n".join([headline, *dict.fromkeys(reasons)]))
@@ -315,23 +321,25 @@ class Gates:
             if f"{name}_{key}" not in held
         ]
         labels = [homes.labels.id] if (homes := await self._homes) else []
-        await asyncio.gather(*(it.future() for it in (*labels, *others)))
+        await asyncio.gather(*(output.future() for output in (*labels, *others)))
         # The program's end would cancel their hooks, which Pulumi reports as further errors.
-        for resource in (it for name in stacks for it in self.stacks[name].prerequisites):
-            await pulumi.Output.from_input(resource).apply(lambda it: it.urn).future()
+        for resource in (
+            resource for name in stacks for resource in self.stacks[name].prerequisites
+        ):
+            await pulumi.Output.from_input(resource).apply(lambda resolved: resolved.urn).future()
 
 
 def with_dependents(
     specs: Mapping[str, StackSpec], plan: StackOrder, services: Iterable[str]
 ) -> set[str]:
     """Returns the Swarm names of ``services`` and of all services that depend on them."""
-    found = {*services}
+    dependents = {*services}
     for name in dict.fromkeys((*plan.order, *specs)):
         for service in in_dependency_order(specs[name].services):
-            own = (f"{name}_{key}" for key in service.depends_on)
-            if found & {*own, *plan.awaited.get((name, service.name), ())}:
-                found.add(f"{name}_{service.name}")
-    return found
+            dependencies = (f"{name}_{key}" for key in service.depends_on)
+            if dependents & {*dependencies, *plan.awaited.get((name, service.name), ())}:
+                dependents.add(f"{name}_{service.name}")
+    return dependents
 
 
 async def _resolved(inputs: Mapping[str, Any]) -> dict[str, Any]:
@@ -356,16 +364,24 @@ def _receipts() -> Receipts:
 
 def _spread_mirrors(spec: StackSpec) -> list[DataFolder]:
     """Returns the mirrored folders of which each phone has its own copy."""
-    mirrors = (it for it in spec.data_folders if it.role is FolderRole.MIRROR and it.has_files)
-    return [it for it in mirrors if it.has_filler and it.volume not in _pinned_volumes(spec)]
+    mirrors = (
+        folder
+        for folder in spec.data_folders
+        if folder.role is FolderRole.MIRROR and folder.has_files
+    )
+    return [
+        folder
+        for folder in mirrors
+        if folder.has_filler and folder.volume not in _pinned_volumes(spec)
+    ]
 
 
 def _released(spec: StackSpec) -> list[DataFolder]:
-    return [it for it in spec.data_folders if it.role is FolderRole.RELEASE]
+    return [folder for folder in spec.data_folders if folder.role is FolderRole.RELEASE]
 
 
 def _new_folders(spec: StackSpec) -> list[DataFolder]:
-    return [it for it in spec.data_folders if it.is_new]
+    return [folder for folder in spec.data_folders if folder.is_new]
 
 
 def _newly_sharing(spec: StackSpec) -> list[DataFolder]:

@@ -26,8 +26,11 @@ def image_mounts(
     If two swarms have a service of one name, that of the Stack ``component`` counts."""
     if pulumi_compat.is_mocked() or not settings.get_monitor():
         return ImageMounts()
-    own = f":Stack::{component}"
-    saved = sorted(program_state.reader()(), key=lambda it: it.get("parent", "").endswith(own))
+    parent_suffix = f":Stack::{component}"
+    saved = sorted(
+        program_state.reader()(),
+        key=lambda resource: resource.get("parent", "").endswith(parent_suffix),
+    )
     declared = DeclaredVolumes(root / ".cloudlet" / "image-volumes", mirror, login)
     receipts, decrypted = (
         Receipts(lab_folder(), pulumi.get_stack()),

@@ -102,20 +102,20 @@ class Storage:
     def _volumes(self, groups: Sequence[VolumeGroup], copies: Sequence[pulumi.Resource]) -> Volumes:
         phones, backup = self._swarm.phones, self._args.backup
         return Volumes(
-            own := f"{self._prefix}volumes",
+            resource_name := f"{self._prefix}volumes",
             phones=[
                 {
                     "host": phones[node["name"]].host,
                     "address": phones[node["name"]].address,
                     **{key: node[key] for key in ("name", "role", "labels", "availability")},
                 }
-                for node in sorted(self._swarm.nodes, key=lambda it: it["name"])
+                for node in sorted(self._swarm.nodes, key=lambda node: node["name"])
             ],
             groups=groups,
             copies=bool(backup),
             away=any(are_external(args.places) for args in backup.values()),
             opts=self._after(*phones.values(), *copies).merge(
-                self._following_swarm("Volumes", own)
+                self._following_swarm("Volumes", resource_name)
             ),
         )
 
@@ -125,16 +125,16 @@ class Storage:
         # The record also has the volumes of removed stacks.
         used = {volume for group in groups for volume in group.volumes}
         return VolumeLabels(
-            own := f"{self._prefix}volume-labels",
+            resource_name := f"{self._prefix}volume-labels",
             homes=volumes.settled_homes.apply(
-                lambda it: {key: it[key] for key in it if key in used}
+                lambda homes: {key: homes[key] for key in homes if key in used}
             ),
             nodes=[swarm.node_ids[name] for name in sorted(swarm.node_ids)],
             users=sorted(service for group in groups for service in group.services),
             access=swarm.access,
             protected=sorted(name for group in groups if group.failover for name in group.volumes),
             opts=self._after(swarm.component, *standbys).merge(
-                self._following_swarm("VolumeLabels", own)
+                self._following_swarm("VolumeLabels", resource_name)
             ),
         )
 
@@ -157,7 +157,7 @@ class Storage:
         if not args.backup:
             return []
         planned = args.plan.order if args.plan else self._specs
-        later = {name: it for name, it in self._specs.items() if name not in planned}
+        later = {name: spec for name, spec in self._specs.items() if name not in planned}
         known_hosts = [
             phone.host.apply(
                 lambda host, place=args.ssh_places[name]: f"{place} {host['host_key']}"
