@@ -24,21 +24,23 @@ def replaced_paths(
     wanted: Tree, present: Tree, sent: Collection[str], is_sqlite: Callable[[FileEntry], bool]
 ) -> set[str]:
     """Returns all paths of each database that an upload of the paths in ``sent`` would change."""
-    found: set[str] = set()
+    paths: set[str] = set()
     for members in (*_in_folders(wanted, present), *_in_files(wanted, present, sent, is_sqlite)):
         if members & present.keys() and any(path in sent for path in members):
-            found |= members
-    return found
+            paths |= members
+    return paths
 
 
 def outermost(paths: Collection[str]) -> list[str]:
     """Returns the paths that are not inside another of the paths."""
-    return sorted(path for path in paths if not any(it in paths for it in parents(path)))
+    return sorted(path for path in paths if not any(parent in paths for parent in parents(path)))
 
 
 def _in_folders(wanted: Tree, present: Tree) -> Iterable[set[str]]:
     # If the volume's folder lacks the marker file, it holds unrelated files, which must stay.
-    marks = [it for it in wanted if it in present and posixpath.basename(it) in _FOLDER_MARKS]
+    marks = [
+        path for path in wanted if path in present and posixpath.basename(path) in _FOLDER_MARKS
+    ]
     for folder in {*map(posixpath.dirname, marks)}:
         start = f"{folder}/" if folder else ""
         members = {path for path in (*wanted, *present) if path and path.startswith(start)}
@@ -51,8 +53,10 @@ def _in_files(
     wanted: Tree, present: Tree, sent: Collection[str], is_sqlite: Callable[[FileEntry], bool]
 ) -> Iterable[set[str]]:
     for path, entry in wanted.items():
-        beside = {it: wanted.get(it) or present.get(it) for it in (path + e for e in _OF_SQLITE)}
-        journals = {name for name, found in beside.items() if found and found.is_file}
+        beside = {
+            name: wanted.get(name) or present.get(name) for name in (path + e for e in _OF_SQLITE)
+        }
+        journals = {name for name, file in beside.items() if file and file.is_file}
         # Read a header only for an overwrite. An encrypted database has journals, but no header.
         may_replace = path in present and path in sent
         if entry.is_file and (

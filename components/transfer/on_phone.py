@@ -127,7 +127,7 @@ def checksums(session: Session, folder: str, paths: Sequence[str]) -> dict[str, 
 def set_rights(session: Session, folder: str, paths: Iterable[str], owner: str, mode: int) -> None:
     """Sets the owner and mode of these folders below ``folder``; "" is ``folder`` itself."""
     line = shell.command("set_rights", folder, owner, f"{mode:o}", root=True)
-    b"".join(streams.receive(session, line, script_for(f"/{it}" for it in paths)))
+    b"".join(streams.receive(session, line, script_for(f"/{path}" for path in paths)))
 
 
 def script_for(names: Iterable[str], script: str = SCRIPT) -> str:
