@@ -112,7 +112,7 @@ class _Reading(NamedTuple):
     """A service's :func:`_origin` and its :func:`_hashes`."""
 
     image: str
-    own: list[str]
+    added_paths: list[str]
     hashes: ImageVolumes
 
 
@@ -146,7 +146,8 @@ def _choose_reading(
 
 
 def _hashes(spec: StackSpec, service: Service, image: str, added_paths: list[str]) -> ImageVolumes:
-    """Returns the service's record without paths. ``image`` and ``own`` are its :func:`_origin`."""
+    """Returns the service's record without paths. ``image`` and ``added_paths`` are its
+    :func:`_origin`."""
     contents = [spec.configs[config.source] for config in service.configs]
     contents += [spec.secrets[secret.source] for secret in service.secrets]
     return ImageVolumes(

@@ -290,7 +290,7 @@ class Gates:
 
     async def refuse_if_held(self, stack: str, others: Collection[str]) -> None:
         """Raises pulumi.RunError at once if one of these stacks is blocked. It does not wait for a
-        stack that may itself wait for ``own``."""
+        stack that may itself wait for ``stack``."""
         independent = self._first or self._plan.order
         names = [stack, *(name for name in others if name in independent)]
         holds = [await hold for name, hold in self._holds.items() if name in names]

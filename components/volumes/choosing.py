@@ -194,8 +194,8 @@ def best_phone(
     taken: Mapping[str, int],
 ) -> list[str]:
     """Returns the phones that last held the volumes in ``group``, or else the phone with the most
-    free disk and memory. ``found`` maps each volume to the phones that have it. ``taken`` counts
-    the sets of volumes just assigned to each phone, whose services may not run yet."""
+    free disk and memory. ``phones_by_volume`` lists the phones that have each volume. ``taken``
+    counts the sets of volumes just assigned to each phone, whose services may not run yet."""
     for copy in scan.in_stores(group.stack) if group.failover else ():
         if copy.is_open and not separation_problem(group, copy.phone, scan.nodes):
             return [copy.phone]
