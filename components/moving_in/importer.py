@@ -225,10 +225,13 @@ class Importer:
                 )
                 for mirror, host in due.items()
             ]
-            for mirror, host in () if any(questions) else due.items():
-                edit = mirror.run(self._echo, partial(self._counter, stack, mirror.folder, host))
-                if edit["paths"] and mirror.folder.last_mark:
-                    self.edits.setdefault(mirror.folder.volume, {})[host.name] = edit
+            if not any(questions):
+                for mirror, host in due.items():
+                    edit = mirror.run(
+                        self._echo, partial(self._counter, stack, mirror.folder, host)
+                    )
+                    if edit["paths"] and mirror.folder.last_mark:
+                        self.edits.setdefault(mirror.folder.volume, {})[host.name] = edit
         return "\n".join(filter(None, questions))
 
     def _counter(

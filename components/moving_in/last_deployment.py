@@ -85,9 +85,10 @@ def parse(resources: Iterable[SavedResource]) -> LastDeployment:
                 services=users,
                 shared_files=earlier.shared_files.union(folder.get("files", ())),
             )
-        for volume, known in () if "storage" in inputs else _inferred(inputs):
-            if known.mark or volume not in inferred:
-                inferred[volume] = known
+        if "storage" not in inputs:
+            for volume, known in _inferred(inputs):
+                if known.mark or volume not in inferred:
+                    inferred[volume] = known
     homes = (_mapping(resource, "outputs", "homes") for resource in of_type(resources, "Volumes"))
     volumes = frozenset(name for phones_by_volume in homes for name in phones_by_volume)
     configs = _file_configs(resources)

@@ -123,13 +123,15 @@ def notes(choice: Choice, scan: VolumeScan) -> Iterator[str]:
         if line := drain_warning(group, phone, scan.nodes):
             yield line
     for volume, verdict in choice.verdicts.items():
+        if not verdict.homes:
+            continue
         others = {
             copy.phone
             for copy in verdict.copies
             if copy.kind is Kind.PLAIN and copy.phone not in choice.home and not copy.is_empty
             if not copy.users or copy.phone in verdict.homes
         }
-        for other in sorted(others) if verdict.homes else ():
+        for other in sorted(others):
             yield (
                 f"{other} also has a volume {volume}, but the services use the one on "
                 f"{', '.join(choice.home)}. If {other} has the right data, run "
@@ -196,9 +198,10 @@ def best_phone(
     """Returns the phones that last held the volumes in ``group``, or else the phone with the most
     free disk and memory. ``phones_by_volume`` lists the phones that have each volume. ``taken``
     counts the sets of volumes just assigned to each phone, whose services may not run yet."""
-    for copy in scan.in_stores(group.stack) if group.failover else ():
-        if copy.is_open and not separation_problem(group, copy.phone, scan.nodes):
-            return [copy.phone]
+    if group.failover:
+        for copy in scan.in_stores(group.stack):
+            if copy.is_open and not separation_problem(group, copy.phone, scan.nodes):
+                return [copy.phone]
     for volume, phones in phones_by_volume.items():
         earlier = [
             phone

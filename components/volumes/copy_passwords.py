@@ -147,7 +147,9 @@ def _apply(olds: _Props, news: _Props) -> _Props:
 def _recorded_volumes() -> Iterable[str]:
     """Yields each repository that a volume in Pulumi's state may have, even of a removed stack."""
     urn: str = getattr(pulumi_compat.current_call()[1], "urn", "")
-    for record in saved_state.of_type(targeting.state_of(urn) if urn else (), "Volumes"):
+    if not urn:
+        return
+    for record in saved_state.of_type(targeting.state_of(urn), "Volumes"):
         homes: Mapping[str, list[str]] = record["outputs"].get("homes") or {}
         for volume, phones in homes.items():
             yield from (volume, *(f"{volume}@{phone}" for phone in phones))

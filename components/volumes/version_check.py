@@ -364,7 +364,9 @@ def _overtaken(
         is_new = service.mounts.get(volume) and not any(
             history.has(service.image) for history in before.values()
         )
-        for name in sorted(_peers(service, volume, staying, [service.service])) if is_new else ():
+        if not is_new:
+            continue
+        for name in sorted(_peers(service, volume, staying, [service.service])):
             last = staying[name].runs[-1]
             if compare(last.image, service.image, last.facts, service.facts) is Order.OLDER:
                 yield Overtaken(

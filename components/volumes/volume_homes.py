@@ -332,8 +332,9 @@ def _clear_stores(
         cleared = stores.take_out(scan, hosts, stranded, echo_once)
     elif not cleared:
         _spread_record(stack, scan, hosts)
-    for phone in cleared if not is_protected else ():
-        on_phones.run(hosts[phone], standby.SETUP, "forget", stack)
+    if not is_protected:
+        for phone in cleared:
+            on_phones.run(hosts[phone], standby.SETUP, "forget", stack)
 
 
 def _is_stranded(verdict: VolumeVerdict, scan: VolumeScan) -> bool:
