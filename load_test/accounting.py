@@ -104,7 +104,7 @@ def depth(ready: int, prefetched: int) -> Depth:
 
 def judge(
     confirmed: Iterable[str],
-    found: Book,
+    stored: Book,
     *,
     before: Depth,
     after: Depth,
@@ -121,17 +121,17 @@ def judge(
     """
     known = frozenset(confirmed)
     # No new orders arrive, so the queues only shrink.
-    certain = max(0, found.waiting - before.most - lost_earlier)
-    possible = max(0, found.waiting - after.least - lost_earlier)
+    certain = max(0, stored.waiting - before.most - lost_earlier)
+    possible = max(0, stored.waiting - after.least - lost_earlier)
     return Account(
         confirmed=len(known),
-        orders_lost=known - found.members,
-        items=found.items,
-        made=found.made,
+        orders_lost=known - stored.members,
+        items=stored.items,
+        made=stored.made,
         queued=after.least,
         items_lost=certain,
         items_unaccounted=max(certain, possible),
-        surplus=max(0, after.least - (found.waiting - lost_earlier)),
+        surplus=max(0, after.least - (stored.waiting - lost_earlier)),
     )
 
 
@@ -143,5 +143,7 @@ def settle(count: Callable[[], Account], more: Callable[[], bool]) -> Account:
     """
     best = count()
     while not best.whole and more():
-        best = min(count(), best, key=lambda it: (len(it.orders_lost), it.items_unaccounted))
+        best = min(
+            count(), best, key=lambda account: (len(account.orders_lost), account.items_unaccounted)
+        )
     return best

@@ -127,12 +127,17 @@ def wait_healthy(check: Callable[[], str], limit: float) -> tuple[float, str]:
 
 def figures(rounds: Sequence[Round]) -> str:
     """Summarizes rounds of faults. Availability is a share of time, as failed requests are slow."""
-    times, lost = [it.healed for it in rounds], rounds[-1].lost
+    times, lost = [round_.healed for round_ in rounds], rounds[-1].lost
     text = f"{'not ' * (max(times) > HEAL_SECONDS)}healthy after {max(times):.0f} s"
     if len(rounds) > 1:
         text += f" at most, median {statistics.median(times):.0f} s"
     for kind in ("visits", "writes"):
-        made = [(end - start, error) for it in rounds for start, end, error in it.attempts[kind]]
+        made = [
+            (end - start, error) for round_ in rounds for start, end, error in round_.attempts[kind]
+        ]
         served = [seconds for seconds, error in made if not error]
-        text += f"; {len(served)} {kind}, {sum(served) / sum(it[0] for it in made):.0%} available"
+        text += (
+            f"; {len(served)} {kind}, "
+            f"{sum(served) / sum(attempt[0] for attempt in made):.0%} available"
+        )
     return f"{text}; lost writes: {'unknown' if lost is None else len(lost)}"

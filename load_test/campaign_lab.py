@@ -29,9 +29,11 @@ _UP = "pulumi up --yes --skip-preview --non-interactive"
 class CampaignLab:
     """A lab for fault injection. It edits a copy of Pulumi.<lab>.yaml, and refuses real phones."""
 
-    def __init__(self, own: PulumiStack, faults: Faults, folder: Path) -> None:
-        simulated = {(it.name, faults.lab.loopback, it.ssh_port) for it in faults.lab.phones(99)}
-        for name, phone in configured(own).phones.items():
+    def __init__(self, user_stack: PulumiStack, faults: Faults, folder: Path) -> None:
+        simulated = {
+            (phone.name, faults.lab.loopback, phone.ssh_port) for phone in faults.lab.phones(99)
+        }
+        for name, phone in configured(user_stack).phones.items():
             if (name, phone.ssh_host, phone.ssh_port) not in simulated:
                 raise OperationError(
                     f"{name} is not in the simulated lab {faults.lab.name}, and a campaign is "
@@ -39,7 +41,9 @@ class CampaignLab:
                 )
         self.faults, self.folder, self.database = faults, folder, Database(25432, "campaign")
         folder.mkdir(parents=True, exist_ok=True)
-        self.stack = PulumiStack(name=own.name, config_file=Path(shutil.copy(own.file, folder)))
+        self.stack = PulumiStack(
+            name=user_stack.name, config_file=Path(shutil.copy(user_stack.file, folder))
+        )
         self.stack.set("cloudlet:stacks.campaign.file", str(Path(__file__).parent / "campaign.yml"))
         self.stack.set("cloudlet:names.campaign", "campaign_web:80")
         with redirect_stdout(None):  # it asks the user to commit the file
@@ -74,7 +78,9 @@ class CampaignLab:
         return fault and f"a visit to {page} failed: {fault}"
 
     def problem(self) -> str:
-        active = [it.address for it in self.config.phones.values() if it.availability == "active"]
+        active = [
+            phone.address for phone in self.config.phones.values() if phone.availability == "active"
+        ]
         error = self.visit() or next(filter(None, map(self.database.write, active)), "")
         if error or not self._start("status --check", "status.log").wait():
             return error

@@ -59,8 +59,8 @@ def about(phone: str, role: str, snapshot: SwarmLayout, more: Iterable[str] = ()
 def moving(lab: DeployedLab, phone: str) -> list[str]:
     """Lists the phone's current roles: holder of the floating IP address, PostgreSQL primary."""
     with connect(lab.host(phone)) as session:
-        found = session.run(command(lab.configured.floating_address or "none"), _MOVING)
-    return found.stdout.splitlines()
+        reply = session.run(command(lab.configured.floating_address or "none"), _MOVING)
+    return reply.stdout.splitlines()
 
 
 def most_used(phones: Iterable[str], snapshot: SwarmLayout) -> str | None:
@@ -138,12 +138,12 @@ def updated(lab: DeployedLab, title: str, services: Sequence[str]) -> Fault:
     The new image is the same build under another tag. Every phone already has it, but Swarm
     replaces every task, as for a new image.
     """
-    own: dict[str, str] = {}
+    original_images: dict[str, str] = {}
 
     def set_image(service: str, image: Callable[[str], str]) -> None:
         def change(spec: ServiceSpec) -> None:
             container = spec["TaskTemplate"]["ContainerSpec"]
-            own.setdefault(service, container["Image"])
+            original_images.setdefault(service, container["Image"])
             container["Image"] = image(container["Image"])
 
         with any_manager(lab.managers, lab.swarm_id) as manager:
@@ -154,7 +154,7 @@ def updated(lab: DeployedLab, title: str, services: Sequence[str]) -> Fault:
             set_image(service, renamed)
 
     def repair() -> None:
-        for service, image in own.items():
+        for service, image in original_images.items():
             set_image(service, lambda _now, image=image: image)
 
     return Fault(title=title, do=do, repair=repair)

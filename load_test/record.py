@@ -57,11 +57,11 @@ class Second(Summary):
 
 def read(path: Path) -> list[LoadRequest]:
     """Reads requests from a CSV file. Skips lines left incomplete because Locust was killed."""
-    found: list[LoadRequest] = []
+    requests: list[LoadRequest] = []
     with path.open(newline="") as file:
         for line in csv.DictReader(file):
             with suppress(TypeError, ValueError):
-                found.append(
+                requests.append(
                     LoadRequest(
                         start=float(line["start"]),
                         kind=line["kind"],
@@ -72,7 +72,7 @@ def read(path: Path) -> list[LoadRequest]:
                         order=line["order"],
                     )
                 )
-    return found
+    return requests
 
 
 def confirmed(requests: Iterable[LoadRequest]) -> set[str]:

@@ -65,8 +65,8 @@ class Shop:
         answer = self._list()
         # The response has begun, so the list is older than this reading. Its body may take long.
         after = self.depth()
-        found = book(json.loads(answer.read())["orders"])
-        return judge(confirmed, found, before=before, after=after, lost_earlier=lost_earlier)
+        stored = book(json.loads(answer.read())["orders"])
+        return judge(confirmed, stored, before=before, after=after, lost_earlier=lost_earlier)
 
     def depth(self) -> Depth:
         return sum((self._depth_of(queue) for queue in QUEUES), NONE)

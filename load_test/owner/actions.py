@@ -61,7 +61,9 @@ class Actions:
         self.owner.follow_status(Counter(), has_lasted=False)
 
     def failover(self, _step: RoundStep) -> None:
-        if stacks := [name for name, it in self.desk.read("stacks").items() if it.get("failover")]:
+        if stacks := [
+            name for name, stack in self.desk.read("stacks").items() if stack.get("failover")
+        ]:
             self.owner.follow("failover", stacks[0])
         else:
             # The command must refuse. Its advice is not followed, because it needs an edit of the
@@ -70,7 +72,7 @@ class Actions:
 
     def move(self, step: RoundStep) -> None:
         home = self._home(step.stack)
-        if others := [it for it in self.owner.in_reach() if it != home]:
+        if others := [machine for machine in self.owner.in_reach() if machine != home]:
             target = self.owner.names[self._chance.choice(others)]
             self.owner.follow("move", f"{step.stack}_data", target)
 
@@ -102,8 +104,8 @@ class Actions:
     def delete_volume(self, _step: RoundStep) -> None:
         if not self._set_aside():
             self.move(RoundStep("move", stack=PLAIN))
-        if found := self._set_aside():
-            self.owner.follow("delete-volume", *self._chance.choice(found))
+        if set_aside := self._set_aside():
+            self.owner.follow("delete-volume", *self._chance.choice(set_aside))
 
     def backup(self, _step: RoundStep | None = None) -> None:
         file = self.desk.folder / f"backup-{self.desk.last_log}.age"
@@ -128,8 +130,12 @@ class Actions:
     def recover(self, step: RoundStep) -> None:
         """Powers off all Swarm managers but one, and runs `cloudlet recover` for the survivor."""
         phones, aim = self.desk.read("phones"), self._machine(step.aim)
-        managers = [self.owner.machine_of(it) for it in phones if phones[it]["role"] == "manager"]
-        last, *self._lost = sorted(managers, key=lambda it: (it in self.phones.held, it == aim))
+        managers = [
+            self.owner.machine_of(name) for name in phones if phones[name]["role"] == "manager"
+        ]
+        last, *self._lost = sorted(
+            managers, key=lambda machine: (machine in self.phones.held, machine == aim)
+        )
         self.owner.end_fault(last)
         for machine in self._lost:
             self._kill(machine)
@@ -185,8 +191,8 @@ class Actions:
         machine, home = self._machine(step.aim), self._home(SAFE)
         if machine in self.phones.held:
             return
-        others = [it for it in self.phones.machines if it != machine]
-        pair = [it for it in (home, self._machine(STANDBY), *others) if it != machine]
+        others = [other for other in self.phones.machines if other != machine]
+        pair = [other for other in (home, self._machine(STANDBY), *others) if other != machine]
         partner = pair[0] if step.kind == "split" else ""
         self.owner.begin_fault(step.kind, machine, stays=step.stays, partner=partner)
         self._faulty[step.aim] = machine
@@ -212,10 +218,12 @@ class Actions:
     def _destroy(self, machines: Iterable[str]) -> None:
         """Replaces the phones by new ones, which loses all data that only they had."""
         going = list(machines)
-        self.owner.say(f"  blank phones replace {', '.join(self.owner.names[it] for it in going)}")
+        self.owner.say(
+            f"  blank phones replace {', '.join(self.owner.names[machine] for machine in going)}"
+        )
         for machine in going:
             self.owner.note_fault(machine)
-        staying = [it for it in self.phones.volume_copies() if it.machine not in going]
+        staying = [copy for copy in self.phones.volume_copies() if copy.machine not in going]
         self.phones.replace(going)
         self.owner.is_up_due = True
         now = time.time()
@@ -226,20 +234,30 @@ class Actions:
 
     def _set_aside(self) -> list[tuple[str, str]]:
         able = self.owner.in_reach()
-        found = (it for it in self.phones.volume_copies() if it.is_set_aside and it.machine in able)
-        return sorted({(it.volume, self.owner.names[it.machine]) for it in found})
+        copies = (
+            copy
+            for copy in self.phones.volume_copies()
+            if copy.is_set_aside and copy.machine in able
+        )
+        return sorted({(copy.volume, self.owner.names[copy.machine]) for copy in copies})
 
     def _home(self, stack: str) -> str:
         """Returns the phone whose volume has the newest write to the stack's database."""
         copies = [
-            it for it in self.phones.volume_copies() if it.stack == stack and it.kind != SNAPSHOT
+            copy
+            for copy in self.phones.volume_copies()
+            if copy.stack == stack and copy.kind != SNAPSHOT
         ]
         newest = max(
-            copies, key=lambda it: (not it.is_set_aside, max(it.writes, default=0)), default=None
+            copies,
+            key=lambda copy: (not copy.is_set_aside, max(copy.writes, default=0)),
+            default=None,
         )
         return newest.machine if newest else self.phones.machines[0]
 
     def _machine(self, aim: str) -> str:
         roles = {HOME: self._home(SAFE), PLAIN_HOME: self._home(PLAIN)}
         roles[STANDBY] = self.owner.machine_of(self.phones.record(SAFE)[2])
-        return roles.get(aim) or next(it for it in self.phones.machines if it not in roles.values())
+        return roles.get(aim) or next(
+            machine for machine in self.phones.machines if machine not in roles.values()
+        )

@@ -91,10 +91,10 @@ def _steps_of(sentence: str) -> Iterator[Words]:
     if _AFTER_RETURN.search(sentence):
         yield (SWITCH_ON,)
         return
-    for found in _NEXT_STEPS.finditer(_BEFORE_SECOND_STEP.split(sentence)[0]):
-        if not found["command"]:
-            yield ({"on": SWITCH_ON, "back": PUT_BACK, "wait": WAIT}[str(found.lastgroup)],)
-        elif words := command(found["command"]):
+    for match in _NEXT_STEPS.finditer(_BEFORE_SECOND_STEP.split(sentence)[0]):
+        if not match["command"]:
+            yield ({"on": SWITCH_ON, "back": PUT_BACK, "wait": WAIT}[str(match.lastgroup)],)
+        elif words := command(match["command"]):
             yield words
 
 
@@ -120,26 +120,28 @@ def _from_make(given: list[str]) -> list[str]:
     variables = dict(word.split("=", 1) for word in given if "=" in word)
     goals = [word for word in given if "=" not in word]
     make = MakeCall({**variables, "FROM_MAKE_VARIABLES": " ".join(variables)})
-    return goals + [word for it in TARGETS.get(goals[-1], ()) for word in it.words(make) if word]
+    return goals + [
+        word for variable in TARGETS.get(goals[-1], ()) for word in variable.words(make) if word
+    ]
 
 
 def failure_of(text: str) -> str:
     """Returns a command's output from Pulumi's first error on, without earlier warnings."""
-    found = re.search(r"^\s*error: ", text, re.MULTILINE)
-    return text[found.start() :] if found else text
+    match = re.search(r"^\s*error: ", text, re.MULTILINE)
+    return text[match.start() :] if match else text
 
 
 def stated_age(question: str) -> int | None:
     """Returns an upper bound in seconds for the data's age in a prompt: 180 for "2 min ago"."""
-    found = re.findall(r"\b(\d+) (s|min|h|days) (?:ago|old)\b", question)
-    return max(((int(count) + 1) * _SECONDS[unit] for count, unit in found), default=None)
+    ages = re.findall(r"\b(\d+) (s|min|h|days) (?:ago|old)\b", question)
+    return max(((int(count) + 1) * _SECONDS[unit] for count, unit in ages), default=None)
 
 
 def count_try(tries: Counter[Words], words: Words) -> None:
     """Counts one attempt of a suggested command; raises RoundError after too many attempts."""
     tries[words] += 1
     if tries[words] > _TRIES.get(words[0], _USUAL_TRIES):
-        taken = ", ".join(f"`{' '.join(it)}`" for it in tries)
+        taken = ", ".join(f"`{' '.join(tried)}`" for tried in tries)
         raise RoundError(f"the advice loops: {taken}")
 
 

@@ -102,7 +102,7 @@ def deployed(owner: Owner) -> Generator[None]:
         owner.repair()
         # The first snapshot is older than the database.
         if not wait_until(
-            lambda: SNAPSHOT in {it.kind for it in owner.phones.volume_copies()},
+            lambda: SNAPSHOT in {copy.kind for copy in owner.phones.volume_copies()},
             HEAL_SECONDS,
             every=owner.tick,
         ):
@@ -131,17 +131,19 @@ def judge(owner: Owner) -> str:
     listing = owner.do(("volumes",))
     after = owner.phones.volume_copies()
     # The phones keep running, so a copy may appear or disappear between two inspections.
-    lasting = {it[:3] for it in before} & {it[:3] for it in after}
-    listed = [(owner.names[it.machine], it) for it in after if it[:3] in lasting]
+    lasting = {copy[:3] for copy in before} & {copy[:3] for copy in after}
+    listed = [(owner.names[copy.machine], copy) for copy in after if copy[:3] in lasting]
     problems = hidden(listed, listing.text) if listing.ok else [f"`volumes` fails: {listing.text}"]
     for inspection in owner.phones.inspections.values():
-        problems += [f"the campaign cannot read the store {it}" for it in inspection.unreadable]
+        problems += [
+            f"the campaign cannot read the store {store}" for store in inspection.unreadable
+        ]
     figures = list[str]()
     for stack, ledger in owner.ledgers.items():
         if (served := owner.writers[stack].served()) is None:
             problems.append(f"{stack}: the database does not answer")
             continue
-        copies = [it for it in (*before, *after) if it.stack == stack]
+        copies = [copy for copy in (*before, *after) if copy.stack == stack]
         broken, allowed = ledger.verdict(counts[stack], served, copies)
         problems += broken
         losses = ", ".join(f"{count} {reason}" for reason, count in allowed.items())

@@ -38,12 +38,12 @@ class Desk:
     """Runs the simulated user's commands. Its lab is not named ``dev``, because for that name `up`
     would also start simulated phones, and `down` would remove them."""
 
-    def __init__(self, own: PulumiStack, lab: SimulatedLab, folder: Path) -> None:
+    def __init__(self, user_stack: PulumiStack, lab: SimulatedLab, folder: Path) -> None:
         self.name, self.folder = f"campaign-{lab.name}", folder
         self.file = folder / f"Pulumi.{self.name}.yaml"
         self._count = 0
         (folder / "state").mkdir(parents=True)
-        usual = pulumi_environment(current_layout(), stack=own.name)
+        usual = pulumi_environment(current_layout(), stack=user_stack.name)
         self._variables = {
             **os.environ,
             **{name: usual[name] for name in PASSPHRASES if name in usual},
@@ -52,7 +52,7 @@ class Desk:
             PASSPHRASE: "campaign",
         }
         self.file.write_text(
-            yaml.safe_dump(_lab_file(own.file, lab, folder), sort_keys=False), "utf-8"
+            yaml.safe_dump(_lab_file(user_stack.file, lab, folder), sort_keys=False), "utf-8"
         )
 
     def make_state(self) -> None:
@@ -135,9 +135,9 @@ def _printed(log: Path) -> str:
     return log.read_text("utf-8", "replace").partition("\n")[2]
 
 
-def _lab_file(own: Path, lab: SimulatedLab, folder: Path) -> dict[str, Any]:
+def _lab_file(user_file: Path, lab: SimulatedLab, folder: Path) -> dict[str, Any]:
     """Returns a lab configuration for the fault test, with passwords from the lab file ``own``."""
-    whole = yaml.safe_load(own.read_text("utf-8"))
+    whole = yaml.safe_load(user_file.read_text("utf-8"))
     config = {key: value for key, value in whole["config"].items() if key in _COPIED}
     config |= yaml.safe_load(configuration.block(lab, PHONES))["config"]
     # The entry address names one machine, but the owner changes the first manager.

@@ -87,7 +87,9 @@ class Ledger:
     _kept: set[int] = field(default_factory=set[int])
 
     def give_up_all_but(self, staying: Set[int], until: float) -> None:
-        self.given_up |= {it.number for it in self.writes if it.number / NANO <= until} - staying
+        self.given_up |= {
+            write.number for write in self.writes if write.number / NANO <= until
+        } - staying
 
     def verdict(
         self, count: int, served: Set[int], copies: Collection[DataCopy]
@@ -96,10 +98,12 @@ class Ledger:
         permitted losses for each reason. These writes must have been acknowledged before the caller
         read the database's rows (``served``) and the ``copies`` of its volume."""
         writes = self.writes[:count]
-        new = {it.number for it in writes[self._judged :]}
+        new = {write.number for write in writes[self._judged :]}
         allowed, lost = Counter[str](), set[int]()
         for number in (self._served | new) - served:
-            if reason := next((it.reason for it in self.allowances if it.covers(number)), ""):
+            if reason := next(
+                (allowance.reason for allowance in self.allowances if allowance.covers(number)), ""
+            ):
                 allowed[reason] += 1
             else:
                 lost.add(number)
@@ -112,19 +116,19 @@ class Ledger:
             problems.append(f"the last copy of {_described(vanished)} has vanished")
         if self._unexplained_starts(writes) > self.empty_starts:
             problems.append("the database started empty, and nobody asked for that")
-        known = {it.number for it in writes}
+        known = {write.number for write in writes}
         self._judged, self._served, self._kept = count, known & served, known & kept
         self.allowances, self.given_up, self.empty_starts = [], set(), 0
-        return [f"{self.stack}: {it}" for it in problems], allowed
+        return [f"{self.stack}: {problem}" for problem in problems], allowed
 
     def _unexplained_starts(self, writes: Sequence[Write]) -> int:
         """Counts how often the database started with an empty volume since the last check, except
         where a failover lost a database so new that the standby had no snapshot of it yet."""
-        firsts = {it.database: it.number for it in reversed(writes)}
-        known = {it.database for it in writes[: self._judged]}
-        promises = [it for it in self.allowances if it.reason == _PROMISED]
+        firsts = {write.database: write.number for write in reversed(writes)}
+        known = {write.database for write in writes[: self._judged]}
+        promises = [allowance for allowance in self.allowances if allowance.reason == _PROMISED]
         return sum(
-            new not in known and not any(it.covers(firsts[old]) for it in promises)
+            new not in known and not any(promise.covers(firsts[old]) for promise in promises)
             for old, new in pairwise(sorted(firsts, key=firsts.__getitem__))
         )
 
@@ -132,9 +136,9 @@ class Ledger:
 def two_writers(writes: Sequence[Write]) -> Iterator[str]:
     """Yields an error for each pair of database servers that accepted writes at the same time."""
     first, last = dict[str, int](), dict[str, int]()
-    for it in writes:
-        first[it.server] = min(first.get(it.server, it.answered), it.answered)
-        last[it.server] = max(last.get(it.server, it.number), it.number)
+    for write in writes:
+        first[write.server] = min(first.get(write.server, write.answered), write.answered)
+        last[write.server] = max(last.get(write.server, write.number), write.number)
     for one, other in combinations(first, 2):
         if last[one] > first[other] and last[other] > first[one]:
             span = _span(max(first[one], first[other]), min(last[one], last[other]))
@@ -145,7 +149,7 @@ def hidden(copies: Iterable[tuple[str, DataCopy]], listing: str) -> list[str]:
     """Returns an error for each volume copy that ``listing``, the output of `cloudlet volumes`,
     omits. A volume with failover needs only one row per phone, however many snapshots it has."""
     rows = Counter(tuple(line.split()[:2]) for line in listing.splitlines())
-    places = {(it.volume, phone, it.kind == VOLUME) for phone, it in copies}
+    places = {(copy.volume, phone, copy.kind == VOLUME) for phone, copy in copies}
     needed = Counter((volume, phone) for volume, phone, _ in places)
     return [
         f"`volumes` hides a copy of {volume} on {phone}"
@@ -159,5 +163,5 @@ def _described(numbers: Collection[int]) -> str:
 
 
 def _span(first: int, last: int) -> str:
-    since, until = (time.strftime("%T", time.localtime(it / NANO)) for it in (first, last))
+    since, until = (time.strftime("%T", time.localtime(moment / NANO)) for moment in (first, last))
     return f"from {since} to {until}"

@@ -55,9 +55,10 @@ class Owner:
         self.desk, self.phones, self.say = desk, phones, say
         self.tick = int(os.environ.get("CLOUDLET_FAILOVER_TICK", "10"))
         self.ledgers = {stack: Ledger(stack) for stack in STACKS}
-        addresses = [phones.lab.phone_named(it).address for it in phones.machines]
+        addresses = [phones.lab.phone_named(machine).address for machine in phones.machines]
         self.writers = {
-            it: WritingClients(addresses, PORTS[it], self.ledgers[it].writes) for it in STACKS
+            stack: WritingClients(addresses, PORTS[stack], self.ledgers[stack].writes)
+            for stack in STACKS
         }
         self.names = {machine: machine for machine in phones.machines}
         self.removed: dict[str, dict[str, Any]] = {}
@@ -100,12 +101,12 @@ class Owner:
         held, (first, *rest) = self.phones.held, step.words
         if first == SWITCH_ON:
             meant = self._named(step.line, held) or [*held]
-            able = sorted(it for it in meant if not held[it].stays)
+            able = sorted(machine for machine in meant if not held[machine].stays)
             return (SWITCH_ON, *able) if able else None if held else (WAIT,)
         if first == WAIT:
             return None if held else step.words
         if first == PUT_BACK:
-            is_dead = any(it in held and held[it].stays for it in self.removed)
+            is_dead = any(machine in held and held[machine].stays for machine in self.removed)
             return step.words if self.removed and not is_dead else None
         if first == "adopt":
             machine = self.machine_of(rest[0]) if rest else ""
@@ -116,17 +117,17 @@ class Owner:
             return (
                 first,
                 str(self.backup.file),
-                *(it.replace(ANY, " ".join(STACKS)) for it in rest[1:]),
+                *(word.replace(ANY, " ".join(STACKS)) for word in rest[1:]),
             )
         if ANY not in rest:
             return step.words
         chosen = self._choose_phone(step.words)
-        return tuple(chosen if it == ANY else it for it in step.words) if chosen else None
+        return tuple(chosen if word == ANY else word for word in step.words) if chosen else None
 
     def is_excused(self, text: str, *, advised: bool) -> bool:
         held = self.phones.held
         names_it = self._named(text, held) or any(
-            it.words[0] == SWITCH_ON for it in advice.next_steps(text)
+            step.words[0] == SWITCH_ON for step in advice.next_steps(text)
         )
         return bool(held and (names_it or not advised))
 
@@ -141,8 +142,8 @@ class Owner:
     def in_reach(self, role: str = "") -> list[str]:
         """Returns the simulator's names of the lab's phones that have no injected fault."""
         phones = self.desk.read("phones")
-        machines = [self.machine_of(it) for it in phones if role in ("", phones[it]["role"])]
-        return [it for it in machines if it not in self.phones.held]
+        machines = [self.machine_of(name) for name in phones if role in ("", phones[name]["role"])]
+        return [machine for machine in machines if machine not in self.phones.held]
 
     def note_fault(self, machine: str) -> None:
         """Records that a failover may lose the latest writes. Call it just before a phone fails."""
@@ -173,8 +174,8 @@ class Owner:
         """Runs `cloudlet status`, and then the first feasible command that it suggests."""
         result = self._type(STATUS)
         problems = result.text.partition("\n\n")[0]
-        named = [it for it in advice.next_steps(problems) if has_lasted or not it.later]
-        possible = [it for it in map(self.resolve, named) if it and it != (WAIT,)]
+        named = [step for step in advice.next_steps(problems) if has_lasted or not step.later]
+        possible = [words for words in map(self.resolve, named) if words and words != (WAIT,)]
         if not result.ok and possible:
             try:
                 advice.count_try(tries, possible[0])
@@ -211,22 +212,26 @@ class Owner:
                 time.sleep(self.tick)
 
     def _serves(self, since: float) -> bool:
-        return all(it.answered_since(since, everywhere=True) for it in self.writers.values())
+        return all(
+            writers.answered_since(since, everywhere=True) for writers in self.writers.values()
+        )
 
     def _named(self, text: str, machines: Iterable[str]) -> list[str]:
-        return [it for it in machines if self.names[it] in text]
+        return [machine for machine in machines if self.names[machine] in text]
 
     def _choose_phone(self, words: Words) -> str:
         """Chooses the phone for the command ``words``, preferring one with the newest data."""
         able = self.in_reach("" if words[0] == "move" else "manager")
         copies = [
-            it for it in self.phones.volume_copies() if it.volume == words[1] and it.machine in able
+            copy
+            for copy in self.phones.volume_copies()
+            if copy.volume == words[1] and copy.machine in able
         ]
         copies.sort(key=lambda copy: max(copy.writes, default=0), reverse=True)
-        return self.names.get(next(iter([it.machine for it in copies] + able), ""), "")
+        return self.names.get(next(iter([copy.machine for copy in copies] + able), ""), "")
 
     def _type(self, words: Words) -> CommandReply:
-        shown = " ".join(Path(it).name if "/" in it else it for it in words)
+        shown = " ".join(Path(word).name if "/" in word else word for word in words)
         asked = list[tuple[str, float, list[DataCopy]]]()
 
         def read(question: str) -> None:
@@ -237,15 +242,21 @@ class Owner:
                     if (held := self.phones.held[machine]).kind != "power":
                         self.begin_fault("power", machine, stays=held.stays)
 
-        served = {it: self.writers[it].served() or set() for it in STACKS if words[0] == "backup"}
+        served = {
+            stack: self.writers[stack].served() or set() for stack in STACKS if words[0] == "backup"
+        }
         if words[0] == "update" and words[1] not in self._before_update:
-            servers = {it.server for it in self.ledgers[words[1]].writes}
+            servers = {write.server for write in self.ledgers[words[1]].writes}
             self._before_update[words[1]] = time.time(), servers
         result = self.desk.run(words, read)
         if words[0] == "update":
             result = self._after_update(words[1], result)
         self.last_result = result
-        if served and result.ok and not any("will be without" in it for it, _, _ in asked):
+        if (
+            served
+            and result.ok
+            and not any("will be without" in question for question, _, _ in asked)
+        ):
             if self.backup:
                 self.backup.file.unlink()
             self.backup = KnownBackup(Path(words[-1]), served, self.desk.read("phones"))
@@ -262,7 +273,7 @@ class Owner:
         Returns ``result`` with a rollback counted as success, so that the update is not retried."""
         ledger, (since, servers) = self.ledgers[stack], self._before_update[stack]
         if "lacks the new version's writes" in result.text:
-            keeps = {it.number for it in ledger.writes if it.server in servers}
+            keeps = {write.number for write in ledger.writes if write.server in servers}
             ledger.allowances.append(Allowance("set aside by an update", since, time.time(), keeps))
         return result._replace(ok=result.ok or bool(_WENT_BACK.search(result.text)))
 
@@ -271,20 +282,24 @@ class Owner:
         now, reason = time.time(), f"confirmed for {words[0]}"
         if words[0] == "restore" and self.backup:
             named = words[-1] if "--volumes" in words else " ".join(STACKS)
-            for stack in (it for it in STACKS if it in named):
+            for stack in (name for name in STACKS if name in named):
                 keeps = self.backup.writes[stack]
                 self.ledgers[stack].allowances.append(Allowance(reason, 0, now, keeps))
-                aside = writes_of(it for it in copies if it.is_set_aside)
+                aside = writes_of(copy for copy in copies if copy.is_set_aside)
                 self.ledgers[stack].give_up_all_but(aside, now)
         elif words[0] == "delete-volume":
             going = (words[1], self.machine_of(words[2]))
-            staying = [it for it in copies if (it.volume, it.machine) != going]
-            deleted = {n for it in copies if (it.volume, it.machine) == going for n in it.writes}
-            unique = deleted.difference(*(it.writes for it in staying if it.kind != SNAPSHOT))
+            staying = [copy for copy in copies if (copy.volume, copy.machine) != going]
+            deleted = {
+                n for copy in copies if (copy.volume, copy.machine) == going for n in copy.writes
+            }
+            unique = deleted.difference(*(copy.writes for copy in staying if copy.kind != SNAPSHOT))
             self.ledgers[words[1].partition("_")[0]].given_up |= unique
         elif "--no-copy" in words:
             ledger, place = self.ledgers[words[1].partition("_")[0]], self.machine_of(words[2])
-            chosen = [it.writes for it in copies if (it.volume, it.machine) == (words[1], place)]
+            chosen = [
+                copy.writes for copy in copies if (copy.volume, copy.machine) == (words[1], place)
+            ]
             is_empty = "starts EMPTY" in question
             keeps = frozenset[int]() if is_empty or not chosen else frozenset.intersection(*chosen)
             ledger.allowances.append(Allowance(reason, 0, now, keeps))

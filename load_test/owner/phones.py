@@ -62,7 +62,7 @@ def read_inspection(machine: str, text: str) -> Inspection:
     for line in text.splitlines():
         match line.split():
             case ["copy", kind, volume, *numbers]:
-                writes = frozenset(int(it) for it in numbers if it.isdecimal())
+                writes = frozenset(int(number) for number in numbers if number.isdecimal())
                 inspection.copies.append(DataCopy(machine, volume, kind, writes))
             case ["record", stack, epoch, home, standby, *_]:
                 inspection.records[stack] = int(epoch), home, standby
@@ -90,7 +90,9 @@ class Phones:
     def volume_copies(self) -> list[DataCopy]:
         """Returns the test volumes' copies. For a phone that is off, uses its last inspection."""
         alive = [
-            it for it in self.machines if it not in self.held or self.held[it].kind not in _NO_EXEC
+            machine
+            for machine in self.machines
+            if machine not in self.held or self.held[machine].kind not in _NO_EXEC
         ]
         with ThreadPoolExecutor() as pool:
             self.inspections |= dict(zip(alive, pool.map(self._inspect, alive), strict=True))
@@ -98,7 +100,9 @@ class Phones:
 
     def record(self, stack: str) -> tuple[int, str, str]:
         """Returns the stack's newest (version, primary phone, standby phone) on any phone."""
-        return max(it.records.get(stack, (0, "-", "-")) for it in self.inspections.values())
+        return max(
+            inspection.records.get(stack, (0, "-", "-")) for inspection in self.inspections.values()
+        )
 
     def begin(self, kind: str, machine: str, *, stays: bool, partner: str = "") -> None:
         """Injects a fault. The kind "cut" makes the phone drop packets from all other phones, and
@@ -109,7 +113,7 @@ class Phones:
         self.end(machine, waits=False)
         if kind == "dockerd" and not self._try(machine, "pidof dockerd"):
             return
-        others = [it for it in self.machines if it != machine]
+        others = [other for other in self.machines if other != machine]
         if kind in ("cut", "split"):
             fault = self.faults.deaf(machine, *(others if kind == "cut" else [partner]))
         else:
@@ -141,8 +145,9 @@ class Phones:
                 lines.append(self._try(machine, f"exec 2>&1; {_LISTINGS}"))
                 (folder / f"{machine}.log").write_text(self.faults.logs(machine), "utf-8")
             lines[1:1] = [
-                f"{it.kind} {it.volume}: {len(it.writes)} writes, last {max(it.writes, default=0)}"
-                for it in self.inspections[machine].copies
+                f"{copy.kind} {copy.volume}: {len(copy.writes)} writes, "
+                f"last {max(copy.writes, default=0)}"
+                for copy in self.inspections[machine].copies
             ]
             (folder / f"{machine}.txt").write_text("\n".join(lines), "utf-8")
 

@@ -67,10 +67,12 @@ def draw(seed: int, number: int) -> list[RoundStep]:
     steps = [RoundStep(kind) for kind in long]
     for short in _deal(_SHORT, 2, seed, number):
         # A lab that is down refuses most commands for that reason alone.
-        places = [it for it in range(len(steps) + 1) if not it or steps[it - 1].kind != "down"]
+        places = [
+            place for place in range(len(steps) + 1) if not place or steps[place - 1].kind != "down"
+        ]
         steps.insert(chance.choice(places), short)
-    steps = [it._replace(aim=aim) if it.kind in _WITH_AIM else it for it in steps]
-    steps = [it._replace(stack=stack) if it.kind in _WITH_STACK else it for it in steps]
+    steps = [step._replace(aim=aim) if step.kind in _WITH_AIM else step for step in steps]
+    steps = [step._replace(stack=stack) if step.kind in _WITH_STACK else step for step in steps]
     for target in dict.fromkeys(chance.choices(_AIMS, k=chance.choice((1, 1, 2)))):
         (kind,) = chance.choices(FAULTS, _FAULT_WEIGHTS)
         start = chance.choice((0, chance.randrange(len(steps))))
@@ -84,7 +86,7 @@ def draw(seed: int, number: int) -> list[RoundStep]:
 
 def _places_for_update(steps: Sequence[RoundStep]) -> list[int]:
     """Returns where `update` may be inserted: anywhere but between the two steps of one action."""
-    halves = [place for place, it in enumerate(steps) if any(it.kind in long for long in _LONG)]
+    halves = [place for place, step in enumerate(steps) if any(step.kind in long for long in _LONG)]
     return [place for place in range(len(steps) + 1) if not halves[0] < place <= halves[-1]]
 
 

@@ -46,7 +46,10 @@ class WritingClients:
     @contextmanager
     def running(self) -> Generator[None]:
         stop = threading.Event()
-        joins = [in_background(lambda it=it: self._repeat(it, stop)) for it in self._addresses]
+        joins = [
+            in_background(lambda address=address: self._repeat(address, stop))
+            for address in self._addresses
+        ]
         try:
             yield
         finally:
