@@ -254,14 +254,14 @@ def _failover(arguments: argparse.Namespace) -> None:
 
 
 def _report(arguments: argparse.Namespace) -> None:
-    found = results.read(arguments.folder / "results.jsonl")
-    if not found:
+    measurements = results.read(arguments.folder / "results.jsonl")
+    if not measurements:
         raise RuntimeError(f"{arguments.folder} has no results yet; run `make bench`")
     DOCS.mkdir(parents=True, exist_ok=True)
     drawn = arguments.folder / SHOWN
     if drawn.exists():
         (DOCS / SHOWN).write_bytes(drawn.read_bytes())
-    print(results.tables(found))
+    print(results.tables(measurements))
 
 
 def _keep(

@@ -86,10 +86,10 @@ class Cluster:
         """Starts this many fresh phones, and writes their Pulumi config and an empty state."""
         self.remove_phones()
         self._lab("up", str(phones), "--closed")
-        own = yaml.safe_load(self._lab("config", str(phones)))["config"]
+        settings = yaml.safe_load(self._lab("config", str(phones)))["config"]
         if self.registry:
-            own["cloudlet:registry"] = {"phone": "phone-1"}
-        self._write(own)
+            settings["cloudlet:registry"] = {"phone": "phone-1"}
+        self._write(settings)
         if self.speeds:
             docker = LocalDaemon(log=print).ensure()
             large_images.ensure(docker, self.names, ROOT / LARGE_STACK_FILE)
@@ -97,9 +97,9 @@ class Cluster:
 
     def nowhere(self, phones: int) -> None:
         """Writes the configuration of phones that do not exist, and an empty Pulumi state."""
-        own = yaml.safe_load(self._lab("config", "4"))["config"]
+        settings = yaml.safe_load(self._lab("config", "4"))["config"]
         host, port = NOWHERE
-        own["cloudlet:phones"] = {
+        settings["cloudlet:phones"] = {
             f"phone-{number}": {
                 "address": f"10.213.0.{number}",
                 "role": "manager" if number <= 3 else "worker",
@@ -107,7 +107,7 @@ class Cluster:
             }
             for number in range(1, phones + 1)
         }
-        self._write(own)
+        self._write(settings)
 
     def deploy(self, services: int) -> None:
         given = yaml.safe_load((ROOT / STACK_FILE).read_text())
@@ -130,10 +130,10 @@ class Cluster:
         )
 
     def command(self, words: Sequence[str]) -> Measured:
-        own = {"STACK": STACK, "PULUMI_OPTION_CONFIG_FILE": str(self.config)}
+        variables = {"STACK": STACK, "PULUMI_OPTION_CONFIG_FILE": str(self.config)}
         # Under `make bench`, this would pass that command's variables on.
-        own["MAKEFLAGS"] = ""
-        return measure(words, ROOT, {**self.environment(), **own}).checked(shlex.join(words))
+        variables["MAKEFLAGS"] = ""
+        return measure(words, ROOT, {**self.environment(), **variables}).checked(shlex.join(words))
 
     def empty(self, step: BenchStep) -> Measured:
         """Times the step's Pulumi command on an empty program, to show Pulumi's own overhead."""
@@ -151,11 +151,11 @@ class Cluster:
         return measure(["pulumi", *step.arguments], folder, environment).checked(EMPTY)
 
     def environment(self) -> Mapping[str, str]:
-        own = {
+        variables = {
             "PULUMI_BACKEND_URL": (self.folder / "state").as_uri(),
             "PULUMI_CONFIG_PASSPHRASE_FILE": str(ROOT / "lab" / "passphrase"),
         }
-        return pulumi_environment(current_layout(), os.environ | own)
+        return pulumi_environment(current_layout(), os.environ | variables)
 
     def state_kb(self) -> float:
         return next(self.folder.glob(f"state/.pulumi/stacks/*/{STACK}.json")).stat().st_size / 1000
@@ -170,12 +170,12 @@ class Cluster:
         values["config"]["cloudlet:stacks"] = stacks
         self.config.write_text(yaml.safe_dump(values, sort_keys=False))
 
-    def _write(self, own: Mapping[str, Any]) -> None:
+    def _write(self, settings: Mapping[str, Any]) -> None:
         state = self.folder / "state"
         shutil.rmtree(state, ignore_errors=True)
         state.mkdir(parents=True)
         values = yaml.safe_load((ROOT / "Pulumi.dev.yaml").read_text())
-        values["config"] |= own
+        values["config"] |= settings
         values["config"]["cloudlet:stacks"] = {"bench": {"file": self.stack_file}}
         self.config.write_text(yaml.safe_dump(values, sort_keys=False))
         self._init_stack()
@@ -215,18 +215,18 @@ def lifecycle(
     resource usage over ``idle_minutes``. If ``cluster`` throttles the phones' network, it times
     only the first `up`, because the other commands transfer little data."""
     cluster.bare(phones)
-    found: dict[str, Measured] = {}
+    measurements: dict[str, Measured] = {}
     for step in (UP,) if cluster.speeds else STEPS:
         if step is DESTROY and idle_minutes:
             options = [f"--stack={STACK}", f"--config-file={cluster.config}"]
             idle = [sys.executable, "-m", "bench", "idle", *options, f"--minutes={idle_minutes}"]
             echo(cluster.command(idle).output)
-        found[step.name] = done = cluster.run(step)
+        measurements[step.name] = done = cluster.run(step)
         echo(f"{phones} phones, {step.name}: {done.seconds:.1f} s, {done.peak_mb:.0f} MB")
         if step is UP:
             cpu, state = done.cpu_seconds / phones, cluster.state_kb() / phones
             echo(f"for each phone: {cpu:.2f} s of processor time, {state:.0f} kB of state")
-    return found
+    return measurements
 
 
 def many(
@@ -236,13 +236,13 @@ def many(
     cluster.bare(4)
     cluster.set_stacks({})
     cluster.run(UP)
-    found: list[tuple[str, Measured]] = []
+    measurements: list[tuple[str, Measured]] = []
     for _ in range(runs):
         cluster.deploy(services)
         for step in (PREVIEW_STACK, UP_STACK, PREVIEW_KEPT):
             done = cluster.run(step)
-            found.append((f"{step.name}, {services} services", done))
-            echo(f"{found[-1][0]}: {done.seconds:.1f} s, {done.peak_mb:.0f} MB")
+            measurements.append((f"{step.name}, {services} services", done))
+            echo(f"{measurements[-1][0]}: {done.seconds:.1f} s, {done.peak_mb:.0f} MB")
         cluster.set_stacks({})
         cluster.run(UP)
-    return found
+    return measurements

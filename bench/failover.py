@@ -122,7 +122,7 @@ def _deploy(cluster: Cluster) -> None:
 
 def _record(phones: Faults, stack: str) -> Record:
     file = f"/var/lib/cloudlet-failover/stacks/{stack}/record"
-    record = max(Record.parse(phones.run(it, f"cat {file} || echo 0")) for it in PHONES)
+    record = max(Record.parse(phones.run(phone, f"cat {file} || echo 0")) for phone in PHONES)
     if not record.has_standby:
         raise RuntimeError(f"the stack {stack} has no standby, so there is nothing to measure")
     return record
@@ -153,30 +153,32 @@ def _costs(
 
     def count(phone: str) -> list[float]:
         stores = (
-            _store_bytes(phones, phone, stack) if phone in (it.home, it.standby) else 0
-            for stack, it in records.items()
+            _store_bytes(phones, phone, stack) if phone in (record.home, record.standby) else 0
+            for stack, record in records.items()
         )
         return [_processor_seconds(phones, phone), _log_bytes(phones, phone), *stores]
 
     before, began = {phone: count(phone) for phone in PHONES}, time.monotonic()
     work()
     seconds = time.monotonic() - began
-    found: dict[str, Costs] = {}
+    costs: dict[str, Costs] = {}
     for phone in PHONES:
         pairs = zip(before[phone], count(phone), strict=True)
         core, *written = ((new - old) / seconds for old, new in pairs)
-        found[phone] = Costs(
+        costs[phone] = Costs(
             memory_mb=memory_megabytes(phones, phone),
             core=core,
-            written_mb_a_day=tuple(it * _DAY_SECONDS / 1e6 for it in written),
+            written_mb_a_day=tuple(rate * _DAY_SECONDS / 1e6 for rate in written),
         )
-    return found
+    return costs
 
 
 def _table(phones: Mapping[str, Costs]) -> str:
-    rows = [["phone", "memory", "core", "logs a day", *(f"store {it} a day" for it in PROTECTED)]]
+    rows = [
+        ["phone", "memory", "core", "logs a day", *(f"store {stack} a day" for stack in PROTECTED)]
+    ]
     for phone, costs in phones.items():
-        a_day = (f"{it:.0f} MB" for it in costs.written_mb_a_day)
+        a_day = (f"{megabytes:.0f} MB" for megabytes in costs.written_mb_a_day)
         rows.append([phone, f"{costs.memory_mb:.0f} MB", f"{100 * costs.core:.1f} %", *a_day])
     return "\n".join(table(rows))
 
@@ -185,7 +187,10 @@ def _processor_seconds(phones: Faults, phone: str) -> float:
     """Includes all programs that the daemon and its connections have started."""
     lines = phones.run(phone, f"for it in {_DAEMON} {_CONNECTIONS}; do cat /proc/$it/stat; done; :")
     times = (line.rpartition(")")[2].split()[11:15] for line in lines.splitlines())
-    return sum(int(ticks) for own in times for ticks in own) / _CLOCK_TICKS_A_SECOND
+    return (
+        sum(int(ticks) for process_times in times for ticks in process_times)
+        / _CLOCK_TICKS_A_SECOND
+    )
 
 
 def _store_bytes(phones: Faults, phone: str, stack: str) -> int:

@@ -31,8 +31,8 @@ def ensure(docker: DockerCli, lab: SimulatedLab, stack_file: Path) -> None:
     with tempfile.TemporaryDirectory() as folder:
         shared = [_layer(Path(folder), f"shared-{size}", size) for size in _SHARED_MB]
         for reference in missing:
-            own = [_layer(Path(folder), f"own-{size}", size) for size in _OWN_MB]
-            copies = [f"COPY {name} /{name}" for name in (*shared, *own)]
+            own_layers = [_layer(Path(folder), f"own-{size}", size) for size in _OWN_MB]
+            copies = [f"COPY {name} /{name}" for name in (*shared, *own_layers)]
             # An older Docker on this computer would write a check that first runs after 30 s.
             lines = [f"FROM {program}", *copies, "HEALTHCHECK NONE"]
             (Path(folder) / "Dockerfile").write_text("\n".join(lines))

@@ -36,7 +36,7 @@ class ResourceSpan:
 def spans(lines: Iterable[OutputLine]) -> list[ResourceSpan]:
     """Parses Pulumi's output into its finished resource operations, sorted by their start."""
     begun: dict[tuple[str, str], float] = {}
-    found: list[ResourceSpan] = []
+    finished: list[ResourceSpan] = []
     for line in lines:
         row = _ROW.match(line.text)
         if row is None or row["type"].startswith(_COMPONENTS):
@@ -45,8 +45,10 @@ def spans(lines: Iterable[OutputLine]) -> list[ResourceSpan]:
         if row["verb"] in _BEGINS:
             begun.setdefault(key, line.at)
         elif key in begun:
-            found.append(ResourceSpan(kind=key[0], name=key[1], begin=begun.pop(key), end=line.at))
-    return sorted(found, key=lambda span: (span.begin, span.end))
+            finished.append(
+                ResourceSpan(kind=key[0], name=key[1], begin=begun.pop(key), end=line.at)
+            )
+    return sorted(finished, key=lambda span: (span.begin, span.end))
 
 
 def png(steps: Sequence[ResourceSpan], title: str) -> bytes:
