@@ -111,8 +111,8 @@ def _other_addresses(service: Service, name: str, lab: config.LabConfig) -> list
     is_anywhere = is_on_host or (lab.routing == "mesh" and has_host_mode)
     lines: list[str] = []
     for protocol in sorted({port.protocol for port in ports}):
-        own = [port for port in ports if port.protocol == protocol]
-        numbers = {port.target if is_on_host else port.published for port in own}
+        protocol_ports = [port for port in ports if port.protocol == protocol]
+        numbers = {port.target if is_on_host else port.published for port in protocol_ports}
         if None in numbers:
             lines.append(f"a {protocol} port that Swarm chooses for {name}")
         for span in _ranges(sorted(filter(None, numbers))):

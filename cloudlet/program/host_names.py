@@ -201,18 +201,21 @@ def _newly_public_errors(names: Names, stacks: LabStacks) -> Iterator[str]:
     expects another proxy, such as Traefik, to control access. Skips hostnames that are already
     public, so that an existing lab can still be deployed."""
     open_ = [
-        it
-        for it in stacks.unprotected
-        if it.route.public and not names.targets[it.route.name].force
+        unprotected
+        for unprotected in stacks.unprotected
+        if unprotected.route.public and not names.targets[unprotected.route.name].force
     ]
     before = public_before.routes() if open_ else ()
-    for each in open_:
-        route = each.route
+    for unprotected in open_:
+        route = unprotected.route
         url = names.host(route.name, pulumi.get_stack()) + route.path
-        if not any((url, replace(route, sticky=it).in_words) in before for it in (False, True)):
+        if not any(
+            (url, replace(route, sticky=is_sticky).in_words) in before
+            for is_sticky in (False, True)
+        ):
             yield (
-                f"names.{route.name}.public: cloudlet's proxy does not use {each.source}, so the "
-                f"whole internet would reach {route.service} without that protection; write "
+                f"names.{route.name}.public: cloudlet's proxy does not use {unprotected.source}, "
+                f"so the whole internet would reach {route.service} without that protection; write "
                 "login: true beside public. If the service needs no protection, write login: false"
             )
 
@@ -252,13 +255,13 @@ def _pages_at_ports(
 ) -> list[tuple[str, str]]:
     """Returns the title and URL of the pages at published ports, unless they bypass a login."""
     specs, at_localhost = stacks.specs.values(), stack_variables.is_at_localhost(lab)
-    found = [*web_pages.labelled(specs, lab.entry_address, secrets, at_localhost=at_localhost)]
+    pages = [*web_pages.labelled(specs, lab.entry_address, secrets, at_localhost=at_localhost)]
     for name, application in applications.describe(lab, stacks).items():
-        found += [(name, it) for it in application.get("ports", ()) if "://" in it]
+        pages += [(name, address) for address in application.get("ports", ()) if "://" in address]
     services = services_by_name(stacks.specs)
     guarded = [services[route.service][1] for route in stacks.routes if route.login]
-    hidden = {port.published for it in guarded for port in it.host_ports or it.ports}
-    return [(title, address) for title, address in found if urlsplit(address).port not in hidden]
+    hidden = {port.published for service in guarded for port in service.host_ports or service.ports}
+    return [(title, address) for title, address in pages if urlsplit(address).port not in hidden]
 
 
 def _certificate(names: Names, hosts: Sequence[str], now: datetime) -> ServerCertificate:

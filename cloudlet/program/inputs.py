@@ -119,9 +119,9 @@ def read(
     try:
         lock = _lock(lab, root)
         hostnames = hostnames_of(lab, root, is_inline=is_inline)
-        found = read_stacks(lab, root, _image_mounts(lab, root), lock, hostnames)
-        specs, warnings = found.specs, found.warnings
-        names = host_names.read(lab, found)
+        stacks = read_stacks(lab, root, _image_mounts(lab, root), lock, hostnames)
+        specs, warnings = stacks.specs, stacks.warnings
+        names = host_names.read(lab, stacks)
         contexts = lab_images.lab_contexts(lab, specs, root, lock.rebuilt)
         warnings = [*warnings, *lab_images.warnings(contexts)]
         unlocked = _lock_warnings(lock, specs, portable(lab.lock, root)) if lab.lock else []
@@ -129,7 +129,7 @@ def read(
         raise pulumi.RunError(lab.masked(str(error))) from None
     warnings += secret_places.masked(unlocked, specs.values())
     return LabArgs(
-        phones=_phones(lab, root, found),
+        phones=_phones(lab, root, stacks),
         password=_password(lab.password),
         roles={name: phone.role for name, phone in lab.phones.items()},
         labels={name: dict(phone.labels) for name, phone in lab.phones.items()},
@@ -158,12 +158,12 @@ def read(
         address_holders={phone.name: phone.address for phone in lab.address_holders},
         registry_auth=registry_login.headers(lab.logins),
         secret_values=lab.secret_values.union(
-            each.password.get_secret_value() for each in lab.logins.values()
+            login.password.get_secret_value() for login in lab.logins.values()
         ),
         warnings=(*lab.warnings, *map(lab.masked, warnings)),
         names=names,
-        incomplete=(hostnames, found) if hostnames and hostnames.awaited else None,
-        applications=applications.describe(lab, found),
+        incomplete=(hostnames, stacks) if hostnames and hostnames.awaited else None,
+        applications=applications.describe(lab, stacks),
     )
 
 
@@ -171,13 +171,13 @@ def _lab(
     values: Mapping[str, str], *, encrypted: Container[str], project: str, root: Path
 ) -> config.LabConfig:
     prefix = f"{project}:"
-    own = [key for key in values if key.startswith(prefix)]
+    project_keys = [key for key in values if key.startswith(prefix)]
     problems = config.stray_keys(values, project)
     try:
         lab = config.load(
-            {key.removeprefix(prefix): values[key] for key in own},
+            {key.removeprefix(prefix): values[key] for key in project_keys},
             root=root,
-            encrypted={key.removeprefix(prefix) for key in own if key in encrypted},
+            encrypted={key.removeprefix(prefix) for key in project_keys if key in encrypted},
             name=pulumi.get_stack(),
         )
     except config.ConfigError as error:
@@ -204,7 +204,7 @@ def _phones(lab: config.LabConfig, root: Path, stacks: LabStacks) -> dict[str, P
     }
 
     def keywords(phone: config.PhoneConfig) -> dict[str, Any]:
-        return {key: it for key, it in vars(phone).items() if key not in _OF_MEMBER} | {
+        return {key: setting for key, setting in vars(phone).items() if key not in _OF_MEMBER} | {
             "host_key": phone.host_key or "",
             "password": _password(phone.password),
             "wifi": _wifi(phone.wifi, phone.address),

@@ -38,7 +38,7 @@ def expect(lab: LabArgs, roll_call: pulumi.Resource) -> LabArgs:
     final = pulumi.Output.from_input(_site(hostnames, stacks, DeclaredStacks(None)))
     site = replace(lab.names.site, **{key: final[key] for key in ("routes", "caddyfile", "page")})
     checked = final.apply(lambda _: roll_call)
-    phones = {name: replace(it, after=(checked,)) for name, it in lab.phones.items()}
+    phones = {name: replace(phone, after=(checked,)) for name, phone in lab.phones.items()}
     return replace(lab, names=replace(lab.names, site=site), phones=phones)
 
 
@@ -53,27 +53,32 @@ def offer(lab: LabArgs, swarm: Swarm, links: StackLinks) -> list[pulumi.Input[pu
 async def _after_ports_are_free(swarm: Swarm) -> pulumi.Resource:
     """A lab's first proxy needs port 80, which a service may give up in the same `up`."""
     await swarm.stacks.complete
-    names = [name for it in shared(BesideLab).joined for name in it.specs]
+    names = [name for stacks in shared(BesideLab).joined for name in stacks.specs]
     if names and not (is_mocked() or pulumi.runtime.is_dry_run() or public_before.routes()):
         running = (swarm.storage.gates.stacks[name].service_ids.future() for name in names)
         await asyncio.wait([*map(asyncio.ensure_future, running)], timeout=PORTS_TIMEOUT_SECONDS)
     return swarm.end
 
 
-async def _site(hostnames: Hostnames, own: LabStacks, program: DeclaredStacks) -> dict[str, object]:
+async def _site(
+    hostnames: Hostnames, lab_stacks: LabStacks, program: DeclaredStacks
+) -> dict[str, object]:
     await program.complete
     later = shared(BesideLab)
     if later.swarm is None or later.swarm.stacks.has_invalid_stack:
         raise pulumi.RunError("names: nothing was changed, because a stack has a mistake")
-    every = [own, *later.joined]
-    specs = {name: spec for it in every for name, spec in it.specs.items()}
+    every = [lab_stacks, *later.joined]
+    specs = {name: spec for stacks in every for name, spec in stacks.specs.items()}
     known = [*services_by_name(specs)]
-    if missing := [it for it in own.routes if it.service not in known]:
-        lines = (f"names.{it.name}: {proxy.unknown_service(it.service, known)}" for it in missing)
+    if missing := [route for route in lab_stacks.routes if route.service not in known]:
+        lines = (
+            f"names.{route.name}: {proxy.unknown_service(route.service, known)}"
+            for route in missing
+        )
         raise pulumi.RunError("\n".join(lines))
-    routes = {(route.name, route.path): route for it in every for route in it.routes}
-    unprotected = [route for it in every for route in it.unprotected]
-    whole = replace(own, specs=specs, routes=[*routes.values()], unprotected=unprotected)
+    routes = {(route.name, route.path): route for stacks in every for route in stacks.routes}
+    unprotected = [route for stacks in every for route in stacks.unprotected]
+    whole = replace(lab_stacks, specs=specs, routes=[*routes.values()], unprotected=unprotected)
     try:
         names = host_names.read(hostnames.lab, whole)
     except ConfigError as error:

@@ -31,8 +31,8 @@ _NUMBERS = {
 def export(lab: LabArgs, phones: Mapping[str, Phone], swarm: Swarm) -> None:
     """Exports all Pulumi outputs except ``names``, which ``host_names.py`` exports."""
     named = lab.names.pages if lab.names else None
-    found = pages(lab.stacks.values(), lab.entry_address, named, at_localhost=lab.at_localhost)
-    pulumi.export("pages", found)
+    urls = pages(lab.stacks.values(), lab.entry_address, named, at_localhost=lab.at_localhost)
+    pulumi.export("pages", urls)
     if lab.applications:
         pulumi.export("applications", lab.applications)
     pulumi.export("phones", {name: phone(made) for name, made in phones.items()})
@@ -50,10 +50,10 @@ def pages(
 ) -> dict[str, str]:
     """Maps the title of each web UI of a lab's services to its URL. Each service label
     ``cloudlet.page.PORT`` declares one UI. The argument ``named`` adds those with a hostname."""
-    found = dict(web_pages.labelled(stacks, entry_address, at_localhost=at_localhost))
+    urls = dict(web_pages.labelled(stacks, entry_address, at_localhost=at_localhost))
     for title, address in (named or {}).items():
-        found[f"{title} (by name)" if title in found else title] = address
-    return found
+        urls[f"{title} (by name)" if title in urls else title] = address
+    return urls
 
 
 def phone(made: Phone) -> dict[str, pulumi.Input[Any]]:

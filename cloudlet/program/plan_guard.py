@@ -54,8 +54,12 @@ def _checksum(value: object) -> str:
 def _of_stack(spec: StackSpec) -> str:
     services = [
         # A build's paths may differ between computers.
-        vars(it) | {"build": it.build and (it.build.args, it.build.secrets), "secret_marks": None}
-        for it in spec.services.values()
+        vars(service)
+        | {
+            "build": service.build and (service.build.args, service.build.secrets),
+            "secret_marks": None,
+        }
+        for service in spec.services.values()
     ]
     return _checksum([services, spec.networks, spec.secrets, spec.configs])
 

@@ -48,15 +48,15 @@ def sent_images(lab: LabArgs, plan: StackOrder, phones: Mapping[str, Phone]) -> 
         for name, role in lab.roles.items()
     ]
     services = [
-        replace(each, image=image_lock.reference(lab.lock.of(name), each.image))
+        replace(service, image=image_lock.reference(lab.lock.of(name), service.image))
         for name in plan.order
-        for each in in_dependency_order(lab.stacks[name].services)
-        if each.image not in lab.stacks[name].secret_values
+        for service in in_dependency_order(lab.stacks[name].services)
+        if service.image not in lab.stacks[name].secret_values
     ]
     images = [
-        each
-        for each in plan_transfers(services, nodes, {})
-        if not any(secret in each.image for secret in lab.secret_values if secret)
+        transfer
+        for transfer in plan_transfers(services, nodes, {})
+        if not any(secret in transfer.image for secret in lab.secret_values if secret)
     ]
     if not images:
         return None
@@ -64,9 +64,9 @@ def sent_images(lab: LabArgs, plan: StackOrder, phones: Mapping[str, Phone]) -> 
         "images",
         images=images,
         logins={
-            each.image: header_for(each.image, lab.registry_auth)
-            for each in images
-            if host_of(each.image) in lab.registry_auth
+            transfer.image: header_for(transfer.image, lab.registry_auth)
+            for transfer in images
+            if host_of(transfer.image) in lab.registry_auth
         },
         # The facts are known as soon as Docker runs. The other steps of a phone may take longer.
         phones=[

@@ -61,22 +61,22 @@ class SandboxFolder(AppFolder):
         return self._filled(path, super().read_mounted(path))
 
     def contents(self, volume: str, files: Iterable[DiskEntry]) -> dict[str, FileContent]:
-        found = super().contents(volume, files)
-        for path, stored in found.items():
+        contents = super().contents(volume, files)
+        for path, stored in contents.items():
             # A larger file is no template.
             if path.startswith(f"{FILES}/") and stored.size <= LARGEST["config"]:
                 plain = super().read_mounted(path)
                 if (data := self._filled(path, plain)) != plain:
                     checksum = hashlib.sha256(data).hexdigest()
-                    found[path] = FileContent(checksum=checksum, size=len(data), data=data)
-        return found
+                    contents[path] = FileContent(checksum=checksum, size=len(data), data=data)
+        return contents
 
     def is_template(self, path: str) -> bool:
         return path.partition("/")[0] == FILES
 
     def _filled(self, path: str, data: bytes) -> bytes:
-        def value(found: re.Match[bytes]) -> bytes:
-            name = found[1].decode()
+        def value(match: re.Match[bytes]) -> bytes:
+            name = match[1].decode()
             if name not in self._variables:
                 line = (
                     f"{self.shown(path)}: variable {name} has no value; write it under the stack's "
@@ -99,10 +99,14 @@ class SandboxFolder(AppFolder):
         file = super()._at(path)
         # A commit's copy has links to the folders that git ignores.
         copy = run_options.current().copy_root
-        real, own = (os.path.realpath(it).removeprefix(copy) for it in (file, self._folder))
-        if not Path(real).is_relative_to(own):
+        real, folder = (
+            os.path.realpath(place).removeprefix(copy) for place in (file, self._folder)
+        )
+        if not Path(real).is_relative_to(folder):
             # The path may come from a secret.
-            shown = "a path" if any(it in path for it in self._variables.values() if it) else path
+            shown = (
+                "a path" if any(text in path for text in self._variables.values() if text) else path
+            )
             line = (
                 f"stacks.{self._stack}: {shown} leads out of {self.shown('.')}, and a stack with "
                 "sandbox may read only its own folder; put the file into that folder"
@@ -123,13 +127,13 @@ def privileges(spec: StackSpec) -> list[Privilege]:
 def problems(stack: config.StackConfig, specs: Mapping[str, StackSpec]) -> list[str]:
     """Returns an error for each forbidden secret, config, network, volume or privilege in use."""
     spec = specs[stack.name]
-    found: list[str] = []
+    errors: list[str] = []
     for kind, name in dict.fromkeys(_objects(spec)):
         is_content = kind in ("secret", "config")
         # Scripts on the phones use a volume's name in paths.
         is_own = owner(name, specs) == stack.name and re.fullmatch(r"[\w.-]+", name)
         if stack.sandbox and not is_own:
-            found.append(
+            errors.append(
                 f"the {kind} {name} is not the stack's own, and a stack with sandbox may use no "
                 "others; remove its name and external in the compose file"
             )
@@ -138,33 +142,42 @@ def problems(stack: config.StackConfig, specs: Mapping[str, StackSpec]) -> list[
             and (stack.sandbox or is_content)
             and (other := _defining_stack(kind, name, stack.name, specs))
         ):
-            found.append(
+            errors.append(
                 f"the {kind} {name} belongs to the stack {other}, and a stack with its own secrets "
                 f"may not use it; give {stack.name} a {kind} of its own"
             )
-    found += [
-        f"{each.meaning}; to allow that, write {each.name} under stacks.{stack.name}.allow"
-        for each in privileges(spec)
-        if stack.sandbox and each.name not in stack.allow
+    errors += [
+        f"{privilege.meaning}; to allow that, write {privilege.name} under "
+        f"stacks.{stack.name}.allow"
+        for privilege in privileges(spec)
+        if stack.sandbox and privilege.name not in stack.allow
     ]
-    return [one_line(f"stacks.{stack.name}: {line}") for line in found]
+    return [one_line(f"stacks.{stack.name}: {line}") for line in errors]
 
 
 def _objects(spec: StackSpec) -> Iterator[tuple[str, str]]:
     """Yields the kind and Swarm name of each secret, config, network and volume of the stack."""
-    yield from (("secret", each.name) for each in spec.secrets.values())
-    yield from (("config", each.name) for each in spec.configs.values())
-    yield from (("network", each.name) for each in spec.networks.values() if each.name != "host")
-    mounts = [each for service in spec.services.values() for each in service.mounts]
-    yield from (("volume", it.source) for it in mounts if it.type == "volume" and it.source)
+    yield from (("secret", secret.name) for secret in spec.secrets.values())
+    yield from (("config", swarm_config.name) for swarm_config in spec.configs.values())
+    yield from (
+        ("network", network.name) for network in spec.networks.values() if network.name != "host"
+    )
+    mounts = [mount for service in spec.services.values() for mount in service.mounts]
+    yield from (
+        ("volume", mount.source) for mount in mounts if mount.type == "volume" and mount.source
+    )
 
 
 def _defining_stack(kind: str, name: str, user: str, specs: Mapping[str, StackSpec]) -> str:
     """Returns the stack, other than ``user``, that defines the Swarm secret or config ``name``."""
     for other, spec in specs.items():
         contents = {"secret": spec.secrets, "config": spec.configs}.get(kind, {})
-        own = [re.escape(each.name) for each in contents.values() if not each.external]
-        if other != user and any(re.fullmatch(f"{it}(-[0-9a-f]{{8}})?", name) for it in own):
+        patterns = [
+            re.escape(content.name) for content in contents.values() if not content.external
+        ]
+        if other != user and any(
+            re.fullmatch(f"{pattern}(-[0-9a-f]{{8}})?", name) for pattern in patterns
+        ):
             return other
     return ""
 
@@ -172,10 +185,10 @@ def _defining_stack(kind: str, name: str, user: str, specs: Mapping[str, StackSp
 def _privileges(service: Service, spec: StackSpec) -> Iterator[tuple[str, str]]:
     for mount in service.mounts:
         yield from _mount_privileges(mount)
-    for name in (each.upper().removeprefix("CAP_") for each in service.cap_add):
+    for name in (capability.upper().removeprefix("CAP_") for capability in service.cap_add):
         if not _HARMLESS_CAPABILITIES.fullmatch(name):
             yield name, f"gets the privilege {name}, with which it may take over its phone"
-    if any(spec.networks[each.network].name == "host" for each in service.attachments):
+    if any(spec.networks[attachment.network].name == "host" for attachment in service.attachments):
         yield "host-network", "uses its phone's own network, so it reaches the phone's closed ports"
     if service.build:
         yield BUILD, "has a Dockerfile, whose commands run in a container on your computer"

@@ -37,8 +37,8 @@ def stacks(
     lab: config.LabConfig, root: Path, last: LastDeployment = NOTHING
 ) -> tuple[Specs, list[str]]:
     """Loads a lab's Docker stacks with :func:`read_stacks`; returns only specs and warnings."""
-    found = read_stacks(lab, root, ImageMounts(last=last))
-    return found.specs, found.warnings
+    loaded = read_stacks(lab, root, ImageMounts(last=last))
+    return loaded.specs, loaded.warnings
 
 
 def read_stacks(
@@ -52,11 +52,11 @@ def read_stacks(
     mounts = mounts or ImageMounts()
     wanted = [
         WantedStack(
-            source=source_of(lab, it, root, mounts.last),
-            variables=it.variables,
-            load=partial(load, lab, it, root, builds=lab.registry is not None, last=mounts.last),
+            source=source_of(lab, stack, root, mounts.last),
+            variables=stack.variables,
+            load=partial(load, lab, stack, root, builds=lab.registry is not None, last=mounts.last),
         )
-        for it in lab.stacks.values()
+        for stack in lab.stacks.values()
     ]
     around = Surroundings(
         root=root,
@@ -69,7 +69,9 @@ def read_stacks(
         hostnames=hostnames or hostnames_of(lab, root),
         shares_dns_port=True,
     )
-    return load_stacks(wanted, around, partial(_check_settings, lab, [it.source for it in wanted]))
+    return load_stacks(
+        wanted, around, partial(_check_settings, lab, [stack.source for stack in wanted])
+    )
 
 
 def hostnames_of(lab: config.LabConfig, root: Path, *, is_inline: bool = False) -> Hostnames | None:
@@ -93,11 +95,15 @@ def _check_settings(
     lab: config.LabConfig, sources: Iterable[StackSource], specs: Mapping[str, StackSpec]
 ) -> Review:
     """Compares the stacks with those settings that only a lab's file has."""
-    texts = [(text_of(file, it.root), it.variables) for it in sources for file in it.files]
+    texts = [
+        (text_of(file, source.root), source.variables)
+        for source in sources
+        for file in source.files
+    ]
     return Review(
         problems=[line for name in specs for line in sandbox.problems(lab.stacks[name], specs)],
         warnings=[
-            *(line for it in specs for line in unknown_holds(specs[it], lab.stacks[it].hold)),
+            *(line for name in specs for line in unknown_holds(specs[name], lab.stacks[name].hold)),
             *compose.misspelt_secrets(lab.secrets, texts),
             *dns_port.warnings(lab.phones.values(), lab.floating_address, specs),
         ],
@@ -119,7 +125,10 @@ def layout_of(lab: config.LabConfig) -> SwarmLayout:
     """Returns the lab's nodes, routing and reserved ports."""
     return SwarmLayout.of(
         nodes_of(lab),
-        {name: Endpoint(it.address, it.ssh_host, it.ssh_port) for name, it in lab.phones.items()},
+        {
+            name: Endpoint(phone.address, phone.ssh_host, phone.ssh_port)
+            for name, phone in lab.phones.items()
+        },
         routing=lab.routing,
         data_path_port=lab.swarm.data_path_port,
         registry=lab_images.registry_place(lab),
@@ -163,14 +172,15 @@ def load(
 
 
 def _with_imports(spec: StackSpec, imports: Iterable[str]) -> StackSpec:
-    paths = {posixpath.normpath(it): it for it in imports}
+    paths = {posixpath.normpath(path): path for path in imports}
     folders = [
-        replace(it, is_expected=posixpath.normpath(it.path) in paths) for it in spec.data_folders
+        replace(folder, is_expected=posixpath.normpath(folder.path) in paths)
+        for folder in spec.data_folders
     ]
     unknown = (
-        f"stacks.{spec.name}.imports: no service mounts {paths[it]} from your computer; "
+        f"stacks.{spec.name}.imports: no service mounts {paths[path]} from your computer; "
         "write a folder as it stands before the colon of its mount, or remove it"
-        for it in sorted(paths.keys() - {posixpath.normpath(it.path) for it in folders})
+        for path in sorted(paths.keys() - {posixpath.normpath(folder.path) for folder in folders})
     )
     return replace(spec, data_folders=tuple(folders), warnings=(*spec.warnings, *unknown))
 

@@ -31,7 +31,7 @@ def secrets(lab: config.LabConfig, stack: config.StackConfig) -> dict[str, str]:
 
 def is_at_localhost(lab: config.LabConfig) -> bool:
     """Returns whether the lab's hostnames are reached as ``*.localhost`` on this computer."""
-    return localhost.applies(lab.entry_address, (each.address for each in lab.managers))
+    return localhost.applies(lab.entry_address, (manager.address for manager in lab.managers))
 
 
 def links(lab: config.LabConfig, stack: str) -> list[str]:
@@ -44,22 +44,25 @@ def with_own_secrets(message: str, stack: config.StackConfig) -> str:
     if stack.lab_secrets is None:
         return message
     command = set_secret("NAME").partition("NAME")[0]
-    own = re.sub(rf"{command}(?:secrets\.)?(?=\w+[ `])", f"{command}{stack.name}.", message)
+    rewritten = re.sub(rf"{command}(?:secrets\.)?(?=\w+[ `])", f"{command}{stack.name}.", message)
     shared = f"; if the lab already has this secret, list it under stacks.{stack.name}.labSecrets"
-    return message if own == message else own + shared
+    return message if rewritten == message else rewritten + shared
 
 
 def _variables(
     lab: config.LabConfig, stack: config.StackConfig
 ) -> dict[str, tuple[str, Origin | None]]:
-    found: dict[str, tuple[str, Origin | None]] = {"ENTRY_ADDRESS": (lab.entry_address, None)}
-    found |= name_variables.of(lab, stack.name)
+    variables: dict[str, tuple[str, Origin | None]] = {"ENTRY_ADDRESS": (lab.entry_address, None)}
+    variables |= name_variables.of(lab, stack.name)
     for name, secret in lab.secrets.items():
         if stack.lab_secrets is None or name in stack.lab_secrets:
-            found[name] = (secret.get_secret_value(), Origin(key=f"secrets.{name}"))
+            variables[name] = (secret.get_secret_value(), Origin(key=f"secrets.{name}"))
     for name, secret in stack.secrets.items():
-        found[name] = (secret.get_secret_value(), Origin(key=f"stackSecrets.{stack.name}.{name}"))
+        variables[name] = (
+            secret.get_secret_value(),
+            Origin(key=f"stackSecrets.{stack.name}.{name}"),
+        )
     for name, value in stack.variables.items():
         key = f"stacks.{stack.name}.variables.{name}"
-        found[name] = (value, Origin(key=key, plain=name in stack.plain_variables))
-    return found
+        variables[name] = (value, Origin(key=key, plain=name in stack.plain_variables))
+    return variables

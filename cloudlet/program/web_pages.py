@@ -51,5 +51,7 @@ def is_valid(address: str) -> bool:
 
 
 def _is_secret(service: Service, label: str, secrets: Collection[str]) -> bool:
-    is_marked = any((it.key, it.entry) == ("deploy.labels", label) for it in service.secret_marks)
+    is_marked = any(
+        (mark.key, mark.entry) == ("deploy.labels", label) for mark in service.secret_marks
+    )
     return is_marked or any(secret in service.labels[label] for secret in secrets if secret)
