@@ -93,7 +93,7 @@ def parse(event: Props) -> Event:
             urn=message.get("urn", ""),
             is_ephemeral=bool(message.get("ephemeral")),
         )
-    if phase := next((it for it in Phase if it.value in event), None):
+    if phase := next((phase for phase in Phase if phase.value in event), None):
         step = event[phase.value]["metadata"]
         return EngineStep(
             phase=phase,

@@ -126,7 +126,7 @@ class Launch:
             if not state:
                 current_layout().cache.mkdir(parents=True, exist_ok=True)
                 recovery.run_marker(self.cli).touch()
-        if half_changed or _FROM_STATE.intersection(it.split("=")[0] for it in self.arguments):
+        if half_changed or _FROM_STATE.intersection(word.split("=")[0] for word in self.arguments):
             recorded = recovery.latest(self.cli).get("resources") or []
             environment = docker_variables.filter_environment(self.cli.environment, recorded)
             self.cli = replace(self.cli, environment=environment)

@@ -36,7 +36,7 @@ def read(state: Path, project: str, stack: str) -> list[Lock]:
     counts as a lock with an unknown holder.
     """
     directory = state / ".pulumi" / "locks" / "organization" / project / stack
-    found: list[Lock] = []
+    locks: list[Lock] = []
     for path in sorted(directory.glob("*.json")):
         try:
             content = json.loads(path.read_text(encoding="utf-8") or "{}")
@@ -44,7 +44,7 @@ def read(state: Path, project: str, stack: str) -> list[Lock]:
             continue
         except ValueError:
             content = {}
-        found.append(
+        locks.append(
             Lock(
                 path=path,
                 pid=int(content.get("pid", 0)),
@@ -53,13 +53,13 @@ def read(state: Path, project: str, stack: str) -> list[Lock]:
                 since=str(content.get("timestamp", "an unknown time")),
             )
         )
-    return found
+    return locks
 
 
 def parse(errors: str) -> list[Lock]:
     """Returns the locks that Pulumi lists when it refuses a command."""
-    found = re.findall(r"created by (.*)@(\S+) \(pid (\d+)\) at (\S+)", errors)
-    return [Lock(user=user, host=host, pid=int(pid), since=at) for user, host, pid, at in found]
+    holders = re.findall(r"created by (.*)@(\S+) \(pid (\d+)\) at (\S+)", errors)
+    return [Lock(user=user, host=host, pid=int(pid), since=at) for user, host, pid, at in holders]
 
 
 def lock_status(lock: Lock) -> LockStatus:

@@ -61,9 +61,9 @@ def _check_new_key(cli: PulumiCli, key: lab_key.LabKey, name: str) -> None:
 
 def warn_of_local_state(cli: PulumiCli) -> None:
     """Warns if the project's own backend has the deployed lab that this backend lacks."""
-    own = cli.with_variables(PULUMI_BACKEND_URL=current_layout().state.as_uri())
+    local_cli = cli.with_variables(PULUMI_BACKEND_URL=current_layout().state.as_uri())
     with suppress(UnreadableStateError):
-        state = not is_simulated(cli.stack) and own.read_state()
+        state = not is_simulated(cli.stack) and local_cli.read_state()
         if state and state["deployment"].get("resources"):
             print(
                 f"warning: PULUMI_BACKEND_URL has no state of the lab {cli.stack}, so `up` builds "

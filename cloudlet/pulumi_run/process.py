@@ -78,7 +78,7 @@ def capture(
         raise SystemExit(SIGNALLED + kept.ended_by)
     if kept.is_interrupted:
         raise KeyboardInterrupt
-    texts = (it.decode(errors="replace") for it in outputs)
+    texts = (output.decode(errors="replace") for output in outputs)
     return subprocess.CompletedProcess(launch.arguments, status, *texts)
 
 

@@ -62,18 +62,18 @@ def run_marker(cli: PulumiCli) -> Path:
 
 def unlock(cli: PulumiCli) -> None:
     """Removes a killed run's lock. Raises ToolchainError if the lock's run may still be alive."""
-    found: list[locks.Lock] = []
+    held_locks: list[locks.Lock] = []
     if cli.state_folder:
-        found = locks.read(cli.state_folder, cli.about.project, cli.stack)
+        held_locks = locks.read(cli.state_folder, cli.about.project, cli.stack)
     elif run_marker(cli).exists() or latest(cli).get("pending_operations"):
         # Only a command that wants the lock lists its holders. This one refreshes nothing.
         nothing = f"--target=urn:pulumi:{cli.stack}::{cli.about.project}::cloudlet:index:None::none"
-        found = locks.parse(cli.run(*_refresh_arguments(cli), nothing).stderr)
-    _remove_stale_locks(cli, cli.stack, found)
+        held_locks = locks.parse(cli.run(*_refresh_arguments(cli), nothing).stderr)
+    _remove_stale_locks(cli, cli.stack, held_locks)
 
 
-def _remove_stale_locks(cli: PulumiCli, stack: str, found: Sequence[locks.Lock]) -> None:
-    for lock in found:
+def _remove_stale_locks(cli: PulumiCli, stack: str, held_locks: Sequence[locks.Lock]) -> None:
+    for lock in held_locks:
         status = locks.lock_status(lock)
         if status is not locks.LockStatus.STALE:
             # cloudlet cannot check whether a process on another computer still runs.
@@ -85,8 +85,8 @@ def _remove_stale_locks(cli: PulumiCli, stack: str, found: Sequence[locks.Lock])
                 f"{lock.user}@{lock.host}, since {since}). Wait until that command "
                 f"ends, then run yours again{dead if status is locks.LockStatus.ELSEWHERE else ''}"
             )
-    if found:
-        names = ", ".join(str(lock.pid) for lock in found)
+    if held_locks:
+        names = ", ".join(str(lock.pid) for lock in held_locks)
         print(f"The last run (process {names}) was killed: removing its lock on {stack}.")
         cli.call("cancel", "--yes", "--stack", stack)
 
@@ -105,8 +105,8 @@ def _clear_pending(cli: PulumiCli, stack: str, unfinished: Sequence[str]) -> Non
 
 def latest(cli: PulumiCli) -> dict[str, Any]:
     """Returns the latest deployment of the command's Pulumi stack; empty if it has none."""
-    found = cli.read_state()
-    return found["deployment"] if found else {}
+    state = cli.read_state()
+    return state["deployment"] if state else {}
 
 
 def _unfinished(deployment: dict[str, Any], kinds: Collection[str]) -> list[str]:

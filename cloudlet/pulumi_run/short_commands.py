@@ -60,7 +60,7 @@ class PulumiCli:
             capture_output=True,
             check=False,
         )
-        texts = (it.decode(errors="replace") for it in (done.stdout, done.stderr))
+        texts = (output.decode(errors="replace") for output in (done.stdout, done.stderr))
         return subprocess.CompletedProcess(arguments, done.returncode, *texts)
 
     def call(self, *arguments: str, given: str = "") -> str:
