@@ -175,5 +175,5 @@ def overlapping_networks(subnet: str, networks: Mapping[str, Iterable[str]]) -> 
     return [
         name
         for name, subnets in networks.items()
-        if any(wanted.overlaps(each) for each in map(ipaddress.ip_network, subnets))
+        if any(wanted.overlaps(network) for network in map(ipaddress.ip_network, subnets))
     ]

@@ -62,7 +62,7 @@ def up(
 def phones_for(lab: SimulatedLab, file: Path | None) -> list[SimulatedPhone]:
     """Returns the simulated phones of a lab's file, or the usual four if it has none."""
     written = [*configuration.phones_in(file, lab).values()] if file else []
-    return [each for each in lab.phones(MAX_PHONES) if each in written] or lab.phones(PHONES)
+    return [phone for phone in lab.phones(MAX_PHONES) if phone in written] or lab.phones(PHONES)
 
 
 def down(

@@ -40,9 +40,9 @@ def phones_in(file: Path, lab: SimulatedLab) -> dict[str, SimulatedPhone]:
     Raises:
         LabError: a phone's address and its SSH port belong to different simulated phones.
     """
-    by_address = {each.address: each for each in lab.phones(MAX_PHONES)}
-    by_port = {str(each.ssh_port): each for each in by_address.values()}
-    found: dict[str, SimulatedPhone] = {}
+    by_address = {phone.address: phone for phone in lab.phones(MAX_PHONES)}
+    by_port = {str(phone.ssh_port): phone for phone in by_address.values()}
+    phones: dict[str, SimulatedPhone] = {}
     for name, (address, port) in _written_phones(file, lab).items():
         if not (phone := by_address.get(address)):
             if port in by_port and address.startswith(lab.subnet.removesuffix("0/24")):
@@ -56,21 +56,21 @@ def phones_in(file: Path, lab: SimulatedLab) -> dict[str, SimulatedPhone]:
                 f"have port {port}; write {phone.ssh_port}, or correct the address"
             )
         else:
-            found[name] = phone
-    return found
+            phones[name] = phone
+    return phones
 
 
 def _written_phones(file: Path, lab: SimulatedLab) -> dict[str, tuple[str, str]]:
     """Returns each phone's address, and its SSH port if that is a port of this computer."""
-    found: dict[str, tuple[str, str]] = {}
+    endpoints: dict[str, tuple[str, str]] = {}
     # The Pulumi program reads this file next, and reports any mistake.
     with suppress(OSError, ValueError, LookupError, TypeError, AttributeError):
         phones: dict[str, Any] = user_files.read_yaml(file)["config"]["cloudlet:phones"]
         for name, phone in phones.items():
             ssh: dict[str, Any] = phone.get("ssh") or {}
             port = ssh.get("port", 22) if ssh.get("host") == lab.loopback else ""
-            found[name] = str(phone["address"]), str(port)
-    return found
+            endpoints[name] = str(phone["address"]), str(port)
+    return endpoints
 
 
 def with_host_key(text: str, lab: SimulatedLab) -> list[str]:
@@ -78,7 +78,7 @@ def with_host_key(text: str, lab: SimulatedLab) -> list[str]:
     if "hostKey" not in text:
         return []
     phones: dict[str, Any] = user_files.load_yaml(text)["config"].get("cloudlet:phones") or {}
-    simulated = [{"host": lab.loopback, "port": each.ssh_port} for each in lab.phones(MAX_PHONES)]
+    simulated = [{"host": lab.loopback, "port": phone.ssh_port} for phone in lab.phones(MAX_PHONES)]
     return [
         name
         for name, phone in phones.items()

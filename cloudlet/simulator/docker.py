@@ -55,7 +55,7 @@ class DockerCli:
                     log(f"{what}: step {step['done']}/{step['all']}")
 
         def build(*settings: str) -> Completed:
-            given = [f"--build-arg={each}" for each in arguments]
+            given = [f"--build-arg={argument}" for argument in arguments]
             command = [*self.command[:-1], "env", *settings, self.command[-1], "build"]
             with progress.bar(counter):
                 return self.system.stream([*command, f"--tag={tag}", *given, folder], each_line)
@@ -81,7 +81,10 @@ class DockerCli:
     def containers(self, *filters: str) -> list[Container]:
         """Returns all containers that match these `docker ps` filters, including stopped ones."""
         listed = self.run(
-            "ps", "--all", *(f"--filter={each}" for each in filters), "--format={{json .}}"
+            "ps",
+            "--all",
+            *(f"--filter={condition}" for condition in filters),
+            "--format={{json .}}",
         )
         rows: list[dict[str, Any]] = [json.loads(line) for line in listed.splitlines()]
         return [
@@ -96,17 +99,17 @@ class DockerCli:
         ]
 
     def of_lab(self, name: str) -> dict[str, Container]:
-        return {each.name: each for each in self.containers(f"label={LABEL}={name}")}
+        return {container.name: container for container in self.containers(f"label={LABEL}={name}")}
 
     def networks(self) -> dict[str, list[str]]:
         """Returns the IPv4 subnets of every Docker network, by the network's name."""
         names = self.run("network", "ls", "--format={{.Name}}").split()
-        found: dict[str, list[str]] = {}
-        for each in json.loads(self.run("network", "inspect", *names)) if names else []:
-            configs = (each.get("IPAM") or {}).get("Config") or []
+        subnets_by_network: dict[str, list[str]] = {}
+        for network in json.loads(self.run("network", "inspect", *names)) if names else []:
+            configs = (network.get("IPAM") or {}).get("Config") or []
             subnets = [config.get("Subnet", "") for config in configs]
-            found[each["Name"]] = [subnet for subnet in subnets if "." in subnet]
-        return found
+            subnets_by_network[network["Name"]] = [subnet for subnet in subnets if "." in subnet]
+        return subnets_by_network
 
 
 def _kind(labels: str) -> PhoneKind:

@@ -66,16 +66,16 @@ class LocalDaemon:
 
     def ensure(self) -> DockerCli:
         """Finds, starts or installs a Docker engine. Raises LabError if that is impossible."""
-        found = self.find_or_refuse()
-        if found is not None:
-            return found
+        docker = self.find_or_refuse()
+        if docker is not None:
+            return docker
         if self.system.which("dockerd") is None:
             self._install()
             # The package may have started the engine.
-            found = self.find()
-            if found is not None:
+            docker = self.find()
+            if docker is not None:
                 self._record_start("service")
-                return found
+                return docker
         self._start(self._as_root() or [])
         return self._wait()
 
@@ -83,11 +83,11 @@ class LocalDaemon:
         """Returns the running engine, or None if `ensure` may start one. Otherwise raises LabError.
         Changes nothing."""
         asked = self._ask()
-        found = self._engine_of(asked)
-        if found is None:
+        docker = self._engine_of(asked)
+        if docker is None:
             self._refuse_second_engine(asked)
             self._refuse_impossible_start()
-        return found
+        return docker
 
     def _refuse_second_engine(self, asked: Completed) -> None:
         """Raises LabError if the user has an engine that does not answer."""
@@ -236,9 +236,9 @@ class LocalDaemon:
 
     def _wait(self) -> DockerCli:
         for _ in range(_START_TIMEOUT_SECONDS):
-            found = self.find()
-            if found is not None:
-                return found
+            docker = self.find()
+            if docker is not None:
+                return docker
             for line in self._log_lines():
                 if line.startswith(_START_FAILURE):
                     raise LabError(

@@ -39,8 +39,8 @@ def set_clock(docker: DockerCli, container: str, seconds: int) -> None:
 
 def add_network(docker: DockerCli, container: str, network: WifiNetwork) -> None:
     """Puts a simulated wifi network in the phone's range, replacing one with the same SSID."""
-    others = [each for each in _air(docker, container) if each["ssid"] != network.ssid]
-    number = 1 + max((int(each["bssid"][-2:], 16) for each in others), default=0)
+    others = [other for other in _air(docker, container) if other["ssid"] != network.ssid]
+    number = 1 + max((int(other["bssid"][-2:], 16) for other in others), default=0)
     added: dict[str, Any] = {
         "ssid": network.ssid,
         "bssid": f"02:C1:0D:00:00:{number:02X}",
@@ -56,9 +56,9 @@ def add_network(docker: DockerCli, container: str, network: WifiNetwork) -> None
 def remove_network(docker: DockerCli, container: str, ssid: str) -> None:
     """Removes a wifi network from the phone's range. Raises LabError if it does not exist."""
     air = _air(docker, container)
-    left = [each for each in air if each["ssid"] != ssid]
+    left = [network for network in air if network["ssid"] != ssid]
     if left == air:
-        names = ", ".join(each["ssid"] for each in air) or "none"
+        names = ", ".join(network["ssid"] for network in air) or "none"
         raise LabError(f"the phone receives no network {ssid!r}, only {names}")
     _write(docker, container, AIR, json.dumps(left, indent=1))
 

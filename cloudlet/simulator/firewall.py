@@ -76,8 +76,12 @@ class Firewall:
         listed = self.docker.run(
             *self._nft("--json", "list", "counters", "table", "inet", self._table)
         )
-        found = json.loads(listed)["nftables"]
-        return sum(it["counter"]["packets"] for it in found if "counter" in it)
+        nft_objects = json.loads(listed)["nftables"]
+        return sum(
+            nft_object["counter"]["packets"]
+            for nft_object in nft_objects
+            if "counter" in nft_object
+        )
 
     @property
     def _table(self) -> str:

@@ -61,7 +61,7 @@ def parse(text: str) -> PhoneKind:
         raise LabError(f"kind {text!r}: alpine's static `date` has no simulated clock; remove one")
     if _STOCK in words or _ALPINE in words:
         words.append("nura")
-    words = [each for word in words for each in _RELEASES.get(word, (word,))]
+    words = [feature for word in words for feature in _RELEASES.get(word, (word,))]
     if "wired" in words:
         if "apk" in words:
             raise LabError(f"kind {text!r}: a wired machine has apt-get; remove apk or nura")

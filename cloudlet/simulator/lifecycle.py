@@ -257,10 +257,10 @@ class Lifecycle:
     ) -> None:
         tag = machine_images.phone_tag()
         for phone in wanted:
-            found = there.get(phone.container)
-            if found is not None and found.image != tag:
+            container = there.get(phone.container)
+            if container is not None and container.image != tag:
                 renew = simulator_hint(f"replace {phone.name}", name=self.lab.name)
-                older = f"{phone.name} uses an older image ({found.image})"
+                older = f"{phone.name} uses an older image ({container.image})"
                 self.log(Notice(f"{older}; `{renew}` replaces the phone"))
 
     def require_ports(
@@ -307,7 +307,7 @@ class Lifecycle:
     ) -> None:
         image = machine_images.ensure_phone(docker, self.log)
         modules = docker.system.exists(arguments.MODULES)
-        kind_of = {it.name: kind_of.get(it.name, PhoneKind()) for it in phones}
+        kind_of = {phone.name: kind_of.get(phone.name, PhoneKind()) for phone in phones}
         programs = {name: self._programs(docker, kind) for name, kind in kind_of.items()}
         slow = any(kind.is_slow for kind in kind_of.values())
         limits = slowness.limits(docker, image, capabilities, self.log) if slow else []
@@ -356,10 +356,10 @@ class Lifecycle:
     def await_boot(self, docker: DockerCli, phone: SimulatedPhone) -> None:
         """Waits until a phone that was switched on is usable. Raises LabError with its log."""
         began = time.monotonic()
-        found = docker.of_lab(self.lab.name).get(phone.container)
+        container = docker.of_lab(self.lab.name).get(phone.container)
         if is_moved := self.new_router_mark.exists():
             self.lease_new_address(docker, phone)
-        if found is not None and found.kind.is_stock:
+        if container is not None and container.kind.is_stock:
             # A stock phone's SSH is off until a user enables it on the phone.
             is_up = _succeeds(docker, phone, "systemctl is-active graphical.target")
             missed = "did not boot"

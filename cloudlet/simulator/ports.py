@@ -60,23 +60,23 @@ def owning_process(docker: DockerCli, address: str, port: int) -> str:
 
 def _sockets(process: Path) -> set[str]:
     """Returns the inodes of a process's open sockets; empty without permission."""
-    found: set[str] = set()
+    inodes: set[str] = set()
     with contextlib.suppress(OSError):
         for descriptor in (process / "fd").iterdir():
             # It may be closed by now, such as the one that lists this folder.
             with contextlib.suppress(FileNotFoundError):
                 match = re.fullmatch(r"socket:\[(\d+)\]", str(descriptor.readlink()))
                 if match:
-                    found.add(match[1])
-    return found
+                    inodes.add(match[1])
+    return inodes
 
 
 def publishing_container(table: str, address: str, port: int) -> str | None:
     """Returns the container that publishes a port, from `docker ps` lines of name and ports."""
     for line in table.splitlines():
         name, _, published = line.partition(" ")
-        starts = tuple(f"{each}:{port}->" for each in (address, _ALL))
-        if any(each.strip().startswith(starts) for each in published.split(",")):
+        starts = tuple(f"{host}:{port}->" for host in (address, _ALL))
+        if any(mapping.strip().startswith(starts) for mapping in published.split(",")):
             return name
     return None
 

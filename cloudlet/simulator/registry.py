@@ -33,7 +33,7 @@ _PUSHES_AT_ONCE = 3
 def prepare(docker: DockerCli, log: Log, images: Sequence[Image]) -> None:
     """Pulls or builds the images for the simulator's registry, which need not be running yet."""
     recorded = _recorded()
-    if new := [each for each in images if each.reference not in recorded]:
+    if new := [image for image in images if image.reference not in recorded]:
         build(log, docker, new)
 
 
@@ -43,7 +43,7 @@ def retry_pulls(docker: DockerCli, log: Log, images: Sequence[Image]) -> None:
     Only safe for phones without data: real PostgreSQL, say, may not read its replacement's data.
     """
     recorded = _recorded()
-    if replaced := [each for each in images if recorded.get(each.reference)]:
+    if replaced := [image for image in images if recorded.get(image.reference)]:
         for reference in pull_all(docker, pullable(replaced, docker.architecture()), log):
             del recorded[reference]
         _record(recorded)
@@ -55,10 +55,13 @@ def fill(docker: DockerCli, lab: SimulatedLab, log: Log, images: Sequence[Image]
     there = _recorded()
     for reference in missing(lab, there):
         del there[reference]
-    if new := [each for each in images if each.reference not in there]:
+    if new := [image for image in images if image.reference not in there]:
         built = build(log, docker, new)
         put(docker, lab, built, log)
-        _record(there | {each: not _is_original(each, tag) for each, tag in built.items()})
+        _record(
+            there
+            | {reference: not _is_original(reference, tag) for reference, tag in built.items()}
+        )
 
 
 def stand_ins() -> set[str]:
@@ -142,7 +145,7 @@ def _push(docker: DockerCli, image: str, name: str) -> None:
 
 def missing(lab: SimulatedLab, references: Iterable[str]) -> list[str]:
     """Returns those image `references` that the simulated lab's registry lacks."""
-    return [each for each in references if not _has_image(lab, mirror_name(each))]
+    return [reference for reference in references if not _has_image(lab, mirror_name(reference))]
 
 
 def mirror_name(reference: str) -> str:

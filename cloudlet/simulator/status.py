@@ -19,19 +19,19 @@ _MEMORY = (
 def table(docker: DockerCli, lab: SimulatedLab) -> str:
     """Returns a table of the lab's phone and registry containers, including stopped ones."""
     there = docker.of_lab(lab.name)
-    phones = [each for each in lab.phones(99) if each.container in there]
+    phones = [phone for phone in lab.phones(99) if phone.container in there]
     tag = machine_images.phone_tag()
 
     def row(phone: SimulatedPhone) -> tuple[str, ...]:
-        found = there[phone.container]
+        container = there[phone.container]
         return (
             phone.name,
-            str(found.kind),
-            found.status,
+            str(container.kind),
+            container.status,
             phone.address,
             f"{lab.loopback}:{phone.ssh_port}",
-            _memory(docker, found),
-            "current" if found.image == tag else "older",
+            _memory(docker, container),
+            "current" if container.image == tag else "older",
         )
 
     with ThreadPoolExecutor(max_workers=8) as pool:

@@ -42,7 +42,7 @@ def needed_by(lab_file: Path, project: Path) -> tuple[DebianImage, ...]:
     # The Pulumi program reads these files next, and reports any mistake.
     with suppress(OSError, ValueError, LookupError, TypeError, AttributeError):
         stacks: dict[str, Any] = user_files.read_yaml(lab_file)["config"]["cloudlet:stacks"]
-        files = (project / str(each.get("compose")) / "compose.yaml" for each in stacks.values())
+        files = (project / str(stack.get("compose")) / "compose.yaml" for stack in stacks.values())
         if any(file.is_file() and _MINIFLUX in user_files.read_text(file) for file in files):
             return miniflux()
     return ()

@@ -40,11 +40,11 @@ def ensure(docker: DockerCli, lab: SimulatedLab, log: Log, images: Sequence[Imag
     if lab.loopback != ADDRESS or CADDY not in images:
         return
     name = f"{lab.network}-web-port"
-    found = docker.of_lab(lab.name).get(name)
-    if found and found.running:
+    container = docker.of_lab(lab.name).get(name)
+    if container and container.running:
         return
     ports.require_free(docker, ADDRESS, [PORT])
-    if found:
+    if container:
         docker.run("rm", "--force", "--volumes", name)
     docker.run(
         *("run", "--detach", "--init", "--restart=unless-stopped", f"--name={name}"),

@@ -57,7 +57,7 @@ def build(
     for image in images:
         stand_in = stand_in_tag(image, architecture)
         wanted = (pulled_tag(image.reference), stand_in) if public else (stand_in,)
-        tag = next((each for each in wanted if each in there), None)
+        tag = next((candidate for candidate in wanted if candidate in there), None)
         if tag is None:
             missing.append(image)
         else:
@@ -65,7 +65,7 @@ def build(
     if public:
         tags |= pull_all(docker, pullable(missing, architecture), log)
     tags |= _make(
-        [each for each in missing if each.reference not in tags], docker, architecture, log
+        [image for image in missing if image.reference not in tags], docker, architecture, log
     )
     return {image.reference: tags[image.reference] for image in images}
 
@@ -83,27 +83,28 @@ def pullable(images: Sequence[Image], architecture: str) -> list[str]:
 
 def _make(images: list[Image], docker: DockerCli, architecture: str, log: Log) -> dict[str, str]:
     """Builds Docker images in parallel: some builds wait for downloads while others compile."""
-    tags = {each.reference: stand_in_tag(each, architecture) for each in images}
-    debian = [each for each in images if isinstance(each, DebianImage)]
-    packed = [each for each in images if isinstance(each, PackedImage)]
-    programs = [each for each in images if isinstance(each, GoImage)]
-    bases = [each for each in images if isinstance(each, BaseImage)]
+    tags = {image.reference: stand_in_tag(image, architecture) for image in images}
+    debian = [image for image in images if isinstance(image, DebianImage)]
+    packed = [image for image in images if isinstance(image, PackedImage)]
+    programs = [image for image in images if isinstance(image, GoImage)]
+    bases = [image for image in images if isinstance(image, BaseImage)]
     # One program after the other, so that Go compiles its own library only once.
     with ThreadPoolExecutor() as pool, ThreadPoolExecutor(1) as go:
         running: list[Future[None]] = []
-        for folder, group in groupby(programs, lambda each: each.folder):
-            tagged = {tags[each.reference]: each for each in group}
+        for folder, group in groupby(programs, lambda image: image.folder):
+            tagged = {tags[image.reference]: image for image in group}
             running.append(go.submit(_program, folder, tagged, docker, architecture, log))
         base = ensure_base(docker, log) if debian or packed or bases else ""
-        tags |= {each.reference: base for each in bases}
+        tags |= {image.reference: base for image in bases}
         running += [
-            pool.submit(_debian, each, tags[each.reference], base, docker, log) for each in debian
+            pool.submit(_debian, image, tags[image.reference], base, docker, log)
+            for image in debian
         ]
         running += [
-            pool.submit(pack, each, tags[each.reference], base, docker, log) for each in packed
+            pool.submit(pack, image, tags[image.reference], base, docker, log) for image in packed
         ]
-        for each in running:
-            each.result()
+        for job in running:
+            job.result()
     return tags
 
 
@@ -125,7 +126,7 @@ def pack(image: PackedImage, tag: str, base: str, docker: DockerCli, log: Log) -
     """Builds `image` by running its script pack.sh in the Debian image `base`."""
     log(f"{image.folder.name}: packing it from Debian's packages (about ten seconds)")
     script = (image.folder / "pack.sh").read_text(encoding="utf-8")
-    environment = [f"--env={each}" for each in docker.proxies()]
+    environment = [f"--env={variable}" for variable in docker.proxies()]
     # An image for a different processor declares its own architecture.
     platform = docker.run("image", "inspect", "--format={{.Os}}/{{.Architecture}}", base).strip()
     variant = "/v7" if platform == "linux/arm" else ""

@@ -38,9 +38,9 @@ def needed_by(lab_file: Path, project: Path) -> tuple[Image, ...]:
     compiler = (GOLANG,) if GOLANG.reference.rpartition("/")[2] in text else ()
     proxy = (CADDY,) if config.get("cloudlet:names") else ()
     usual = tuple(
-        _with_tag_in(text, each) if _OF_MONITORING in each.reference else each
-        for each in IMAGES
-        if _OF_MONITORING in text or _OF_MONITORING not in each.reference
+        _with_tag_in(text, image) if _OF_MONITORING in image.reference else image
+        for image in IMAGES
+        if _OF_MONITORING in text or _OF_MONITORING not in image.reference
     )
     return usual + compiler + proxy
 

@@ -56,4 +56,4 @@ ARMHF: Final = Architecture(
     wait_for_boot="true",
     has_wifi=False,
 )
-BY_NAME: Final = {each.name: each for each in (AMD64, ARMHF)}
+BY_NAME: Final = {architecture.name: architecture for architecture in (AMD64, ARMHF)}

@@ -61,7 +61,7 @@ class Endpoints:
 def cable(loopback: str, ports: Mapping[int, int]) -> str:
     """Returns QEMU's ``-netdev`` value for a phone's USB cable. ``ports`` forwards ports of the
     address ``loopback`` to ports of the phone."""
-    inside = {port: f"172.16.42.1:{own}" for port, own in ports.items()}
+    inside = {port: f"172.16.42.1:{phone_port}" for port, phone_port in ports.items()}
     return user_network("cable", "172.16.42.0/24", loopback, inside)
 
 
