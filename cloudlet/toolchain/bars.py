@@ -41,7 +41,7 @@ class Bars:
             yield
         finally:
             with terminal.OUTPUT_LOCK:
-                self._counters = tuple(it for it in self._counters if it is not counter)
+                self._counters = tuple(other for other in self._counters if other is not counter)
                 if not self._counters:
                     self._stop()
 
@@ -88,7 +88,7 @@ class Bars:
 
     def _rows(self, spinner: Spinner, console: Console) -> RenderableType:
         # The cursor rests on an empty line, where the terminal's own ^C cannot cause a wrap.
-        return Group(*(_row(spinner, it, console) for it in self._counters), Text())
+        return Group(*(_row(spinner, counter, console) for counter in self._counters), Text())
 
 
 def _redraw_until_stopped(live: Live) -> None:

@@ -39,19 +39,21 @@ def ensure(layout: Layout, given: Mapping[str, str] | None = None) -> None:
     ):
         _disable_logs(layout.pulumi_home)
         report = _StatusLines(layout.report)
-        found = shutil.which("pulumi", path=user_path(layout, environment))
+        installed = shutil.which("pulumi", path=user_path(layout, environment))
         beside = environment
-        if found is not None and (unfit := _incompatibility(Path(found))):
+        if installed is not None and (unfit := _incompatibility(Path(installed))):
             report.echo(
-                f"{found} is {unfit}, but cloudlet needs {versions.ALLOWED}: cloudlet installs "
+                f"{installed} is {unfit}, but cloudlet needs {versions.ALLOWED}: cloudlet installs "
                 "its own copy, and does not change yours"
             )
             # The language host in its folder has the same wrong version.
-            path = path_without(Path(found).parent, environment)
+            path = path_without(Path(installed).parent, environment)
             beside = environment | {"PATH": os.pathsep.join(path)}
-            found = None
+            installed = None
         program = (
-            _use_bundled(layout, beside) if found is None else _use_installed(layout, Path(found))
+            _use_bundled(layout, beside)
+            if installed is None
+            else _use_installed(layout, Path(installed))
         )
         replaced = plugins.ensure_bundled(layout, program, beside)
         for name, version in versions.plugin_versions().items():

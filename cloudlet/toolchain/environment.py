@@ -57,15 +57,15 @@ def absolute_paths(given: Mapping[str, str], here: Path, project: Path) -> dict[
     def absolute(path: Path, inside: str = "") -> Path:
         return ((here if (here / path / inside).exists() else project) / path).resolve()
 
-    found = {
+    variables = {
         name: str(absolute(Path(given[name])))
         for name in (PASSPHRASES[1], "PULUMI_OPTION_CONFIG_FILE")
         if given.get(name) and not Path(given[name]).is_absolute()
     }
     if (state := file_backend(dict(given))) and not state.is_absolute():
         _, mark, query = given["PULUMI_BACKEND_URL"].partition("?")
-        found["PULUMI_BACKEND_URL"] = absolute(state, ".pulumi/stacks").as_uri() + mark + query
-    return found
+        variables["PULUMI_BACKEND_URL"] = absolute(state, ".pulumi/stacks").as_uri() + mark + query
+    return variables
 
 
 def speed_variables(layout: Layout, given: Mapping[str, str]) -> dict[str, str]:

@@ -18,13 +18,13 @@ from .progress import ProgressCounter, print_stderr, reporting
 def compiler(layout: Layout, environment: Mapping[str, str]) -> Path:
     """Returns the path of a `go` that is new enough for go.mod; installs one if there is none."""
     wanted = required_version((layout.cli_module / "go.mod").read_text(encoding="utf-8"))
-    found = shutil.which("go", path=environment.get("PATH"))
-    if found is not None:
-        version = _version(found)
+    installed = shutil.which("go", path=environment.get("PATH"))
+    if installed is not None:
+        version = _version(installed)
         if version is not None and version >= wanted:
-            return Path(found)
+            return Path(installed)
         print_stderr(
-            f"{found} is too old to build Pulumi, which needs Go {'.'.join(map(str, wanted))}."
+            f"{installed} is too old to build Pulumi, which needs Go {'.'.join(map(str, wanted))}."
         )
     # Pulumi and the simulator's images are built at the same time.
     with exclusive(layout.generated / "go.lock", lambda: None):

@@ -135,7 +135,7 @@ def _is_renamed(about: Invocation, state: Path | None) -> bool:
     if not has_wrong_namespace(about.lab_file, about.project):
         return False
     projects = (PROJECT, about.project)
-    known = [it for it in projects if state and state_file(state, it, about.stack or "")]
+    known = [name for name in projects if state and state_file(state, name, about.stack or "")]
     return declares_keys(about.directory) or known == [PROJECT]
 
 

@@ -28,7 +28,7 @@ def at(paths: Iterable[str]) -> Callable[[KeyPath], bool]:
         ("config", *(quoted or bare for quoted, bare in _PART.findall(_short(path))))
         for path in paths
     ]
-    return lambda key: any(key[: len(it)] == it[: len(key)] for it in asked)
+    return lambda key: any(key[: len(path)] == path[: len(key)] for path in asked)
 
 
 @contextmanager
@@ -45,15 +45,15 @@ def changing_only(file: Path, may_change: Callable[[KeyPath], bool]) -> Generato
             yield draft
         if not before or draft.read_bytes() == before:
             return
-        old, new = (it.decode("utf-8-sig") for it in (before, draft.read_bytes()))
-        kept = {key: it.value for key, it in scalars(old).items() if not may_change(key)}
+        old, new = (content.decode("utf-8-sig") for content in (before, draft.read_bytes()))
+        kept = {key: scalar.value for key, scalar in scalars(old).items() if not may_change(key)}
         for key in ("secretsprovider", "encryptionsalt", "encryptedkey"):
             # These values are no key. Pulumi fills them in, or omits them.
             if kept.get((key,)) in ("", "default", "passphrase"):
                 del kept[key,]
         new = _with_spellings(new, kept)
-        found = {key: it.value for key, it in scalars(new).items()}
-        if lost := [key for key in kept if found.get(key, "") != kept[key]]:
+        new_values = {key: scalar.value for key, scalar in scalars(new).items()}
+        if lost := [key for key in kept if new_values.get(key, "") != kept[key]]:
             raise ToolchainError(
                 f"{file.name}: Pulumi would change {'.'.join(lost[0]).removeprefix('config.')} "
                 "when it writes the file; write this key and its value in quotes. The file has "
@@ -69,7 +69,7 @@ def scalars(text: str) -> dict[KeyPath, yaml.ScalarNode]:
 
 def replaced(text: str, new: Iterable[tuple[yaml.Node, str]]) -> str:
     """Returns the YAML ``text`` with other text in the place of some of its nodes."""
-    spans = {(node.start_mark.index, node.end_mark.index): it for node, it in new}
+    spans = {(node.start_mark.index, node.end_mark.index): replacement for node, replacement in new}
     for (start, end), value in sorted(spans.items(), reverse=True):
         text = text[:start] + value + text[end:]
     return text

@@ -60,4 +60,6 @@ def _has_duplicate_key(node: yaml.Node | None) -> bool:
     if isinstance(node, yaml.SequenceNode):
         return any(map(_has_duplicate_key, node.value))
     keys = _keys(node)
-    return len(keys) != len(set(keys)) or any(_has_duplicate_key(it) for _, it in _entries(node))
+    return len(keys) != len(set(keys)) or any(
+        _has_duplicate_key(child) for _, child in _entries(node)
+    )

@@ -101,16 +101,16 @@ def ensure_plugin(
     # Pulumi does not warn of plugins in its home folder, but cloudlet writes there only if the user
     # has not chosen a different PULUMI_HOME.
     kept, on_path = plugin.directory(home) / plugin.file, layout.bin / plugin.file
-    own = home == layout.pulumi_home
-    if own:
+    is_own_home = home == layout.pulumi_home
+    if is_own_home:
         _remove_broken_links(kept)
         _remove_incomplete(kept.parent)
         _remove(on_path)
-    launcher = kept if own else on_path
+    launcher = kept if is_own_home else on_path
     if shutil.which(plugin.file, path=user_path(layout, given)) or _is_official(kept):
         _remove(launcher)
         return True
-    if own and _adopt(plugin, home):
+    if is_own_home and _adopt(plugin, home):
         return True
     if internet():
         _remove(on_path)
@@ -118,7 +118,7 @@ def ensure_plugin(
         _remove(kept)
         if _install(layout, program, plugin, given):
             return True
-        if own:
+        if is_own_home:
             _remove_incomplete(kept.parent)
     launchers.write(launcher, _STAND_INS[plugin.name], layout)
     return False

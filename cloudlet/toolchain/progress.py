@@ -127,10 +127,10 @@ def relay(lines: Iterable[str]) -> None:
             if now.what not in shown:
                 shown[now.what] = now, all_bars.enter_context(ExitStack())
                 shown[now.what][1].enter_context(bar(now))
-            counter, own = shown[now.what]
+            counter, open_bar = shown[now.what]
             counter.done, counter.total = now.done, now.total
             if has_ended:
-                own.close()
+                open_bar.close()
                 del shown[now.what]
 
 

@@ -154,7 +154,7 @@ def state_file(state: Path, project: str, stack: str) -> Path | None:
     plain = plain_state_file(state, project, stack)
     # Pulumi's legacy layout has no folders for projects.
     folders = plain.parent, plain.parents[1]
-    candidates = (it / f"{plain.name}{end}" for it in folders for end in ("", *_COMPRESSED))
+    candidates = (folder / f"{plain.name}{end}" for folder in folders for end in ("", *_COMPRESSED))
     times: dict[Path, int] = {}
     for path in candidates:
         try:
@@ -169,15 +169,19 @@ def state_file(state: Path, project: str, stack: str) -> Path | None:
 
 def state_files(state: Path) -> list[Path]:
     """Returns the state files of all Pulumi stacks in the backend folder `state`."""
-    found = (state / ".pulumi" / "stacks").rglob("*")
+    paths = (state / ".pulumi" / "stacks").rglob("*")
     ends = (".json", *(f".json{end}" for end in _COMPRESSED))
-    return sorted(path for path in found if path.name.endswith(ends))
+    return sorted(path for path in paths if path.name.endswith(ends))
 
 
 def used_state_files(state: Path) -> list[Path]:
     """Returns those :func:`state_files` that may have resources."""
-    found = {it: from_file(it) for it in state_files(state)}
-    return [file for file, it in found.items() if not it or it["deployment"].get("resources")]
+    exports = {file: from_file(file) for file in state_files(state)}
+    return [
+        file
+        for file, export in exports.items()
+        if not export or export["deployment"].get("resources")
+    ]
 
 
 def _positional_arguments(arguments: Sequence[str]) -> list[str]:

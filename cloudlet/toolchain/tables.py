@@ -78,19 +78,21 @@ def _wrapped(rows: Rows, width: int) -> list[str]:
     room = width - len(_GAP) * (len(words) - 1)
     widths: Sequence[int | None] = [None] * len(words)
     full = _widths(rows)
-    short = [it if it <= _SHORT else word for it, word in zip(full, words, strict=True)]
+    short = [length if length <= _SHORT else word for length, word in zip(full, words, strict=True)]
     least = short if sum(short) <= room else words
     if sum(least) <= room < sum(full):
         widths = _narrowed(full, least, room)
-    columns = (Column(overflow="fold", width=it) for it in widths)
+    columns = (Column(overflow="fold", width=column_width) for column_width in widths)
     grid = Table.grid(*columns, padding=(0, len(_GAP), 0, 0))
     for row in rows:
         grid.add_row(*map(Text, row))
     console = Console(width=width, height=len(rows))
-    return ["".join(it.text for it in line).rstrip() for line in console.render_lines(grid)]
+    return [
+        "".join(segment.text for segment in line).rstrip() for line in console.render_lines(grid)
+    ]
 
 
 def _narrowed(widths: list[int], least: Sequence[int], room: int) -> list[int]:
     while sum(widths) > room:
-        widths[max(range(len(widths)), key=lambda it: widths[it] - least[it])] -= 1
+        widths[max(range(len(widths)), key=lambda column: widths[column] - least[column])] -= 1
     return widths

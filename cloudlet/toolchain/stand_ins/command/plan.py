@@ -61,7 +61,7 @@ def preview_update(state: Mapping[str, Any], inputs: Mapping[str, Any]) -> dict[
 def _differences(old: Any, new: Any, path: str) -> Iterator[InputChange]:
     if isinstance(old, dict | list) and type(old) is type(new):
         olds, news = (
-            each if isinstance(each, dict) else dict(enumerate(each)) for each in (old, new)
+            side if isinstance(side, dict) else dict(enumerate(side)) for side in (old, new)
         )
         for key in sorted(olds.keys() | news.keys()):
             inner = _member(path, key)

@@ -139,7 +139,7 @@ def _feed(channel: paramiko.Channel, text: str) -> None:
 def _read(stream: Iterable[Any], on_line: Callable[[str], None] | None, together: list[str]) -> str:
     lines: list[str] = []
     with contextlib.suppress(OSError):
-        for line in (each.decode(errors="replace") for each in stream):
+        for line in (raw_line.decode(errors="replace") for raw_line in stream):
             lines.append(line)
             together.append(line)
             if on_line is not None:

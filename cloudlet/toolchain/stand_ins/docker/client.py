@@ -107,7 +107,10 @@ class Client:
 def _query_string(query: Mapping[str, Any] | None) -> str:
     if not query:
         return ""
-    values = {key: json.dumps(it) if isinstance(it, dict) else str(it) for key, it in query.items()}
+    values = {
+        key: json.dumps(argument) if isinstance(argument, dict) else str(argument)
+        for key, argument in query.items()
+    }
     return f"?{urllib.parse.urlencode(values)}"
 
 

@@ -49,7 +49,7 @@ PERMISSIONS: Final = Conversion(lambda mode: mode, lambda mode: mode & 0o777)
 # The Engine has an empty object for true, and nothing for false.
 PRESENCE: Final = Conversion(lambda on: dict[str, Any]() if on else None, lambda there: there == {})
 LABELS: Final = Conversion(
-    lambda labels: {each["label"]: each["value"] for each in labels or ()},
+    lambda labels: {label["label"]: label["value"] for label in labels or ()},
     lambda labels: [{"label": key, "value": value} for key, value in sorted(labels.items())],
 )
 # Sorted, unlike the official plugin's: in any other order Swarm would take the next update for a
@@ -59,7 +59,7 @@ ENVIRONMENT: Final = Conversion(
 )
 OPTIONS: Final = Conversion(lambda lines: _pairs([x for x in lines if "=" in x]), _assignments)
 HOSTS: Final = Conversion(
-    lambda hosts: [f"{each['ip']} {each['host']}" for each in hosts],
+    lambda hosts: [f"{host['ip']} {host['host']}" for host in hosts],
     lambda lines: [_host(line) for line in lines],
 )
 PREFERENCES: Final = Conversion(

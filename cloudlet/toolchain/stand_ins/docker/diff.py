@@ -180,12 +180,12 @@ def _places(element: Attr, additions: list[Any], inputs: Any) -> list[int] | Non
         given = [g if is_zero(g) or g == UNKNOWN else filled_object(block, g) for g in given]
     places: list[int] = []
     for item in additions:
-        found = (
+        matches = (
             i
             for i, g in enumerate(given)
             if i not in places and (g == item or same_value(element, item, g))
         )
-        place = next(found, None)
+        place = next(matches, None)
         if place is None:
             return None
         places.append(place)

@@ -50,16 +50,16 @@ def with_digest(image: str, digest: str) -> str:
     return f"{image if _TAG.search(image) else f'{image}:latest'}@{digest}"
 
 
-def registry_auth(image: str, own: Values | None, known: Mapping[str, Values]) -> str:
+def registry_auth(image: str, service_auth: Values | None, known: Mapping[str, Values]) -> str:
     """Returns the X-Registry-Auth header for `image`, from the service's credentials (`own`) or
     else the Docker provider's (`known`, which maps registry names to credentials)."""
     credentials: Values = {}
-    if own is not None:
-        if own.get("username") and own.get("password"):
+    if service_auth is not None:
+        if service_auth.get("username") and service_auth.get("password"):
             credentials = {
-                "username": own["username"],
-                "password": own["password"],
-                "serveraddress": own["serverAddress"],
+                "username": service_auth["username"],
+                "password": service_auth["password"],
+                "serveraddress": service_auth["serverAddress"],
             }
     elif "/" in image:
         registry = image.partition("/")[0]

@@ -151,20 +151,20 @@ class Server(ResourceProviderServicer):
                 f"the stand-in docker plugin has no {request.tok.rpartition(':')[2]}: "
                 "it needs the official docker plugin"
             )
-        found = network_by_name(self._connected, _given(request.args)["name"])
+        network = network_by_name(self._connected, _given(request.args)["name"])
         response = provider_pb2.InvokeResponse()
-        getattr(response, "return").CopyFrom(encode(found))
+        getattr(response, "return").CopyFrom(encode(network))
         return response
 
     @_reporting_errors
     def Check(self, request: Any, context: grpc.ServicerContext) -> Any:
         resource = self.manager(request.urn).resource
-        own = request.HasField("autonaming")
+        has_autonaming = request.HasField("autonaming")
         naming = Naming(
             resource=request.urn.rpartition("::")[2],
             seed=request.randomSeed,
-            mode=_MODES[request.autonaming.mode] if own else "",
-            proposed=request.autonaming.proposed_name if own else "",
+            mode=_MODES[request.autonaming.mode] if has_autonaming else "",
+            proposed=request.autonaming.proposed_name if has_autonaming else "",
         )
         checked = check(resource, _given(request.news), _plain(request.olds), naming)
         return _checked(checked.inputs, checked.failures)

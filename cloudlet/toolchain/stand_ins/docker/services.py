@@ -39,8 +39,8 @@ class ServiceManager:
         if service is None:
             return None
         # Docker does not store these two plugin settings, so they keep their recorded values.
-        own = {key: values.get(key) for key in ("auth", "convergeConfig")}
-        return service_state(service) | own
+        plugin_settings = {key: values.get(key) for key in ("auth", "convergeConfig")}
+        return service_state(service) | plugin_settings
 
     def update(self, client: Client, resource_id: str, values: Values) -> None:
         before = client.get(f"/services/{resource_id}")

@@ -16,7 +16,7 @@ def refusal(folder: Path, options: Container[str]) -> str:
     """Returns the error that Pulumi's official Python plugin gives if the package manager (pip, uv
     or Poetry) of the Pulumi program in `folder` is missing; empty if it is installed."""
     for tool in () if "toolchain" in options else ("uv", "poetry"):
-        if any((each / f"{tool}.lock").exists() for each in (folder, *folder.parents)):
+        if any((directory / f"{tool}.lock").exists() for directory in (folder, *folder.parents)):
             return "" if shutil.which(tool) else f"Could not find `{tool}` executable"
     return "" if util.find_spec("pip") else "calling `python -m pip list`: No module named pip"
 
@@ -26,13 +26,13 @@ def required() -> list[Any]:
 
     A package names its plugin in a ``pulumi-plugin.json`` of its own.
     """
-    found: list[Any] = []
+    dependencies: list[Any] = []
     for distribution in _pulumi_packages():
         for plugin in _plugins(distribution):
             if not plugin.get("resource"):
                 continue
             version = str(plugin.get("version") or distribution.version)
-            found.append(
+            dependencies.append(
                 plugin_pb2.PackageDependency(
                     name=str(plugin.get("name") or _normal(distribution.name)),
                     kind="resource",
@@ -40,12 +40,12 @@ def required() -> list[Any]:
                     server=str(plugin.get("server") or ""),
                 )
             )
-    return sorted(found, key=lambda dependency: dependency.name)
+    return sorted(dependencies, key=lambda dependency: dependency.name)
 
 
 def installed(*, transitive: bool) -> list[Any]:
     """Returns all installed packages, or only those that no other installed package requires."""
-    versions = {_normal(found.name): found.version for found in metadata.distributions()}
+    versions = {_normal(package.name): package.version for package in metadata.distributions()}
     hidden: set[str] = set() if transitive else set(_requirements())
     return [
         language_pb2.DependencyInfo(name=name, version=version)

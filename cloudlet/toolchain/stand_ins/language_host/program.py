@@ -141,11 +141,11 @@ def _result_of(error: BaseException, directory: Path) -> ProgramResult:
 def _user_trace(error: BaseException, directory: Path) -> str:
     """Returns `error`'s traceback from the user's code on, without this plugin's own frames."""
     frame = error.__traceback__
-    own = str(directory.resolve())
+    user_folder = str(directory.resolve())
     hosts = (str(Path(__file__).resolve().parent), sys.prefix)
     while frame is not None:
         name = frame.tb_frame.f_code.co_filename
-        if name.startswith(own) and not name.startswith(hosts):
+        if name.startswith(user_folder) and not name.startswith(hosts):
             break
         frame = frame.tb_next
     return "".join(traceback.format_exception(error.with_traceback(frame or error.__traceback__)))
