@@ -327,9 +327,11 @@ class Board:
         if row.part is RowKind.PHONE:
             return row.is_member
         phones = [
-            it for it in self._rows.values() if it.part is RowKind.PHONE and not it.is_removed
+            other
+            for other in self._rows.values()
+            if other.part is RowKind.PHONE and not other.is_removed
         ]
-        return bool(phones) and all(it.is_member for it in phones)
+        return bool(phones) and all(phone.is_member for phone in phones)
 
 
 def _describe_steps(row: _Row, steps: list[EngineStep]) -> str:

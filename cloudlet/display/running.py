@@ -177,8 +177,8 @@ def closing_messages(board: Board, ending: Ending, stack: str) -> list[Message]:
 
 
 def _missing_object(board: Board) -> str:
-    found = _MISSING_OBJECT.search("\n".join(board.errors))
-    return found[1] if found and board.command == "up" else ""
+    match = _MISSING_OBJECT.search("\n".join(board.errors))
+    return match[1] if match and board.command == "up" else ""
 
 
 def _refresh_advice(what: str, stack: str) -> str:

@@ -108,7 +108,7 @@ class Screen:
         columns, rows = self._console.size
         width = row_width(columns)
         lines = fit(self.board.lines(now), rows - _OTHER_LINES)
-        names = min(max([NAME_WIDTH, *(cell_len(plain(it.name)) for it in lines)]), width // 3)
+        names = min(max([NAME_WIDTH, *(cell_len(plain(line.name)) for line in lines)]), width // 3)
         title = Text.assemble((plain(self._title), "bold"))
         if self.board.ending:
             title.append(": ").append(*_ENDINGS[self.board.ending])
