@@ -67,7 +67,7 @@ def collect_reports(lab: DeployedLab) -> dict[str, CopyReport]:
 
 def unknown_on(lab: DeployedLab, reports: Mapping[str, CopyReport]) -> Iterator[str]:
     """Yields a line if a lab makes scheduled backups, and some phones gave no report."""
-    if lab.configured.backup and (silent := [it for it in lab.hosts if it not in reports]):
+    if lab.configured.backup and (silent := [phone for phone in lab.hosts if phone not in reports]):
         yield f"The backups of any volumes on {', '.join(silent)} are unknown: there was no answer."
 
 
@@ -114,22 +114,22 @@ def parse(phone: str, text: str) -> CopyReport:
 
 def newest(reports: Mapping[str, CopyReport], phones: Iterable[str]) -> list[LastCopy]:
     """Returns each volume's latest scheduled backup among the reports of the lab's ``phones``."""
-    is_one_silent = any(it not in reports for it in phones)
-    found: dict[str, LastCopy] = {}
-    for one in (each for report in reports.values() for each in report.copied):
-        if one.volume not in found or found[one.volume].tried < one.tried:
-            found[one.volume] = one
+    is_one_silent = any(phone not in reports for phone in phones)
+    latest: dict[str, LastCopy] = {}
+    for one in (last_copy for report in reports.values() for last_copy in report.copied):
+        if one.volume not in latest or latest[one.volume].tried < one.tried:
+            latest[one.volume] = one
     keepers: dict[str, dict[str, int]] = {}
     for phone, report in reports.items():
         for volume, made in report.kept.items():
             keepers.setdefault(volume, {})[phone] = made
     for volume, times in keepers.items():
         last = max(times.values())
-        known = found.get(volume)
+        known = latest.get(volume)
         if known is None or (not known.used and known.tried + CLOCK_SKEW < last):
             # The source phone is off or gone, or its backup was interrupted.
-            used = is_one_silent or any(volume in it.needed for it in reports.values())
-            found[volume] = LastCopy(
+            used = is_one_silent or any(volume in report.needed for report in reports.values())
+            latest[volume] = LastCopy(
                 volume=volume,
                 phone="",
                 tried=last,
@@ -138,7 +138,7 @@ def newest(reports: Mapping[str, CopyReport], phones: Iterable[str]) -> list[Las
                 failed="",
                 used=used,
             )
-    return sorted(found.values(), key=lambda one: one.volume)
+    return sorted(latest.values(), key=lambda one: one.volume)
 
 
 def report(copied: Sequence[LastCopy], now: float, unknown: Iterable[str] = ()) -> str:
@@ -209,19 +209,21 @@ def comparisons(
     """Returns the volumes that are behind their backups, or may be. Skips an unused copy that is
     not on the volume's primary phone, which ``homes`` has."""
     return [
-        it
-        for phone, own in reports.items()
-        for it in own.compared
-        if phone in homes.get(it.volume, [phone])
-        or any(last.used and last.volume == it.volume for last in own.copied)
+        comparison
+        for phone, report in reports.items()
+        for comparison in report.compared
+        if phone in homes.get(comparison.volume, [phone])
+        or any(last.used and last.volume == comparison.volume for last in report.copied)
     ]
 
 
 def behind(compared: Iterable[origins.Comparison]) -> Iterator[Problem]:
     """Yields a problem for each volume that lacks the data of a scheduled backup."""
-    for it in compared:
-        if it.newer:
-            yield Problem(kind="data-behind", subject=it.volume, message=it.message())
+    for comparison in compared:
+        if comparison.newer:
+            yield Problem(
+                kind="data-behind", subject=comparison.volume, message=comparison.message()
+            )
 
 
 def shrink_warnings(copied: Iterable[LastCopy], now: float) -> Iterator[str]:
@@ -252,13 +254,13 @@ def check(lab: DeployedLab, echo: Callable[[str], None]) -> None:
             f"there are no backups to test, because {setting_name('cloudlet:backup')} is missing"
         )
     reports = collect_reports(lab)
-    found, unknown = newest(reports, lab.hosts), [*unknown_on(lab, reports)]
-    if not found:
+    backups, unknown = newest(reports, lab.hosts), [*unknown_on(lab, reports)]
+    if not backups:
         raise OperationError("\n".join(unknown) or NOTHING_YET)
     for line in unknown:
         echo(f"warning: {line}")
     failed: list[str] = []
-    for one in found:
+    for one in backups:
         try:
             for line in _test(lab, one):
                 echo(line)

@@ -47,10 +47,10 @@ class Listing:
             )
             for one in self.copies
         ]
-        found = [f"The backups of {self.volume}:", *table([COLUMNS, *rows])] if rows else []
+        lines = [f"The backups of {self.volume}:", *table([COLUMNS, *rows])] if rows else []
         if behind := [format_time(one.time) for one in self.copies if one.is_behind]:
-            found.append(f"Made from older data, so restored only by time: {', '.join(behind)}")
-        return [*found, *self.warnings()] or [f"there is no backup of {self.volume}"]
+            lines.append(f"Made from older data, so restored only by time: {', '.join(behind)}")
+        return [*lines, *self.warnings()] or [f"there is no backup of {self.volume}"]
 
     def last(self, until: datetime | None) -> Snapshot:
         """Returns the newest backup made up to ``until``, or else the newest that is not behind.
@@ -71,17 +71,17 @@ class Listing:
 
 def parse(volume: str, text: str) -> Listing:
     """Parses the output of ``read_copies.sh list``."""
-    found: dict[str, Snapshot] = {}
+    snapshots: dict[str, Snapshot] = {}
     unread: list[str] = []
     for line in text.splitlines():
         if line.startswith("unread "):
             unread.append(line.removeprefix("unread "))
             continue
         one = Snapshot.parse(line)
-        found[one.time] = (
-            replace(one, places=found[one.time].places + 1) if one.time in found else one
+        snapshots[one.time] = (
+            replace(one, places=snapshots[one.time].places + 1) if one.time in snapshots else one
         )
-    return Listing(volume=volume, copies=[*found.values()], unread=sorted(unread))
+    return Listing(volume=volume, copies=[*snapshots.values()], unread=sorted(unread))
 
 
 def parse_at(text: str, now: datetime) -> datetime:
@@ -100,15 +100,15 @@ def parse_at(text: str, now: datetime) -> datetime:
 
 def show(lab: DeployedLab, wanted: str, maker: str, echo: Callable[[str], None]) -> None:
     """Prints the scheduled backups of the volumes that ``wanted`` names; changes nothing."""
-    found, names = _find(lab, wanted)
+    volumes, names = _find(lab, wanted)
     reader_phones = {
-        _repository_name(each): each.phone for each in found.held if each.volume.name in names
+        _repository_name(held): held.phone for held in volumes.held if held.volume.name in names
     }
     # Every phone can read the backups of a volume whose own phone is off.
     other = next(
-        (name for name in lab.hosts if name not in found.unreachable), lab.managers[0].name
+        (name for name in lab.hosts if name not in volumes.unreachable), lab.managers[0].name
     )
-    reader_phones |= dict.fromkeys(names - {each.volume.name for each in found.held}, other)
+    reader_phones |= dict.fromkeys(names - {held.volume.name for held in volumes.held}, other)
     tables = [
         "\n".join(_listing(lab, phone, name, maker).lines(datetime.now(UTC)))
         for name, phone in sorted(reader_phones.items())
@@ -132,9 +132,9 @@ def restore(
     backup, or if a service does not start with the restored data.
     """
     until = parse_at(at, datetime.now(UTC)) if at else None
-    found, names = _find(lab, wanted)
+    volumes, names = _find(lab, wanted)
     moves, at_home = volume_restore.plan_moves(lab, names, echo)
-    staying = _staying(found, at_home, maker)
+    staying = _staying(volumes, at_home, maker)
     moving = [target for move in moves for target in _on_target(move, names)]
     if not staying and not moving:
         raise OperationError("no phone that answers has such a volume")
@@ -172,10 +172,10 @@ def restore(
         echo(f"restored {volume} on {target.phone}")
 
 
-def _staying(found: VolumeInventory, names: Collection[str], maker: str) -> list[PhoneVolume]:
+def _staying(volumes: VolumeInventory, names: Collection[str], maker: str) -> list[PhoneVolume]:
     """Returns the volumes to restore on the phones that have them now."""
     staying: list[PhoneVolume] = []
-    for held in found.held:
+    for held in volumes.held:
         if held.volume.name not in names:
             continue
         # If each phone has its own volume of this name, one phone's backups fit only that phone.
@@ -204,20 +204,22 @@ def keep(
 ) -> None:
     """Prefers the volumes' present data to their newer scheduled backups, after confirmation.
     ``phone`` limits that to one phone. Raises OperationError if a volume is not found."""
-    found, names = _find(lab, wanted)
-    held = [each for each in found.held if each.volume.name in names and phone in ("", each.phone)]
-    if missing := names - {each.volume.name for each in held}:
+    volumes, names = _find(lab, wanted)
+    held = [
+        copy for copy in volumes.held if copy.volume.name in names and phone in ("", copy.phone)
+    ]
+    if missing := names - {copy.volume.name for copy in held}:
         fault = f"{phone} does not answer, or lacks" if phone else "no phone that answers has"
         raise OperationError(f"{fault} {mounted.describe_volumes(missing)}")
-    phones = ", ".join(sorted({each.phone for each in held}))
+    phones = ", ".join(sorted({copy.phone for copy in held}))
     confirm(
         f"This keeps the present data of {mounted.describe_volumes(names)} on {phones}. "
         "Scheduled backups with newer data then expire like all others.",
         yes=yes,
     )
-    for each in held:
-        origins.accept(lab.hosts[each.phone], each.volume.name)
-        echo(f"{each.volume.name} on {each.phone} keeps its data")
+    for copy in held:
+        origins.accept(lab.hosts[copy.phone], copy.volume.name)
+        echo(f"{copy.volume.name} on {copy.phone} keeps its data")
 
 
 def _on_target(move: Move, names: Collection[str]) -> list[PhoneVolume]:
@@ -255,12 +257,12 @@ def _stage_lost(lab: DeployedLab, chosen: Mapping[PhoneVolume, Snapshot]) -> Non
 
 
 def _find(lab: DeployedLab, wanted: str) -> tuple[VolumeInventory, set[str]]:
-    found = mounted.find(lab)
+    volumes = mounted.find(lab)
     # A new stack has no services while the user must still choose a copy of its data.
     groups = doubts.groups_of(homes.stored_outputs(lab.stack.read_state()))
     known = {name: group.stack_of(name) for group in groups for name in group.volumes}
-    known |= {name: each.stack for name, each in found.used.items()}
-    return found, mounted.select_volumes(wanted, known)
+    known |= {name: volume.stack for name, volume in volumes.used.items()}
+    return volumes, mounted.select_volumes(wanted, known)
 
 
 def _listing(lab: DeployedLab, phone: str, name: str, maker: str) -> Listing:

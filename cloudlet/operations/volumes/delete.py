@@ -31,28 +31,28 @@ def delete(
     if phone:
         lab.host(phone)
     volume = name.partition(MOVED)[0]
-    found = homes.find_homes(lab, measured=[volume])
+    lab_homes = homes.find_homes(lab, measured=[volume])
     if set_aside_files.is_name(name):
-        archives = set_aside_files.named(found.answering, name, phone)
-        set_aside_files.delete(archives, found.hosts, echo, yes=yes)
+        archives = set_aside_files.named(lab_homes.answering, name, phone)
+        set_aside_files.delete(archives, lab_homes.hosts, echo, yes=yes)
         return
-    if unfinished := incomplete.named(found.answering, name, phone):
-        incomplete.delete(unfinished, found.hosts, echo, yes=yes)
+    if unfinished := incomplete.named(lab_homes.answering, name, phone):
+        incomplete.delete(unfinished, lab_homes.hosts, echo, yes=yes)
         return
-    scan = found.scan
-    group = inventory.volumes_of(found.groups).get(volume)
+    scan = lab_homes.scan
+    group = inventory.volumes_of(lab_homes.groups).get(volume)
     verdict = decide(volume, scan, group)
     targets = named_copies(name, phone, scan)
     is_whole = name == volume and not phone
     if name == volume:
-        is_mounted = volume in found.mounted or volume in _mounted_in_swarm(lab, found)
+        is_mounted = volume in lab_homes.mounted or volume in _mounted_in_swarm(lab, lab_homes)
         refuse_needed(targets, verdict, scan, is_mounted=is_mounted, is_whole=is_whole)
-        refuse_pair(targets, scan, found.mounted)
+        refuse_pair(targets, scan, lab_homes.mounted)
     confirm(question(targets, verdict, scan), yes=yes)
     for copy in targets:
-        _delete(copy, found, echo)
+        _delete(copy, lab_homes, echo)
     if name == volume and (is_whole or phone in verdict.homes):
-        _forget_home(lab, found, volume)
+        _forget_home(lab, lab_homes, volume)
     echo(f"deleted {name} on {', '.join(sorted({copy.phone for copy in targets}))}")
 
 
@@ -95,7 +95,7 @@ def refuse_needed(
             raise OperationError(f"{users} still runs with {volume} on {copy.phone}; stop it first")
     if is_whole and verdict.outcome is DataState.WAITS:
         raise OperationError(doubts.why_waiting(verdict, scan))
-    if not is_whole and not is_mounted and all(_follows_home(it, scan) for it in targets):
+    if not is_whole and not is_mounted and all(_follows_home(copy, scan) for copy in targets):
         raise OperationError(
             f"the snapshot on {targets[0].phone} follows its primary phone; "
             f"`{advice.delete_hint(volume)}` deletes the volume on both"
@@ -108,7 +108,7 @@ def refuse_pair(targets: Sequence[Copy], scan: VolumeScan, mounted: Collection[s
     deleted from that image only while the stack's primary phone has the image mounted."""
     for copy in (copy for copy in targets if copy.stack and not _follows_home(copy, scan)):
         record = scan.record(copy.stack)
-        others = {it.volume for it in scan.in_stores(copy.stack) if it.phone == copy.phone}
+        others = {other.volume for other in scan.in_stores(copy.stack) if other.phone == copy.phone}
         in_pair = record.is_on and copy.phone in (record.home, record.standby)
         if in_pair and (others - {copy.volume}) & {*mounted}:
             raise OperationError(
@@ -135,19 +135,25 @@ def _follows_home(copy: Copy, scan: VolumeScan) -> bool:
     """Returns whether a volume's copy belongs to a stack with failover that is being served, and is
     on the phone that serves the stack or on the standby phone that receives its snapshots."""
     record = scan.record(copy.stack)
-    has_lease = any(it.is_open and it.phone == record.home for it in scan.in_stores(copy.stack))
+    has_lease = any(
+        other.is_open and other.phone == record.home for other in scan.in_stores(copy.stack)
+    )
     return has_lease and copy.phone in (record.home, record.standby)
 
 
-def _delete(copy: Copy, found: homes.Homes, echo: Callable[[str], None]) -> None:
-    host, seconds = found.hosts[copy.phone], on_phones.FILES_SECONDS
+def _delete(copy: Copy, lab_homes: homes.Homes, echo: Callable[[str], None]) -> None:
+    host, seconds = lab_homes.hosts[copy.phone], on_phones.FILES_SECONDS
     if not copy.stack:
         on_phones.run(host, on_phones.HOME, "delete", copy.name or copy.volume, seconds=seconds)
-    elif not _follows_home(copy, found.scan):
+    elif not _follows_home(copy, lab_homes.scan):
         # A snapshot is read-only, so the store is removed, and its other volumes are set aside.
-        others = [it.volume for it in found.scan.in_stores(copy.stack) if it.volume != copy.volume]
-        verdicts = [decide(volume, found.scan) for volume in others]
-        kept = stores.dissolve(found.scan, host, copy.stack, verdicts, without=copy.volume)
+        others = [
+            other.volume
+            for other in lab_homes.scan.in_stores(copy.stack)
+            if other.volume != copy.volume
+        ]
+        verdicts = [decide(volume, lab_homes.scan) for volume in others]
+        kept = stores.dissolve(lab_homes.scan, host, copy.stack, verdicts, without=copy.volume)
         for name in kept.values():
             echo(stores.kept_as(name, copy.phone))
     elif copy.kind is Kind.LIVE:
@@ -155,15 +161,15 @@ def _delete(copy: Copy, found: homes.Homes, echo: Callable[[str], None]) -> None
         on_phones.run(host, stores.SCRIPT, "delete", copy.stack, copy.volume, seconds=seconds)
 
 
-def _mounted_in_swarm(lab: DeployedLab, found: homes.Homes) -> set[str]:
+def _mounted_in_swarm(lab: DeployedLab, lab_homes: homes.Homes) -> set[str]:
     """Returns the volumes of deployed services. A removed stack runs until the next `up`."""
-    return {*mounted_volumes(lab)} if found.swarm_id else set()
+    return {*mounted_volumes(lab)} if lab_homes.swarm_id else set()
 
 
-def _forget_home(lab: DeployedLab, found: homes.Homes, volume: str) -> None:
+def _forget_home(lab: DeployedLab, lab_homes: homes.Homes, volume: str) -> None:
     """Forgets which phone had the volume, so that a later `up` can recreate it without a prompt."""
-    generation = on_phones.next_generation(found.scan.generation(volume))
+    generation = on_phones.next_generation(lab_homes.scan.generation(volume))
     lab.stack.replace_state(state_edits.without_volume(lab.stack.read_state(), volume, generation))
-    if found.swarm_id:
-        with suppress(NoManagerError), found.manager() as manager:
+    if lab_homes.swarm_id:
+        with suppress(NoManagerError), lab_homes.manager() as manager:
             in_swarm.label(manager, {volume: []})

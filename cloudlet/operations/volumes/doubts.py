@@ -24,13 +24,13 @@ SCAN_TIMEOUT_SECONDS = 30.0
 def readable(outputs: Mapping[str, Any]) -> inventory.StoredProps:
     """Returns the outputs of the Pulumi resource ``Volumes``, without the encrypted ones."""
     encrypted = [key for key in ("phones", "groups") if isinstance(outputs.get(key), dict)]
-    plain = {key: it for key, it in outputs.items() if key not in encrypted}
+    plain = {key: output for key, output in outputs.items() if key not in encrypted}
     return cast("inventory.StoredProps", plain)
 
 
 def groups_of(stored: inventory.StoredProps) -> list[VolumeGroup]:
     """Returns the groups of volumes that must share a phone, from the Pulumi state."""
-    return [VolumeGroup(**each) for each in stored.get("groups", ())]
+    return [VolumeGroup(**fields) for fields in stored.get("groups", ())]
 
 
 def phones_of(lab: DeployedLab, host_keys: Mapping[str, str]) -> list[inventory.PhoneProps]:
@@ -77,8 +77,8 @@ def collect(lab: DeployedLab, outputs: Mapping[str, Any]) -> list[Problem]:
         return [*find(groups, complete(lab, scan, hosts, inventory.volumes_of(groups)))]
 
     # Such a volume's service does not run, so `status` reports a problem even after a timeout.
-    found = gather({"": ask}, SCAN_TIMEOUT_SECONDS).get("", [])
-    return [] if isinstance(found, PhoneError) else found
+    problems = gather({"": ask}, SCAN_TIMEOUT_SECONDS).get("", [])
+    return [] if isinstance(problems, PhoneError) else problems
 
 
 def find(groups: Sequence[VolumeGroup], scan: VolumeScan) -> Iterator[Problem]:
@@ -94,7 +94,12 @@ def unreachable_homes(groups: Sequence[VolumeGroup], scan: VolumeScan) -> Iterat
     ``groups``. A group is a set of volumes that must stay on one phone."""
     for group in groups:
         verdicts = choosing.verdicts_of(group, scan).values()
-        phones = {phone for it in verdicts if it.outcome is DataState.WAITS for phone in it.homes}
+        phones = {
+            phone
+            for verdict in verdicts
+            if verdict.outcome is DataState.WAITS
+            for phone in verdict.homes
+        }
         for phone in sorted(phones):
             yield f"The newest data of {group.label} is on {phone}, which does not answer."
 

@@ -36,20 +36,22 @@ def refuse_unmanaged(hosts: Mapping[str, Host], holders: Holders) -> None:
                 )
 
 
-def refuse_unnamed_data(found: Homes, volumes: Collection[str], stacks: Collection[str]) -> None:
+def refuse_unnamed_data(
+    lab_homes: Homes, volumes: Collection[str], stacks: Collection[str]
+) -> None:
     """Raises PhoneError if stopping the volumes' services in ``stacks`` would delete other data."""
-    if found.swarm_id and stacks:
-        with found.manager() as manager:
-            unnamed.refuse_stop(manager, found.answering, services_of(manager, volumes), stacks)
+    if lab_homes.swarm_id and stacks:
+        with lab_homes.manager() as manager:
+            unnamed.refuse_stop(manager, lab_homes.answering, services_of(manager, volumes), stacks)
 
 
-def stop(found: Homes, holders: Holders, echo: Callable[[str], None]) -> None:
+def stop(lab_homes: Homes, holders: Holders, echo: Callable[[str], None]) -> None:
     """Stops the volumes' services, and waits until no container uses the volumes. Raises
     OperationError if a container keeps running."""
-    refuse_unmanaged(found.hosts, holders)
+    refuse_unmanaged(lab_homes.hosts, holders)
     grace = 0
-    if found.swarm_id:
-        with found.manager() as manager:
+    if lab_homes.swarm_id:
+        with lab_homes.manager() as manager:
             for name, spec in services_of(manager, holders).items():
                 grace = max(grace, spec["TaskTemplate"]["ContainerSpec"].get("StopGracePeriod", 0))
                 tasks = checked_tasks(manager, name)
@@ -75,26 +77,26 @@ def stop(found: Homes, holders: Holders, echo: Callable[[str], None]) -> None:
                     # A run that has just begun has no container yet.
                     stopping.await_no_tasks(manager, spec)
     if not wait_until(
-        lambda: not users(found, holders), grace / SECOND + STOP_TIMEOUT_SECONDS, every=1
+        lambda: not users(lab_homes, holders), grace / SECOND + STOP_TIMEOUT_SECONDS, every=1
     ):
         raise OperationError(
-            f"the data is still in use by {', '.join(users(found, holders))}; stop that first"
+            f"the data is still in use by {', '.join(users(lab_homes, holders))}; stop that first"
         )
 
 
-def stopped(found: Homes, volumes: Collection[str]) -> list[str]:
+def stopped(lab_homes: Homes, volumes: Collection[str]) -> list[str]:
     """Returns the services that cloudlet has stopped to replace the data in these volumes."""
-    if not found.swarm_id:
+    if not lab_homes.swarm_id:
         return []
-    with found.manager() as manager:
+    with lab_homes.manager() as manager:
         return in_swarm.stopped(manager, volumes)
 
 
-def resume(found: Homes, volumes: Collection[str]) -> list[str]:
+def resume(lab_homes: Homes, volumes: Collection[str]) -> list[str]:
     """Starts the :func:`stopped` services that nothing else holds, and returns their names."""
-    if not found.swarm_id:
+    if not lab_homes.swarm_id:
         return []
-    with found.manager() as manager:
+    with lab_homes.manager() as manager:
         return in_swarm.resume(manager, volumes)
 
 
@@ -110,11 +112,11 @@ def describe_held(manager: Engine, volumes: Collection[str]) -> list[str]:
     return lines
 
 
-def users(found: Homes, holders: Holders) -> list[str]:
+def users(lab_homes: Homes, holders: Holders) -> list[str]:
     """Returns each service or container that runs with one of the volumes, with its phone."""
     return [
         f"{user} on {phone}"
         for volume, phones in holders.items()
         for phone in phones
-        for user in on_phones.users(found.hosts[phone]).get(volume, ())
+        for user in on_phones.users(lab_homes.hosts[phone]).get(volume, ())
     ]

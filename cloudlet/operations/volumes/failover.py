@@ -31,8 +31,8 @@ Print = Callable[[str], None]
 
 def fail_over(lab: DeployedLab, stack: str, echo: Print, *, yes: bool) -> None:
     """Promotes the stack's standby phone. Asks first if the last writes would be lost."""
-    found = homes.find_deployed_homes(lab)
-    lab, scan = _with_reachable_hosts(lab, found), found.scan
+    lab_homes = homes.find_deployed_homes(lab)
+    lab, scan = _with_reachable_hosts(lab, lab_homes), lab_homes.scan
     protected = standby.ask(lab.hosts).get(stack)
     if protected is None:
         raise OperationError(_why_unprotected(stack, lab.configured.stores, lab.configured.stacks))
@@ -44,7 +44,7 @@ def fail_over(lab: DeployedLab, stack: str, echo: Print, *, yes: bool) -> None:
     elif all(copy.kind is Kind.PLAIN for copy in current_copies):
         raise OperationError(f"{stack} is not protected yet; run `{hint('up')}`")
     elif record.has_standby:
-        move_home(lab, found, stack, record.standby, echo)
+        move_home(lab, lab_homes, stack, record.standby, echo)
     elif any(copy.is_open for copy in current_copies):
         raise OperationError(_why_no_swap(stack, scan))
     else:
@@ -85,18 +85,20 @@ def _take_over_from_snapshot(
     _take_over(lab, protected, scan, snapshot.phone, echo)
 
 
-def _with_backup(found: VolumeVerdict, lab: DeployedLab, phone: str, echo: Print) -> VolumeVerdict:
+def _with_backup(
+    verdict: VolumeVerdict, lab: DeployedLab, phone: str, echo: Print
+) -> VolumeVerdict:
     try:
-        if backup := inventory.newest_scheduled(lab.hosts, phone, found.volume):
-            return replace(found, copies=[*found.copies, backup])
+        if backup := inventory.newest_scheduled(lab.hosts, phone, verdict.volume):
+            return replace(verdict, copies=[*verdict.copies, backup])
     except PhoneError as error:
-        echo(f"warning: {found.volume} may have a newer scheduled backup: {error}")
-    return found
+        echo(f"warning: {verdict.volume} may have a newer scheduled backup: {error}")
+    return verdict
 
 
-def _with_reachable_hosts(lab: DeployedLab, found: homes.Homes) -> DeployedLab:
+def _with_reachable_hosts(lab: DeployedLab, lab_homes: homes.Homes) -> DeployedLab:
     """Returns the lab with only its reachable phones, even those no longer in its configuration."""
-    return replace(lab, hosts=found.answering, swarm_id=found.swarm_id)
+    return replace(lab, hosts=lab_homes.answering, swarm_id=lab_homes.swarm_id)
 
 
 def _why_unprotected(stack: str, configured: Collection[str], stacks: Collection[str]) -> str:
@@ -168,11 +170,13 @@ def question(
     return "\n".join(lines)
 
 
-def move_home(lab: DeployedLab, found: homes.Homes, stack: str, target: str, echo: Print) -> None:
+def move_home(
+    lab: DeployedLab, lab_homes: homes.Homes, stack: str, target: str, echo: Print
+) -> None:
     """Hands a failover stack to ``target``, even if its primary phone is no longer configured."""
-    lab = _with_reachable_hosts(lab, found)
-    if found.scan.renamed:
-        old, new = next(iter(found.scan.renamed.items()))
+    lab = _with_reachable_hosts(lab, lab_homes)
+    if lab_homes.scan.renamed:
+        old, new = next(iter(lab_homes.scan.renamed.items()))
         raise OperationError(f"the phones still know {new} as {old}; first run `{hint('up')}`")
     hand_over(lab, standby.ask(lab.hosts, [stack])[stack], target, echo)
 
@@ -259,7 +263,7 @@ def _check_target(lab: DeployedLab, protected: Protected, target: str, instead: 
 
 def _managers(lab: DeployedLab) -> list[Host]:
     """Returns all phones, managers first: the roles in the lab config may not be applied yet."""
-    roles: Mapping[str, str] = {name: it.role for name, it in lab.configured.phones.items()}
+    roles: Mapping[str, str] = {name: phone.role for name, phone in lab.configured.phones.items()}
     return sorted(lab.hosts.values(), key=lambda host: roles.get(host.name) != "manager")
 
 

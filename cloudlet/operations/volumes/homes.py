@@ -67,7 +67,9 @@ def find_homes(lab: DeployedLab, measured: Collection[str] = ()) -> Homes:
         specs = stacks(lab.configured, ROOT, last_deployed.read(lab.configured))[0].values()
     except ComposeError as error:
         raise OperationError(str(error)) from None
-    mounted = {name for spec in specs for it in spec.services.values() for name in volumes_of(it)}
+    mounted = {
+        name for spec in specs for service in spec.services.values() for name in volumes_of(service)
+    }
     groups = volume_groups(specs, protected=lab.configured.stores)
     return _find(lab, groups, mounted, measured)
 
@@ -82,11 +84,11 @@ def warnings(lab: DeployedLab, blank: str = "") -> list[str]:
     """Returns warnings about volumes whose current data is unreachable or cannot be identified."""
     if not doubts.groups_of(stored_outputs(lab.stack.read_state())):
         return []
-    found = find_deployed_homes(lab, blank)
-    explanations = (choosing.explain(group, found.scan) for group in found.groups)
+    lab_homes = find_deployed_homes(lab, blank)
+    explanations = (choosing.explain(group, lab_homes.scan) for group in lab_homes.groups)
     next_steps = f"`{hint('up')}` shows the copies and the next steps."
     return [
-        *doubts.unreachable_homes(found.groups, found.scan),
+        *doubts.unreachable_homes(lab_homes.groups, lab_homes.scan),
         *(f"{lines[0]} {next_steps}" for lines in explanations if lines),
     ]
 
@@ -96,10 +98,10 @@ def unreadable(lab: DeployedLab) -> dict[str, str]:
     reason is empty if the primary phone is unreachable."""
     if not doubts.groups_of(stored_outputs(lab.stack.read_state())):
         return {}
-    found = find_deployed_homes(lab)
+    lab_homes = find_deployed_homes(lab)
     reasons: dict[str, str] = {}
-    for group in found.groups:
-        for volume, verdict in choosing.verdicts_of(group, found.scan).items():
+    for group in lab_homes.groups:
+        for volume, verdict in choosing.verdicts_of(group, lab_homes.scan).items():
             if verdict.outcome is DataState.WAITS:
                 reasons[volume] = ""
             elif verdict.needs_user or verdict.outcome is DataState.RESTORE:
@@ -119,13 +121,19 @@ def _find(
     state = lab.stack.read_state()
     stored = stored_outputs(state)
     deployed = doubts.groups_of(stored)
-    in_code, declared = lab.configured.program_stacks, {it.stack for it in lab.declared_groups}
-    newest = [*lab.declared_groups, *(it for it in deployed if it.stack not in declared)]
-    of_program = [it for it in newest if it.stack in in_code]
-    own = {volume for group in of_program for volume in group.volumes}
+    in_code, declared = (
+        lab.configured.program_stacks,
+        {group.stack for group in lab.declared_groups},
+    )
+    newest = [*lab.declared_groups, *(group for group in deployed if group.stack not in declared)]
+    of_program = [group for group in newest if group.stack in in_code]
+    program_volumes = {volume for group in of_program for volume in group.volumes}
     others = deployed if groups is None else groups
-    groups = [*(it for it in others if own.isdisjoint(it.volumes)), *of_program]
-    mounted = {*mounted, *own}
+    groups = [
+        *(group for group in others if program_volumes.isdisjoint(group.volumes)),
+        *of_program,
+    ]
+    mounted = {*mounted, *program_volumes}
     keys = state_edits.contacted_host_keys(state)
     # Only a command that changes volumes needs Docker. The list of all copies must also work after
     # `down`, when no Docker runs.
@@ -143,5 +151,7 @@ def _find(
 def stored_outputs(state: Mapping[str, Any]) -> inventory.StoredProps:
     """Returns the outputs of the Pulumi resource ``Volumes``, or of the older ``LostVolumes``."""
     nouns = ("Volumes", "LostVolumes")
-    found = [each for noun in nouns for each in state_edits.resources_of_type(state, noun)]
-    return doubts.readable(found[0].get("outputs", {}) if found else {})
+    resources = [
+        resource for noun in nouns for resource in state_edits.resources_of_type(state, noun)
+    ]
+    return doubts.readable(resources[0].get("outputs", {}) if resources else {})

@@ -36,25 +36,28 @@ def replace_contents(
     if not replacements:
         return
     holders: dict[str, list[str]] = {}
-    for each in replacements:
-        holders.setdefault(each.volume, []).append(each.host.name)
+    for replacement in replacements:
+        holders.setdefault(replacement.volume, []).append(replacement.host.name)
     with homes.locked(lab, echo):
-        found = homes.find_deployed_homes(lab)
-        _refuse_former_homes(found, holders)
-        downtime.refuse_unnamed_data(found, holders, lab.configured.compose_stacks)
-        generations = _new_generations(found, replacements, holders)
+        lab_homes = homes.find_deployed_homes(lab)
+        _refuse_former_homes(lab_homes, holders)
+        downtime.refuse_unnamed_data(lab_homes, holders, lab.configured.compose_stacks)
+        generations = _new_generations(lab_homes, replacements, holders)
         services = _VolumeServices(
-            lab=lab, found=found, holders=holders, generations=generations, echo=echo
+            lab=lab, found=lab_homes, holders=holders, generations=generations, echo=echo
         )
-        claiming = [replace(it, generation=generations.get(it.volume, 0)) for it in replacements]
-        if found.swarm_id:
-            with found.manager() as manager:
-                image_records.record_or_warn(manager, found.answering, echo)
+        claiming = [
+            replace(replacement, generation=generations.get(replacement.volume, 0))
+            for replacement in replacements
+        ]
+        if lab_homes.swarm_id:
+            with lab_homes.manager() as manager:
+                image_records.record_or_warn(manager, lab_homes.answering, echo)
 
         def stage_and_check() -> None:
             stage()
-            _check_stores_are_open(found, replacements)
-            services.records = running_images.admit_staged(found, replacements, yes=yes)
+            _check_stores_are_open(lab_homes, replacements)
+            services.records = running_images.admit_staged(lab_homes, replacements, yes=yes)
 
         try:
             replacing.replace(claiming, stage_and_check, echo, services, stops_first=stops_first)
@@ -73,25 +76,32 @@ def replace_contents(
             raise
 
 
-def _check_stores_are_open(found: homes.Homes, replacements: Sequence[VolumeReplacement]) -> None:
+def _check_stores_are_open(
+    lab_homes: homes.Homes, replacements: Sequence[VolumeReplacement]
+) -> None:
     """Raises OperationError if a stack failed over to its standby phone while new files for its
     volumes were being staged. They would land outside the stack's btrfs disk image, in a volume
     that no service uses. A failover after this check is safe: it unmounts the disk image that holds
     the staged files, so swapping them in fails."""
-    groups = inventory.volumes_of(found.groups)
-    for each in (it for it in replacements if it.volume in groups):
-        is_protected = decide(each.volume, found.scan, groups[each.volume]).record.is_on
-        if is_protected and not replacing.room(each.host, each.volume).is_in_store:
+    groups = inventory.volumes_of(lab_homes.groups)
+    for replacement in (
+        replacement for replacement in replacements if replacement.volume in groups
+    ):
+        is_protected = decide(
+            replacement.volume, lab_homes.scan, groups[replacement.volume]
+        ).record.is_on
+        if is_protected and not replacing.room(replacement.host, replacement.volume).is_in_store:
             raise OperationError(
-                f"{each.host.name} no longer serves {each.volume} from its store. Run the same "
-                f"command again when `{hint('status')}` shows that {each.stack} runs"
+                f"{replacement.host.name} no longer serves {replacement.volume} from its store. "
+                f"Run the same command again when `{hint('status')}` shows that "
+                f"{replacement.stack} runs"
             )
 
 
-def _refuse_former_homes(found: homes.Homes, holders: downtime.Holders) -> None:
+def _refuse_former_homes(lab_homes: homes.Homes, holders: downtime.Holders) -> None:
     """Raises OperationError if a volume has moved to another phone while the prompt waited."""
-    for volume, group in inventory.volumes_of(found.groups).items():
-        serving = decide(volume, found.scan, group).homes
+    for volume, group in inventory.volumes_of(lab_homes.groups).items():
+        serving = decide(volume, lab_homes.scan, group).homes
         if serving and (former := {*holders.get(volume, ())} - {*serving}):
             raise OperationError(
                 f"{min(former)} no longer serves {volume}, so nothing was replaced; run "
@@ -100,38 +110,38 @@ def _refuse_former_homes(found: homes.Homes, holders: downtime.Holders) -> None:
 
 
 def _new_generations(
-    found: homes.Homes, replacements: Sequence[VolumeReplacement], holders: downtime.Holders
+    lab_homes: homes.Homes, replacements: Sequence[VolumeReplacement], holders: downtime.Holders
 ) -> dict[str, int]:
     """Returns each volume's next generation, a counter whose highest value marks the current copy.
     Skips volumes that are replicated to a standby phone, and volumes of which other phones may have
     independent data under the same name."""
-    scan, groups = found.scan, inventory.volumes_of(found.groups)
+    scan, groups = lab_homes.scan, inventory.volumes_of(lab_homes.groups)
     mounted: set[str] = set()
-    if found.swarm_id:
-        with found.manager() as manager:
+    if lab_homes.swarm_id:
+        with lab_homes.manager() as manager:
             for spec in in_swarm.services_of(manager, holders).values():
                 mounted.update(in_swarm.mounted(spec, holders))
     generations: dict[str, int] = {}
-    for each in replacements:
-        volume, phones = each.volume, holders[each.volume]
-        is_in_store = any(it.is_open and it.phone in phones for it in scan.copies(volume))
+    for replacement in replacements:
+        volume, phones = replacement.volume, holders[replacement.volume]
+        is_in_store = any(copy.is_open and copy.phone in phones for copy in scan.copies(volume))
         if volume in groups:
             is_only_home = {*decide(volume, scan, groups[volume]).homes} <= {*phones}
         else:
             is_only_home = volume not in mounted
         if is_only_home and not is_in_store and len(phones) == 1:
-            _refuse_unreachable_home(found, each)
-            last = max(scan.generation(volume), scan.record(each.stack).epoch)
+            _refuse_unreachable_home(lab_homes, replacement)
+            last = max(scan.generation(volume), scan.record(replacement.stack).epoch)
             generations[volume] = on_phones.next_generation(last)
     return generations
 
 
-def _refuse_unreachable_home(found: homes.Homes, replacement: VolumeReplacement) -> None:
+def _refuse_unreachable_home(lab_homes: homes.Homes, replacement: VolumeReplacement) -> None:
     """Refuses if the volume's phone is unreachable: it may serve its old data when it returns."""
-    verdict = decide(replacement.volume, found.scan, stack=replacement.stack)
+    verdict = decide(replacement.volume, lab_homes.scan, stack=replacement.stack)
     if verdict.outcome is DataState.WAITS:
         raise OperationError(
-            f"{doubts.why_waiting(verdict, found.scan)}. If it is permanently lost, remove it "
+            f"{doubts.why_waiting(verdict, lab_homes.scan)}. If it is permanently lost, remove it "
             f"from {lab_source()}"
         )
 
@@ -158,8 +168,8 @@ class _VolumeServices:
         downtime.stop(self.found, self.holders, self.echo)
 
     def start(self) -> None:
-        for each, text in self.records.items():
-            image_records.write(each.host, {each.volume: text})
+        for replacement, text in self.records.items():
+            image_records.write(replacement.host, {replacement.volume: text})
         new_homes = self._new_homes()
         if self.found.swarm_id:
             with self.found.manager() as manager:

@@ -59,7 +59,9 @@ def delete(
     yes: bool,
 ) -> None:
     """Deletes the leftovers of interrupted volume copies, after confirmation."""
-    lines = [f"- the {KIND} {it.name} on {it.phone}, {format_size(it.size)}" for it in targets]
+    lines = [
+        f"- the {KIND} {copy.name} on {copy.phone}, {format_size(copy.size)}" for copy in targets
+    ]
     confirm("\n".join(["This permanently deletes:", *lines, "All other copies stay."]), yes=yes)
     for copy in targets:
         replacing.abandon(hosts[copy.phone], copy.volume, echo)

@@ -63,7 +63,7 @@ class VolumeInventory:
     @property
     def missing(self) -> list[str]:
         """The volumes on no reachable phone, including those that were never created."""
-        return sorted(self.used.keys() - {each.volume.name for each in self.held})
+        return sorted(self.used.keys() - {copy.volume.name for copy in self.held})
 
 
 def find(lab: DeployedLab) -> VolumeInventory:
@@ -75,14 +75,16 @@ def find(lab: DeployedLab) -> VolumeInventory:
     used = mounted_volumes(lab)
     answers = query_all(partial(volumes_on, used=used), lab.hosts, TIMEOUT_SECONDS)
     held = [
-        each for answer in answers.values() if not isinstance(answer, PhoneError) for each in answer
+        copy for answer in answers.values() if not isinstance(answer, PhoneError) for copy in answer
     ]
-    held = [each for each in held if each.phone in each.volume.home or not each.volume.home]
-    in_use = {each.volume.name for each in held if each.containers}
+    held = [copy for copy in held if copy.phone in copy.volume.home or not copy.volume.home]
+    in_use = {copy.volume.name for copy in held if copy.containers}
     return VolumeInventory(
-        held=tuple(each for each in held if each.containers or each.volume.name not in in_use),
+        held=tuple(copy for copy in held if copy.containers or copy.volume.name not in in_use),
         used=used,
-        unreachable={name: str(it) for name, it in answers.items() if isinstance(it, PhoneError)},
+        unreachable={
+            name: str(answer) for name, answer in answers.items() if isinstance(answer, PhoneError)
+        },
     )
 
 
@@ -130,15 +132,15 @@ def parse(services: Iterable[ServiceObject]) -> dict[str, MountedVolume]:
             rank = is_external, bool(mount.get("ReadOnly")), spec["Name"]
             users.setdefault(name, []).append((rank, used))
     return {
-        name: _merge([it for _, it in sorted(own, key=itemgetter(0))])
-        for name, own in users.items()
+        name: _merge([volume for _, volume in sorted(ranked, key=itemgetter(0))])
+        for name, ranked in users.items()
     }
 
 
 def _merge(users: Sequence[MountedVolume]) -> MountedVolume:
     """Returns the first user's view of a volume, with the services and backup command of all."""
-    command_first = sorted(users, key=lambda it: not it.command)
-    services = tuple(name for it in command_first for name in it.services)
+    command_first = sorted(users, key=lambda user: not user.command)
+    services = tuple(name for user in command_first for name in user.services)
     return replace(users[0], services=services, command=command_first[0].command)
 
 

@@ -30,31 +30,33 @@ def move(lab: DeployedLab, volume: str, phone: str, echo: Print, *, copy: bool, 
     """
     lab.host(phone)
     with homes.locked(lab, echo):
-        found = homes.find_homes(lab)
-        group = group_of(volume if copy else volume.partition(MOVED)[0], found.groups)
-        verdicts = choosing.verdicts_of(group, found.scan)
+        lab_homes = homes.find_homes(lab)
+        group = group_of(volume if copy else volume.partition(MOVED)[0], lab_homes.groups)
+        verdicts = choosing.verdicts_of(group, lab_homes.scan)
         meant = verdicts.values() if copy else [verdicts[volume.partition(MOVED)[0]]]
-        store = next((it.best.stack for it in meant if _is_protected(it) and it.best), "")
+        store = next(
+            (verdict.best.stack for verdict in meant if _is_protected(verdict) and verdict.best), ""
+        )
         if store and not copy:
             raise OperationError(
                 f"{group.stack} has failover, so only its standby has data to use; run "
                 f"`{hint('failover', app=group.stack)}`. For a different copy, first remove "
                 f"failover from the stack, and run `{hint('up')}`"
             )
-        check_target(group, phone, found.scan)
-        downtime.refuse_unnamed_data(found, group.volumes, lab.configured.compose_stacks)
+        check_target(group, phone, lab_homes.scan)
+        downtime.refuse_unnamed_data(lab_homes, group.volumes, lab.configured.compose_stacks)
         if store:
-            move_home(lab, found, store, phone, echo)
+            move_home(lab, lab_homes, store, phone, echo)
             return
         if copy:
-            chosen = sources(group, found.scan)
+            chosen = sources(group, lab_homes.scan)
         else:
-            scan = inventory.with_ages(found.scan, found.hosts, group.volumes)
-            found = replace(found, scan=scan)
+            scan = inventory.with_ages(lab_homes.scan, lab_homes.hosts, group.volumes)
+            lab_homes = replace(lab_homes, scan=scan)
             chosen = choice_of(group, volume, phone, scan)
-            older = running_images.warnings(found, chosen.values())
+            older = running_images.warnings(lab_homes, chosen.values())
             confirm("\n".join([question(group, chosen, phone, scan), *older]), yes=yes)
-        Move(lab=lab, found=found, group=group, target=phone, echo=echo).run(chosen)
+        Move(lab=lab, found=lab_homes, group=group, target=phone, echo=echo).run(chosen)
 
 
 def _is_protected(verdict: VolumeVerdict) -> bool:
@@ -99,7 +101,7 @@ def sources(group: VolumeGroup, scan: VolumeScan) -> dict[str, Copy]:
     """Returns each volume's current copy, which a move reads. Omits volumes not created yet."""
     if lines := choosing.explain(group, scan):
         raise OperationError("\n".join(lines))
-    found: dict[str, Copy] = {}
+    copies: dict[str, Copy] = {}
     for volume, verdict in choosing.verdicts_of(group, scan).items():
         if verdict.outcome is DataState.WAITS:
             takeover = f"`{hint('failover', app=group.stack)}` lets a standby take over. "
@@ -118,10 +120,10 @@ def sources(group: VolumeGroup, scan: VolumeScan) -> dict[str, Copy]:
         if verdict.outcome is DataState.SERVES and verdict.best:
             if verdict.best.stack:
                 raise OperationError(f"{volume} is still in a store; first run `{hint('up')}`")
-            found[volume] = verdict.best
-    if not found:
+            copies[volume] = verdict.best
+    if not copies:
         raise OperationError(f"no phone has {group.label} yet; `{hint('up')}` creates it")
-    return found
+    return copies
 
 
 def choice_of(group: VolumeGroup, named: str, phone: str, scan: VolumeScan) -> dict[str, Copy]:
@@ -129,15 +131,17 @@ def choice_of(group: VolumeGroup, named: str, phone: str, scan: VolumeScan) -> d
     ``phone`` and picks the copy ``named`` there. A volume without an entry starts empty."""
     chosen: dict[str, Copy] = {}
     for volume, verdict in choosing.verdicts_of(group, scan).items():
-        own = [copy for copy in verdict.copies if copy.phone == phone and copy.is_on_phone]
+        on_phone = [copy for copy in verdict.copies if copy.phone == phone and copy.is_on_phone]
         # Under its own name, a volume's live data comes before its snapshot.
         current = max(
-            (it for it in own if not it.name), key=lambda it: it.is_writable, default=None
+            (copy for copy in on_phone if not copy.name),
+            key=lambda copy: copy.is_writable,
+            default=None,
         )
         if volume == named:
             best = current
         elif named.startswith(volume + MOVED):
-            best = next((copy for copy in own if copy.name == named), None)
+            best = next((copy for copy in on_phone if copy.name == named), None)
             if best is None:
                 raise OperationError(
                     f"{phone} does not have {named}; `{hint('volumes')}` lists each copy"
@@ -147,7 +151,7 @@ def choice_of(group: VolumeGroup, named: str, phone: str, scan: VolumeScan) -> d
             if best.stack and best.phone != phone:
                 raise OperationError(f"{volume} is in the store of {best.phone}; choose that phone")
         else:
-            best = successor(own) if MOVED in named else current
+            best = successor(on_phone) if MOVED in named else current
         if best:
             chosen[volume] = best
     return chosen

@@ -28,12 +28,14 @@ def put_back(
         OperationError, PhoneError: there is no such copy, the user declined, or a step has failed.
     """
     names = wanted.replace(",", " ").split()
-    found = homes.find_deployed_homes(lab)
-    scan = inventory.with_ages(found.scan, found.hosts, {it.partition(MOVED)[0] for it in names})
+    lab_homes = homes.find_deployed_homes(lab)
+    scan = inventory.with_ages(
+        lab_homes.scan, lab_homes.hosts, {name.partition(MOVED)[0] for name in names}
+    )
     chosen = choose(names, phone, scan)
     moves, at_home = volume_restore.plan_moves(lab, chosen, echo)
     targets = {volume: move.target for move in moves for volume in move.group.volumes}
-    targets |= {volume: _serving_phone(chosen[volume], found) for volume in at_home}
+    targets |= {volume: _serving_phone(chosen[volume], lab_homes) for volume in at_home}
     lines = [
         "This replaces the data in these volumes, and sets their present data aside:",
         *(
@@ -42,7 +44,7 @@ def put_back(
             for volume, copy in chosen.items()
         ),
         *(line for move in moves for line in volume_restore.lines_for_others(move, chosen)),
-        *_linked_warnings(at_home, found),
+        *_linked_warnings(at_home, lab_homes),
     ]
     confirm("\n".join(lines), yes=yes)
 
@@ -50,10 +52,10 @@ def put_back(
         return [
             VolumeReplacement(
                 volume=volume,
-                stack=on_phones.stack_of(found.hosts[copy.phone], copy.name),
-                host=found.hosts[targets[volume]],
+                stack=on_phones.stack_of(lab_homes.hosts[copy.phone], copy.name),
+                host=lab_homes.hosts[targets[volume]],
                 # The listed size lacks the holes of sparse files, which a copy writes.
-                size=replacing.room(found.hosts[copy.phone], copy.name).used,
+                size=replacing.room(lab_homes.hosts[copy.phone], copy.name).used,
             )
             for volume, copy in chosen.items()
             if volume in volumes
@@ -61,16 +63,16 @@ def put_back(
 
     try:
         for move in moves:
-            own = replacements(move.group.volumes)
+            planned = replacements(move.group.volumes)
             volume_restore.restore_and_move(
-                move, own, partial(_stage, own, chosen, found.hosts), yes=yes
+                move, planned, partial(_stage, planned, chosen, lab_homes.hosts), yes=yes
             )
-        own = replacements(at_home)
+        planned = replacements(at_home)
         in_place.replace_contents(
-            lab, own, partial(_stage, own, chosen, found.hosts), echo, yes=yes
+            lab, planned, partial(_stage, planned, chosen, lab_homes.hosts), echo, yes=yes
         )
     except NoRoomError as error:
-        raise OperationError("\n".join([str(error), *_without_room(chosen, found)])) from None
+        raise OperationError("\n".join([str(error), *_without_room(chosen, lab_homes)])) from None
     for volume, copy in chosen.items():
         echo(f"restored {volume} on {targets[volume]} from {copy.name}, which stays")
 
@@ -95,27 +97,27 @@ def choose(names: Sequence[str], phone: str, scan: VolumeScan) -> dict[str, Copy
     return chosen
 
 
-def _serving_phone(copy: Copy, found: homes.Homes) -> str:
-    group = inventory.volumes_of(found.groups).get(copy.volume)
-    verdict = decide(copy.volume, found.scan, group)
-    phones = verdict.homes if group else [it.phone for it in verdict.copies if it.users]
+def _serving_phone(copy: Copy, lab_homes: homes.Homes) -> str:
+    group = inventory.volumes_of(lab_homes.groups).get(copy.volume)
+    verdict = decide(copy.volume, lab_homes.scan, group)
+    phones = verdict.homes if group else [other.phone for other in verdict.copies if other.users]
     return phones[0] if len(phones) == 1 else copy.phone
 
 
-def _linked_warnings(volumes: Collection[str], found: homes.Homes) -> list[str]:
+def _linked_warnings(volumes: Collection[str], lab_homes: homes.Homes) -> list[str]:
     return [
         f"warning: {other} keeps its present data, which may not fit. To put its copy back, too, "
         "write both names"
-        for group in found.groups
+        for group in lab_homes.groups
         if group.volumes.keys() & {*volumes}
         for other in sorted(group.volumes.keys() - {*volumes})
     ]
 
 
-def _without_room(chosen: Mapping[str, Copy], found: homes.Homes) -> list[str]:
+def _without_room(chosen: Mapping[str, Copy], lab_homes: homes.Homes) -> list[str]:
     return [
         f"`{advice.choose_hint(copy.name, copy.phone)}` needs no room, because it renames the copy"
-        for group in found.groups
+        for group in lab_homes.groups
         for volume, copy in chosen.items()
         if volume in group.volumes and not group.failover
     ]
@@ -124,9 +126,9 @@ def _without_room(chosen: Mapping[str, Copy], found: homes.Homes) -> list[str]:
 def _stage(
     replacements: Sequence[VolumeReplacement], chosen: Mapping[str, Copy], hosts: Mapping[str, Host]
 ) -> None:
-    for each in replacements:
-        copy = chosen[each.volume]
-        if copy.phone == each.host.name:
-            replacing.stage_copy(each.host, copy.name, each.volume)
+    for replacement in replacements:
+        copy = chosen[replacement.volume]
+        if copy.phone == replacement.host.name:
+            replacing.stage_copy(replacement.host, copy.name, replacement.volume)
         else:
-            volume_files.stage_from(hosts[copy.phone], copy.name, each)
+            volume_files.stage_from(hosts[copy.phone], copy.name, replacement)

@@ -88,7 +88,7 @@ def with_external_backups(
 ) -> VolumeScan:
     """Gives the phone ``reader`` the backup settings, and adds the newest backups outside the lab
     to the scan. Only warns if it cannot read them: the backup file may be all that is left."""
-    found = [*scan.archived]
+    archived = [*scan.archived]
     try:
         copies.install(reader, backup_args(lab.configured, {})[reader.name])
         # `up` restores only the volumes that have a primary phone.
@@ -96,19 +96,21 @@ def with_external_backups(
             copy = inventory.newest_scheduled(
                 {reader.name: reader}, reader.name, name, only_away=True
             )
-            found += filter(None, [copy])
+            archived += filter(None, [copy])
     except PhoneError as error:
         echo(f"warning: {error}. If a newer backup turns up there, `{hint('status')}` says so")
-    return replace(scan, archived=found)
+    return replace(scan, archived=archived)
 
 
 def with_defining_stacks(backup: Backup) -> Backup:
     """Corrects the stack of each shared volume. Older releases saved any stack that mounts it."""
     groups = doubts.groups_of(doubts.readable(homes.stored_outputs(backup.state)))
-    labels = {name: it for group in groups for name, it in group.volumes.items()}
+    labels = {
+        name: volume_labels for group in groups for name, volume_labels in group.volumes.items()
+    }
     volumes = (
-        replace(it, stack=labels.get(it.name, {}).get(NAMESPACE_LABEL, it.stack))
-        for it in backup.volumes
+        replace(volume, stack=labels.get(volume.name, {}).get(NAMESPACE_LABEL, volume.stack))
+        for volume in backup.volumes
     )
     return replace(backup, volumes=tuple(volumes))
 
@@ -139,7 +141,7 @@ def plan(lab: DeployedLab, backup: Backup, wanted: str, scan: VolumeScan) -> Res
     if places and lab.configured.backup and lab.configured.backup.addresses:
         left.append(f"a volume with a newer scheduled backup gets that instead, at `{hint('up')}`")
     filled = {(volume.name, phone) for volume, phone in places}
-    sealed = [each for each in _labelled_without_data(backup, scan) if each[::2] not in filled]
+    sealed = [place for place in _labelled_without_data(backup, scan) if place[::2] not in filled]
     return RestorePlan(places=tuple(places), left=tuple(left), sealed=tuple(sealed))
 
 
@@ -172,8 +174,8 @@ def _labelled_without_data(backup: Backup, scan: VolumeScan) -> Iterator[tuple[s
     """Yields (volume, stack, phone) wherever the backup assigns a volume to a phone that lacks it.
     Replaced phones and phones without Docker are skipped, because they are not in the swarm."""
     for volume, stack, phone in pinned_volumes(backup, scan):
-        found = scan.inventories.get(phone)
-        is_member = found and not found.fault and phone not in scan.replaced
+        phone_inventory = scan.inventories.get(phone)
+        is_member = phone_inventory and not phone_inventory.fault and phone not in scan.replaced
         if (is_member or phone == backup.phone) and phone not in scan.holders(volume):
             yield volume, stack, phone
 

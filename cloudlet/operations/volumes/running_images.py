@@ -28,33 +28,37 @@ def admit_staged(
     """
     deployed = _deployed(found)
     admitted: dict[VolumeReplacement, str] = {}
-    for each in replacements:
-        staged = image_history.parse(replacing.staged_images(each.host, each.volume))
-        findings = image_records.older_than(each.volume, staged, deployed, found.answering)
+    for replacement in replacements:
+        staged = image_history.parse(replacing.staged_images(replacement.host, replacement.volume))
+        findings = image_records.older_than(replacement.volume, staged, deployed, found.answering)
         lines = [*map(describe_held_service, findings)]
-        if any(it.blocks for it in findings):
+        if any(finding.blocks for finding in findings):
             remedy = f"write it into the compose file and run `{hint('up')}`"
-            if not is_in_code(each.stack):
+            if not is_in_code(replacement.stack):
                 remedy = (
-                    f"run `{hint('update', app=each.stack)}`, or {remedy}. The file of a backup "
-                    f"can also bring its own images, with {option_hint('images')}"
+                    f"run `{hint('update', app=replacement.stack)}`, or {remedy}. The file of "
+                    f"a backup can also bring its own images, with {option_hint('images')}"
                 )
             raise OperationError("\n".join([*lines, f"First install that version: {remedy}"]))
         if lines:
             confirm("\n".join(f"warning: {line}" for line in lines), yes=yes)
-        present = image_history.parse(image_records.read_text(each.host, each.volume))
+        present = image_history.parse(image_records.read_text(replacement.host, replacement.volume))
         if present:
-            admitted[each] = image_history.dump(continued(each.volume, staged, present, deployed))
+            admitted[replacement] = image_history.dump(
+                continued(replacement.volume, staged, present, deployed)
+            )
     return admitted
 
 
-def warnings(found: Homes, chosen: Iterable[Copy]) -> Iterator[str]:
+def warnings(lab_homes: Homes, chosen: Iterable[Copy]) -> Iterator[str]:
     """Warns of each volume copy written by a newer container image than the deployed one. Skips
     copies in btrfs snapshots or unmounted disk images, whose list of past images is unreadable."""
     for copy in (copy for copy in chosen if copy.is_open or not copy.stack):
-        if text := image_records.read_text(found.hosts[copy.phone], copy.name or copy.volume):
-            record, deployed = image_history.parse(text), _deployed(found)
-            for finding in image_records.older_than(copy.volume, record, deployed, found.answering):
+        if text := image_records.read_text(lab_homes.hosts[copy.phone], copy.name or copy.volume):
+            record, deployed = image_history.parse(text), _deployed(lab_homes)
+            for finding in image_records.older_than(
+                copy.volume, record, deployed, lab_homes.answering
+            ):
                 yield f"warning: {describe_held_service(finding)}"
 
 
@@ -63,19 +67,19 @@ def continued(
 ) -> ImageRecord:
     """Appends the running images to ``coming``, the list of images that wrote the data to restore.
     ``present``, the volume's current list, says what deployed each running image. Does no I/O."""
-    found = dict(coming)
-    for service in (it for it in users(volume, deployed) if it.is_running):
+    record = dict(coming)
+    for service in (user for user in users(volume, deployed) if user.is_running):
         known = present.get(service.service, History())
         run = ImageRun(image=service.image, origin=ImageOrigin.UNKNOWN)
         if known.ends_with(service.image):
             run = known.runs[-1]
-        history = found.get(service.service, History(target=known.target))
-        found[service.service] = history.with_run(run)
-    return found
+        history = record.get(service.service, History(target=known.target))
+        record[service.service] = history.with_run(run)
+    return record
 
 
-def _deployed(found: Homes) -> Sequence[DeployedService]:
-    if not found.swarm_id:
+def _deployed(lab_homes: Homes) -> Sequence[DeployedService]:
+    if not lab_homes.swarm_id:
         return ()
-    with found.manager() as manager:
+    with lab_homes.manager() as manager:
         return image_records.view_of(manager).deployed

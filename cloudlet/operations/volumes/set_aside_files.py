@@ -70,8 +70,10 @@ def find(hosts: Mapping[str, Host]) -> list[Archive]:
 def named(hosts: Mapping[str, Host], name: str, phone: str) -> list[Archive]:
     """Returns the archives of replaced files with this name, on ``phone`` or else on all phones.
     Raises OperationError if there is none."""
-    if found := [it for it in find(hosts) if it.name == name and phone in ("", it.phone)]:
-        return found
+    if archives := [
+        archive for archive in find(hosts) if archive.name == name and phone in ("", archive.phone)
+    ]:
+        return archives
     where = f"{phone} does not have" if phone else "no phone that answers has"
     raise OperationError(f"{where} {name}; `{hint('volumes')}` lists the set-aside files")
 
@@ -80,7 +82,10 @@ def delete(
     targets: Sequence[Archive], hosts: Mapping[str, Host], echo: Callable[[str], None], *, yes: bool
 ) -> None:
     """Deletes these archives of files that `up` replaced, after confirmation."""
-    lines = [f"- the {it.kind} {it.name} on {it.phone}, {format_size(it.size)}" for it in targets]
+    lines = [
+        f"- the {archive.kind} {archive.name} on {archive.phone}, {format_size(archive.size)}"
+        for archive in targets
+    ]
     confirm("\n".join(["This permanently deletes:", *lines, "All other files stay."]), yes=yes)
     for archive in targets:
         on_phones.run(

@@ -61,19 +61,21 @@ class Move:
             for volume, copy in chosen.items()
             if copy.phone != self.target
         ]
-        replacements = [replace(each, generation=generation) for each in (*outgoing, *restored)]
+        replacements = [
+            replace(replacement, generation=generation) for replacement in (*outgoing, *restored)
+        ]
         handover = _Handover(**vars(self), chosen=chosen, generation=generation)
 
         def stage_all() -> None:
             stopped = downtime.stopped(self.found, self.group.volumes)
-            for each in replacements:
+            for replacement in replacements:
                 # Retire it first, or other commands would mistake the staged files for its data.
-                if old := on_phones.retire(each.host, each.volume, each.stack):
+                if old := on_phones.retire(replacement.host, replacement.volume, replacement.stack):
                     self.echo(stores.kept_as(old, self.target))
-            for each in outgoing:
-                source = hosts[chosen[each.volume].phone]
-                volume_files.stage_from(source, each.volume, each, self.echo)
-                origins.carry(source, each.host, each.volume)
+            for replacement in outgoing:
+                source = hosts[chosen[replacement.volume].phone]
+                volume_files.stage_from(source, replacement.volume, replacement, self.echo)
+                origins.carry(source, replacement.host, replacement.volume)
             stage()
             if replacements:
                 handover.check_stopped(stopped)
@@ -146,8 +148,8 @@ class _Handover(Move):
     def _is_in_place(self) -> bool:
         """Returns whether the target phone already has all data, as after an interrupted move."""
         return all(
-            it.homes == [self.target] and it.best == self.chosen.get(it.volume)
-            for it in choosing.verdicts_of(self.group, self.found.scan).values()
+            verdict.homes == [self.target] and verdict.best == self.chosen.get(verdict.volume)
+            for verdict in choosing.verdicts_of(self.group, self.found.scan).values()
         )
 
     def _holders(self) -> downtime.Holders:

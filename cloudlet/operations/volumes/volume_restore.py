@@ -74,16 +74,16 @@ def plan_moves(
     list has a ``Move`` for each group of volumes that must share a phone but is not assigned to one
     yet. The dict has the assigned phones of each remaining volume. Raises OperationError if an
     assigned phone cannot receive files now."""
-    found = homes.find_deployed_homes(lab)
+    lab_homes = homes.find_deployed_homes(lab)
     moves: list[Move] = []
     serving: dict[str, list[str]] = {}
-    usable = found.answering.keys() & found.scan.nodes.keys()
-    for group in (group for group in found.groups if group.volumes.keys() & {*names}):
-        verdicts = choosing.verdicts_of(group, found.scan)
+    usable = lab_homes.answering.keys() & lab_homes.scan.nodes.keys()
+    for group in (group for group in lab_homes.groups if group.volumes.keys() & {*names}):
+        verdicts = choosing.verdicts_of(group, lab_homes.scan)
         for volume, verdict in verdicts.items():
             if verdict.outcome is DataState.WAITS:
                 raise OperationError(
-                    f"{doubts.why_waiting(verdict, found.scan)}. If it is permanently lost, "
+                    f"{doubts.why_waiting(verdict, lab_homes.scan)}. If it is permanently lost, "
                     f"remove it from {lab_source()}, and run `{hint('up')}`"
                 )
             if verdict.homes and verdict.best and verdict.best.stack and not verdict.best.is_open:
@@ -91,11 +91,11 @@ def plan_moves(
                     f"{verdict.homes[0]} is not serving {volume}; `{hint('status')}` has the reason"
                 )
         if all(verdict.homes for verdict in verdicts.values()):
-            serving |= {key: sorted(usable & {*it.homes}) for key, it in verdicts.items()}
+            serving |= {key: sorted(usable & {*verdict.homes}) for key, verdict in verdicts.items()}
             continue
         present = {volume: verdict.homes for volume, verdict in verdicts.items()}
-        for target in choosing.best_phone(group, present, found.scan, Counter())[:1]:
-            moves.append(Move(lab=lab, found=found, group=group, target=target, echo=echo))  # noqa: PERF401
+        for target in choosing.best_phone(group, present, lab_homes.scan, Counter())[:1]:
+            moves.append(Move(lab=lab, found=lab_homes, group=group, target=target, echo=echo))  # noqa: PERF401
     moving = {volume for move in moves for volume in move.group.volumes}
     return moves, {name: serving.get(name, []) for name in names if name not in moving}
 
@@ -117,7 +117,11 @@ def restore_and_move(
             ) from None
 
     with homes.locked(move.lab, move.echo):
-        move.run(_others(move, [each.volume for each in restored]), restored, stage_and_check)
+        move.run(
+            _others(move, [replacement.volume for replacement in restored]),
+            restored,
+            stage_and_check,
+        )
 
 
 def lines_for_others(move: Move, names: Collection[str]) -> list[str]:
@@ -180,7 +184,7 @@ def _present_places(
 ) -> tuple[list[_Place], list[str]]:
     """Returns the places of the volumes that need no move, and a line for each one whose phone
     does not answer. ``at_home`` comes from :func:`plan_moves`."""
-    found = mounted.find(lab)
+    volumes = mounted.find(lab)
     places: list[_Place] = []
     skipped: list[str] = []
     for volume in backup.volumes:
@@ -189,10 +193,10 @@ def _present_places(
         phones = at_home[volume.name]
         if not phones:
             # The volume has no primary phone, like that of a global service.
-            phones = _current_phones(lab, volume, found)
+            phones = _current_phones(lab, volume, volumes)
         if phones:
             places += [(volume, phone) for phone in phones]
-        elif volume.phone in found.unreachable:
+        elif volume.phone in volumes.unreachable:
             skipped.append(_why_skipped(volume))
     return places, skipped
 
@@ -213,15 +217,15 @@ def _places_after(move: Move, backup: Backup, names: Collection[str]) -> list[_P
     ]
 
 
-def _current_phones(lab: DeployedLab, volume: BackupVolume, found: VolumeInventory) -> list[str]:
+def _current_phones(lab: DeployedLab, volume: BackupVolume, volumes: VolumeInventory) -> list[str]:
     """Returns the phones on which a running lab has the volume, or would create it."""
-    holders = [held.phone for held in found.held if held.volume.name == volume.name]
+    holders = [held.phone for held in volumes.held if held.volume.name == volume.name]
     if volume.everywhere:
         return [phone for phone in holders if phone == volume.phone]
     if holders:
         return holders
-    answering = lab.hosts.keys() - found.unreachable.keys()
-    if (used := found.used.get(volume.name)) and used.home:
+    answering = lab.hosts.keys() - volumes.unreachable.keys()
+    if (used := volumes.used.get(volume.name)) and used.home:
         return [phone for phone in used.home if phone in answering]
     return [phone] if (phone := target_phone(lab, volume, volume.phone, answering)) else []
 
