@@ -38,12 +38,12 @@ else:
 
 def _refuse_hidden_library() -> None:
     """Pulumi's states name the package ``components``, so it cannot give way to a project's."""
-    found = find_spec("components")
-    if found and found.origin and not Path(found.origin).with_name("pulumi_compat.py").exists():
+    spec = find_spec("components")
+    if spec and spec.origin and not Path(spec.origin).with_name("pulumi_compat.py").exists():
         # Neither error prints a traceback.
         error = getattr(sys.modules.get("pulumi"), "RunError", SystemExit)
         raise error(
-            f"{found.origin} hides cloudlet's package components; rename or delete this file. Your "
+            f"{spec.origin} hides cloudlet's package components; rename or delete this file. Your "
             "modules in a folder components/ work without an __init__.py"
         )
 

@@ -79,9 +79,9 @@ def upgrade(folder: Path) -> tuple[list[str], list[str]]:
     project_name(folder)
     outdated, edited = shipped_files.compare(folder)
     # A renewed stack may need new files in its folder. Any other missing file was deleted.
-    stacks = (Path(it.split("/")[1]).stem for it in outdated if it.startswith("stacks/"))
-    renewed = tuple(f"stacks/{it}/" for it in stacks)
-    written = _copy_missing(folder, sorted(it for it in _files() if it.startswith(renewed)))
+    stacks = (Path(name.split("/")[1]).stem for name in outdated if name.startswith("stacks/"))
+    renewed = tuple(f"stacks/{stack}/" for stack in stacks)
+    written = _copy_missing(folder, sorted(name for name in _files() if name.startswith(renewed)))
     for name in outdated:
         atomic_file.edit(folder / name, _shipped_content(name))
     return [*written, *outdated, *requirement.renew(folder)], edited

@@ -51,14 +51,14 @@ def write(folder: Path, source: Path = SOURCE) -> list[str]:
     text = _read(folder)
     # A backslash continues a line, as before each hash of a locked package.
     lines = re.split(r"(?<![\\\r])\r?\n", text.rstrip("\r\n")) if text else []
-    own = {at: found for at, it in enumerate(lines) if (found := _OWN_LINE.match(it))}
-    kept = [it for at, it in enumerate(lines) if at not in own]
-    kept.insert(min(own, default=len(kept)), line)
+    pins = {at: pin for at, old_line in enumerate(lines) if (pin := _OWN_LINE.match(old_line))}
+    kept = [old_line for at, old_line in enumerate(lines) if at not in pins]
+    kept.insert(min(pins, default=len(kept)), line)
     new = ("\r\n" if "\r\n" in text else "\n").join([*kept, ""])
     atomic_file.edit(folder / FILE, new.encode(errors="surrogateescape"))
-    for found in own.values():
-        if found["wheel"] and found["wheel"].removeprefix("./") not in wheels:
-            (folder / found["wheel"]).unlink(missing_ok=True)
+    for pin in pins.values():
+        if pin["wheel"] and pin["wheel"].removeprefix("./") not in wheels:
+            (folder / pin["wheel"]).unlink(missing_ok=True)
     return [FILE, *wheels]
 
 
@@ -68,19 +68,23 @@ def renew(folder: Path) -> list[str]:
     if not (_installed(SOURCE) and _pins(folder)):
         return []
     files = (folder / FILE, *folder.glob(f"{WHEELS}/cloudlet-*.whl"))
-    before = {it: it.read_bytes() for it in files if it.is_file()}
+    before = {file: file.read_bytes() for file in files if file.is_file()}
     return [
-        it for it in write(folder, SOURCE) if (folder / it).read_bytes() != before.get(folder / it)
+        name
+        for name in write(folder, SOURCE)
+        if (folder / name).read_bytes() != before.get(folder / name)
     ]
 
 
 def is_kept(folder: Path) -> bool:
     """Returns whether :func:`renew` leaves a pin that may name a different cloudlet."""
-    return not _installed(SOURCE) and any(SOURCE.as_uri() not in it.split() for it in _pins(folder))
+    return not _installed(SOURCE) and any(
+        SOURCE.as_uri() not in pin.split() for pin in _pins(folder)
+    )
 
 
 def _pins(folder: Path) -> list[str]:
-    return [it for it in _read(folder).splitlines() if _OWN_LINE.match(it)]
+    return [line for line in _read(folder).splitlines() if _OWN_LINE.match(line)]
 
 
 def _installed(source: Path) -> metadata.Distribution | None:
@@ -107,20 +111,24 @@ def _pinned_url(origin: dict[str, Any]) -> str:
         "sha256": origin.get("archive_info", {}).get("hashes", {}).get("sha256"),
         "subdirectory": origin.get("subdirectory"),
     }
-    return f"{url}#{'&'.join(f'{key}={it}' for key, it in parts.items() if it)}".removesuffix("#")
+    return f"{url}#{'&'.join(f'{key}={part}' for key, part in parts.items() if part)}".removesuffix(
+        "#"
+    )
 
 
 def _pack(installed: metadata.Distribution, wheel: Path) -> None:
     """Puts an installed package back into a wheel. Its source may be gone, or have changed."""
     info = f"cloudlet-{installed.version}.dist-info"
     files = [
-        it
-        for it in installed.files or ()
-        if not {"..", "__pycache__"} & {*it.parts}
-        and not (it.parts[0] == info and it.name in _OF_INSTALLER)
+        file
+        for file in installed.files or ()
+        if not {"..", "__pycache__"} & {*file.parts}
+        and not (file.parts[0] == info and file.name in _OF_INSTALLER)
     ]
     record = io.StringIO()
-    rows = [(it, it.hash and f"{it.hash.mode}={it.hash.value}", it.size) for it in files]
+    rows = [
+        (file, file.hash and f"{file.hash.mode}={file.hash.value}", file.size) for file in files
+    ]
     csv.writer(record).writerows([*rows, (f"{info}/RECORD", "", "")])
     wheel.parent.mkdir(exist_ok=True)
     with (

@@ -41,14 +41,14 @@ def compare(folder: Path) -> tuple[list[str], list[str]]:
         return outdated, edited
     for name, earlier in _earlier_versions().items():
         try:
-            own = checksum(user_files.read_bytes(folder / name))
+            current = checksum(user_files.read_bytes(folder / name))
             shipped = checksum(read(name))
         except OSError:
             continue
-        if own != shipped and own in earlier:
+        if current != shipped and current in earlier:
             outdated.append(name)
         # A project's top files may never have come from cloudlet.
-        elif own != shipped and "/" in name:
+        elif current != shipped and "/" in name:
             edited.append(name)
     return outdated, edited
 
@@ -56,11 +56,11 @@ def compare(folder: Path) -> tuple[list[str], list[str]]:
 def is_edited(folder: Path, name: str) -> bool:
     """Returns whether the project has this file in a version that cloudlet has never shipped."""
     try:
-        own = checksum(user_files.read_bytes(folder / name))
+        current = checksum(user_files.read_bytes(folder / name))
         shipped = checksum(read(name))
     except OSError:
         return (folder / name).exists()
-    return own != shipped and own not in _earlier_versions()[name]
+    return current != shipped and current not in _earlier_versions()[name]
 
 
 def warnings(folder: Path) -> list[str]:

@@ -122,8 +122,8 @@ def with_passwords(lab: DeployedLab, backup: Mapping[str, Any]) -> DeployedLab:
         return lab
     known = _decrypted(lab.stack, backup).configured.phones
     phones = {
-        name: replace(it, password=known.get(name, it).password)
-        for name, it in lab.configured.phones.items()
+        name: replace(phone, password=known.get(name, phone).password)
+        for name, phone in lab.configured.phones.items()
     }
     return replace(lab, configured=replace(lab.configured, phones=phones))
 
@@ -149,16 +149,21 @@ def _of_program(stack: PulumiStack, saved: Sequence[SavedResource]) -> DeployedL
 
 
 def _with_program_stacks(lab: Configured, saved: Sequence[SavedResource]) -> Configured:
-    found = program_lab.stacks(saved, ROOT, every=False)
-    record_in_code(found.keys() - lab.stacks.keys())
-    return replace(lab, program_stacks={key: found[key] for key in found if key not in lab.stacks})
+    stacks = program_lab.stacks(saved, ROOT, every=False)
+    record_in_code(stacks.keys() - lab.stacks.keys())
+    return replace(
+        lab, program_stacks={key: stacks[key] for key in stacks if key not in lab.stacks}
+    )
 
 
 def _configured_without_secrets(stack: PulumiStack) -> Configured | None:
     written = plain_file.settings(stack.file)
     if written is None:
         return None
-    values = {key: it if isinstance(it, str) else json.dumps(it) for key, it in written.items()}
+    values = {
+        key: setting if isinstance(setting, str) else json.dumps(setting)
+        for key, setting in written.items()
+    }
     encrypted = {key for key, text in values.items() if plain_file.HIDDEN in text}
     if encrypted & {"phones", "ssh"}:
         return None
@@ -183,11 +188,13 @@ def own_values(stack: PulumiStack) -> dict[str, dict[str, Any]]:
     # Most commands have the passphrase by now, but `restore` must first restore the lab config.
     passphrase.provide(stack)
     values = stack.configuration().items()
-    own = {key.removeprefix(NAMESPACE): value for key, value in values if key.startswith(NAMESPACE)}
-    texts = {key: value.get("value", "") for key, value in own.items()}
-    encrypted = [key for key, value in own.items() if value.get("secret")]
+    settings = {
+        key.removeprefix(NAMESPACE): value for key, value in values if key.startswith(NAMESPACE)
+    }
+    texts = {key: value.get("value", "") for key, value in settings.items()}
+    encrypted = [key for key, value in settings.items() if value.get("secret")]
     terminal.hide(EncryptedValues(texts, encrypted, stack.file).spellings())
-    return own
+    return settings
 
 
 def hosts(configured: Configured, known: Mapping[str, Any]) -> dict[str, Host]:

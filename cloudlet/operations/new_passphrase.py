@@ -27,7 +27,9 @@ def apply(stack: PulumiStack, new: str) -> None:
         with stack.changing() as draft:
             lab, old = ("--stack", stack.name), stack.read_state()
             with (
-                lab_writes.changing_only(draft, lambda it: it[0] != "config" or it[-1] == "secure"),
+                lab_writes.changing_only(
+                    draft, lambda key: key[0] != "config" or key[-1] == "secure"
+                ),
                 Launch(("stack", *lab), ROOT).cli.on_state(draft, old) as trial,
             ):
                 trial.call("stack", "change-secrets-provider", "passphrase", *lab, given=f"{new}\n")
@@ -74,7 +76,9 @@ def complete(stack: PulumiStack) -> None:
 def interrupted(folder: Path) -> list[str]:
     """Returns the project's labs whose change :func:`complete` has yet to end."""
     pattern = lab_drafts.path_for(folder / "Pulumi.*.yaml", _WAITING)
-    return [Path(it.stem).stem.removeprefix("Pulumi.") for it in pattern.parent.glob(pattern.name)]
+    return [
+        Path(draft.stem).stem.removeprefix("Pulumi.") for draft in pattern.parent.glob(pattern.name)
+    ]
 
 
 def _waiting(stack: PulumiStack) -> Path:

@@ -118,7 +118,7 @@ def first_answer(
     answers = gather(
         {host.name: partial(ask, host, seconds) for host in managers},
         seconds,
-        lambda answers: not all(isinstance(it, PhoneError) for it in answers.values()),
+        lambda answers: not all(isinstance(answer, PhoneError) for answer in answers.values()),
     )
     for host in managers:
         if host.name in answers and not isinstance(answer := answers[host.name], PhoneError):

@@ -43,9 +43,9 @@ def provide(stack: PulumiStack, *, optional: bool = False) -> None:
     new_passphrase.complete(stack)
     ignore_public(stack)
     if _is_missing(stack) and (salt := _salt(stack)):
-        found = _find(stack.name, stack.file, salt, optional)
-        if found is not None:
-            os.environ[PASSPHRASES[0]] = found
+        passphrase = _find(stack.name, stack.file, salt, optional)
+        if passphrase is not None:
+            os.environ[PASSPHRASES[0]] = passphrase
 
 
 def provide_new(stack: PulumiStack) -> None:
@@ -307,8 +307,8 @@ def _salt(stack: PulumiStack) -> str:
         # The command's own read reports a damaged state.
         with suppress(UnreadableStateError):
             written = salt_of(stack.read_state())
-    found = _SALT.search(written)
-    return found[0] if found else ""
+    match = _SALT.search(written)
+    return match[0] if match else ""
 
 
 def _state_folder(stack: PulumiStack) -> Path | None:

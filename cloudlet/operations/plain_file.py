@@ -17,9 +17,9 @@ def settings(file: Path) -> dict[str, Any] | None:
     prefix and with secrets hidden. Returns None if only Pulumi can read the file."""
     try:
         loaded: object = user_files.read_yaml(file)
-        found = cast("dict[str, Any]", loaded) if isinstance(loaded, dict) else {}
-        written: dict[Any, Any] = found.get("config") or {}
-        if not found.keys() <= _USUAL_KEYS or not isinstance(found.get("config"), dict):
+        document = cast("dict[str, Any]", loaded) if isinstance(loaded, dict) else {}
+        written: dict[Any, Any] = document.get("config") or {}
+        if not document.keys() <= _USUAL_KEYS or not isinstance(document.get("config"), dict):
             return None
         return {
             key.removeprefix(NAMESPACE): _without_secrets(value)
@@ -36,9 +36,13 @@ def may_lack_name_passwords(file: Path) -> bool:
         return False
     try:
         written: Any = settings(file)
-        entries = {key: it for key, it in written.get("names", {}).items() if type(it) is not str}
+        entries = {
+            key: target
+            for key, target in written.get("names", {}).items()
+            if type(target) is not str
+        }
         known = written.get("namePasswords", ())
-        return any(it.get("login") and key not in known for key, it in entries.items())
+        return any(target.get("login") and key not in known for key, target in entries.items())
     except (AttributeError, TypeError):
         # Only Pulumi can read the file, or it has a mistake.
         return True

@@ -28,25 +28,29 @@ Saved = Sequence[SavedResource]
 
 def has_members(saved: Saved) -> bool:
     """Returns whether the state has the managers of a swarm. After `restore`, it has not."""
-    names = {it["parent"].rpartition("::")[2] for it in of_type(saved, "Contact")}
+    names = {contact["parent"].rpartition("::")[2] for contact in of_type(saved, "Contact")}
     swarms = _inputs(saved, "SwarmInit")
-    return bool(swarms) and all(names.issuperset(it["leaders"]) for it in swarms)
+    return bool(swarms) and all(names.issuperset(swarm["leaders"]) for swarm in swarms)
 
 
 def is_encrypted(saved: Saved) -> bool:
     """Returns whether a phone's address is a secret, so that Pulumi must decrypt the state."""
-    found = [*_inputs(saved, "Contact"), *_inputs(saved, "Membership")]
-    return '"ciphertext"' in json.dumps([[it["phone"], it.get("address")] for it in found])
+    all_inputs = [*_inputs(saved, "Contact"), *_inputs(saved, "Membership")]
+    return '"ciphertext"' in json.dumps(
+        [[inputs["phone"], inputs.get("address")] for inputs in all_inputs]
+    )
 
 
 def hosts(saved: Saved, root: Path) -> dict[str, Host]:
     """Returns each phone's SSH host, with its recorded host key."""
-    found: dict[str, Host] = {}
+    hosts_by_name: dict[str, Host] = {}
     for contact in of_type(_living(saved), "Contact"):
         host = Host.from_inputs(_plain(contact["inputs"]["phone"]))
         key_file = str(from_root(root, host.key_file))
-        found[host.name] = replace(host, key_file=key_file, host_key=contact["outputs"]["host_key"])
-    return found
+        hosts_by_name[host.name] = replace(
+            host, key_file=key_file, host_key=contact["outputs"]["host_key"]
+        )
+    return hosts_by_name
 
 
 def settings(name: str, saved: Saved, root: Path) -> LabConfig:
@@ -61,7 +65,7 @@ def settings(name: str, saved: Saved, root: Path) -> LabConfig:
             f"the Pulumi stack {name} has {len(swarms)} swarms, but a command works on one; give "
             "each Swarm a Pulumi stack of its own"
         )
-    members = {it["phone"]["name"]: it for it in _inputs(saved, "Membership")}
+    members = {member["phone"]["name"]: member for member in _inputs(saved, "Membership")}
     # A first `up` may have failed before the swarm had members, and `shell` helps to find out why.
     managers = [
         key for key in logins if not members or members.get(key, {}).get("role") == "manager"
@@ -82,18 +86,24 @@ def settings(name: str, saved: Saved, root: Path) -> LabConfig:
         )
         for key, host in logins.items()
     }
-    passwords = {it["phone"]["name"]: it["password"] for it in _inputs(saved, "Contact")}
+    passwords = {
+        contact["phone"]["name"]: contact["password"] for contact in _inputs(saved, "Contact")
+    }
     written = Configuration.model_construct(
         phones=phones,
         ssh=WrittenSsh.model_construct(user=first.user, private_key_file=first.key_file),
-        phone_passwords={key: SecretStr(it) for key, it in passwords.items() if type(it) is str},
+        phone_passwords={
+            key: SecretStr(password) for key, password in passwords.items() if type(password) is str
+        },
         battery=_battery(saved),
         routing=_routing(saved),
         swarm=_swarm(swarms[0]["settings"] if swarms else {}),
     )
     registries = (
-        RegistryConfig(phone=it["name"], port=int(it["port"]), cache_mb=int(it["cache_mb"]))
-        for it in _inputs(saved, "Registry")
+        RegistryConfig(
+            phone=registry["name"], port=int(registry["port"]), cache_mb=int(registry["cache_mb"])
+        )
+        for registry in _inputs(saved, "Registry")
     )
     return replace(
         resolve(written, root, plain={}),
@@ -107,18 +117,22 @@ def stacks(saved: Saved, root: Path, *, every: bool) -> dict[str, StackConfig]:
     """Returns the stacks that have keyword arguments. With ``every``, it also returns all other
     stacks, without their files."""
     rollouts = of_type(saved, "Rollout")
-    composed = {it.get("parent") for it in rollouts if "image" in it["inputs"].get("storage", ())}
-    found: dict[str, StackConfig] = {}
+    composed = {
+        rollout.get("parent")
+        for rollout in rollouts
+        if "image" in rollout["inputs"].get("storage", ())
+    }
+    configs: dict[str, StackConfig] = {}
     for name, urn, source in _sources(saved):
         if source or every:
-            found[name] = StackConfig(
+            configs[name] = StackConfig(
                 name=name,
                 files=tuple(from_root(root, file) for file in source.get("files", ())),
                 compose=source.get("compose", urn in composed),
                 variables=_older_variables(source),
                 lab_secrets=(),
             )
-    return found
+    return configs
 
 
 def stack_paths(decrypted: Saved) -> dict[str, StackPaths]:
@@ -147,10 +161,10 @@ def _older_variables(source: Mapping[str, Any]) -> dict[str, str]:
 def with_members(lab: LabConfig, nodes: Sequence[Node]) -> LabConfig:
     """Returns the lab with only the phones of ``nodes``, in their roles. Without a known manager,
     as after a rename that is not deployed yet, the lab stays as it is."""
-    known = {it.name: it for it in nodes}
+    known = {node.name: node for node in nodes}
     phones = {
-        name: replace(it, role=node.role, labels=node.labels, availability=node.availability)
-        for name, it in lab.phones.items()
+        name: replace(phone, role=node.role, labels=node.labels, availability=node.availability)
+        for name, phone in lab.phones.items()
         if (node := known.get(name))
     }
     changed = replace(lab, phones=phones)
@@ -159,7 +173,7 @@ def with_members(lab: LabConfig, nodes: Sequence[Node]) -> LabConfig:
 
 def _routing(saved: Saved) -> Routing:
     """Returns ``host`` if any phone has it, as the Swarm does."""
-    phones = (it for it in _living(saved) if it["type"] == "cloudlet:index:Phone")
+    phones = (resource for resource in _living(saved) if resource["type"] == "cloudlet:index:Phone")
     stored = [_outputs(phone).get("routing") or _older_routing(phone, saved) for phone in phones]
     return "host" if "host" in stored else "mesh"
 
@@ -186,26 +200,28 @@ def _swarm(stored: Mapping[str, Any]) -> WrittenSwarm:
 
 def _battery(saved: Saved) -> Battery:
     """Returns the highest ceiling, so that `status` blames no phone for having its own."""
-    programs = [it.get("programs", {}) for it in _inputs(saved, "Condition")]
+    programs = [condition.get("programs", {}) for condition in _inputs(saved, "Condition")]
     return Battery.model_construct(
-        ceiling=max((it.get("battery.ceiling", 100) for it in programs), default=100),
-        untried_switches=any("battery.untriedSwitches" in it for it in programs),
+        ceiling=max((program.get("battery.ceiling", 100) for program in programs), default=100),
+        untried_switches=any("battery.untriedSwitches" in program for program in programs),
     )
 
 
 def _own_labels(labels: Mapping[str, str]) -> dict[str, str]:
-    return {key: it for key, it in labels.items() if key not in (PHONE_LABEL, ARCHITECTURE_LABEL)}
+    return {
+        key: text for key, text in labels.items() if key not in (PHONE_LABEL, ARCHITECTURE_LABEL)
+    }
 
 
 def _living(saved: Saved) -> Saved:
-    return [it for it in saved if not it.get("delete")]
+    return [resource for resource in saved if not resource.get("delete")]
 
 
 def _inputs(saved: Saved, noun: str) -> list[dict[str, Any]]:
-    return [_plain(it["inputs"]) for it in of_type(_living(saved), noun)]
+    return [_plain(resource["inputs"]) for resource in of_type(_living(saved), noun)]
 
 
 def _plain(value: Any) -> Any:
     if isinstance(value := plain(value), dict):
-        return {key: _plain(it) for key, it in cast("dict[str, Any]", value).items()}
+        return {key: _plain(member) for key, member in cast("dict[str, Any]", value).items()}
     return value

@@ -58,7 +58,7 @@ class PulumiStack:
     def decrypted(self) -> dict[str, Any] | None:
         """Returns all configuration values, for redacting logs; None if decryption fails."""
         try:
-            return {key: it.get("value") for key, it in self.configuration().items()}
+            return {key: setting.get("value") for key, setting in self.configuration().items()}
         except (OperationError, saved_state.UnreadableStateError):
             return None
 
@@ -130,14 +130,14 @@ class PulumiStack:
             UnreadableStateError: the state may exist, but could not be read.
         """
         export = partial(self._capture, "stack", "export")
-        found = None
+        state = None
         if (folder := self._state_folder()) is None:
             read = partial(saved_state.read, self.name, None, export)
-            found = exports.once(self.backend(), self.name, read)
+            state = exports.once(self.backend(), self.name, read)
         # A killed run may leave only its lock and a copy of the state, which the export repairs.
         elif (file := state_file(folder, self._project(), self.name)) or self._locks():
-            found = saved_state.read(self.name, file, export)
-        return found or {"version": 3, "deployment": {}}
+            state = saved_state.read(self.name, file, export)
+        return state or {"version": 3, "deployment": {}}
 
     def replace_state(self, state: saved_state.State) -> None:
         """Raises OperationError if somebody else has changed a remote state since it was read."""
@@ -156,8 +156,8 @@ class PulumiStack:
     def decrypted_resources(self) -> list[saved_state.SavedResource]:
         """Like :meth:`resources`, but secrets are plain text here: never print one."""
         export = partial(self._capture, "stack", "export", "--show-secrets")
-        found = saved_state.read(self.name, None, export)
-        return (found["deployment"].get("resources") or []) if found else []
+        state = saved_state.read(self.name, None, export)
+        return (state["deployment"].get("resources") or []) if state else []
 
     def preview_into(self, variable: str) -> str:
         """Previews the program, and returns what it writes into the file that the environment

@@ -67,7 +67,11 @@ def parse(resources: Sequence[Mapping[str, Any]]) -> RecordedState:
     or that a failed `up` never deployed."""
 
     def of(kind: str, part: str) -> list[Mapping[str, Any]]:
-        return [it[part] for it in resources if it["type"] == kind and part in it]
+        return [
+            resource[part]
+            for resource in resources
+            if resource["type"] == kind and part in resource
+        ]
 
     names = [
         *(inputs.get("service") for inputs in of(f"{_DYNAMIC}Rollout", "inputs")),
@@ -104,17 +108,17 @@ def parse(resources: Sequence[Mapping[str, Any]]) -> RecordedState:
 def outputs_of(resources: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
     """Returns the outputs of ``deploy()``. An own program exports what it likes, so its phones and
     its swarm's id come from their resources."""
-    roots = (it for it in resources if it["type"] == "pulumi:pulumi:Stack")
-    exported = next((it["outputs"] for it in roots if "outputs" in it), dict[str, Any]())
+    roots = (resource for resource in resources if resource["type"] == "pulumi:pulumi:Stack")
+    exported = next((root["outputs"] for root in roots if "outputs" in root), dict[str, Any]())
     lacks_deploy = of_type(resources, "SwarmInit") and not of_type(resources, "RollCall")
     if not is_own_program() and ("phones" in exported or not lacks_deploy):
         return exported
     phones = {
-        it["parent"].rpartition("::")[2]: {"hostKey": it["outputs"]["host_key"]}
-        for it in of_type(resources, "Contact")
+        contact["parent"].rpartition("::")[2]: {"hostKey": contact["outputs"]["host_key"]}
+        for contact in of_type(resources, "Contact")
     }
     return next(
-        ({"swarmId": it["id"], "phones": phones} for it in of_type(resources, "SwarmInit")),
+        ({"swarmId": swarm["id"], "phones": phones} for swarm in of_type(resources, "SwarmInit")),
         dict[str, Any](),
     )
 
@@ -128,7 +132,7 @@ def _versions(
         for key, known in inputs["services"].items()
         if isinstance(known, dict)
     }
-    found: dict[str, Locked] = {}
+    versions: dict[str, Locked] = {}
     for inputs in rollouts:
         known = builds.get(inputs["service"], {})
         match inputs.get("spec"):
@@ -139,5 +143,5 @@ def _versions(
         if digest and not known.get("built"):
             platforms: Any = known.get("platforms")
             names = cast("list[str]", platforms) if isinstance(platforms, list) else []
-            found[inputs["service"]] = Locked(image=image, digest=digest, platforms=tuple(names))
-    return found
+            versions[inputs["service"]] = Locked(image=image, digest=digest, platforms=tuple(names))
+    return versions
