@@ -31,11 +31,13 @@ _SPARE = SPARE_MB * 1024 * 1024
 def written_data(stack: str, specs: Mapping[str, StackSpec]) -> tuple[list[str], list[str]]:
     """Returns two lists of the volumes and host paths that the Swarm stack may write: those that a
     rollback restores, and those that it skips: not tied to a phone, or shared with other stacks."""
-    own = specs[stack].services.values()
-    others = [it for name in specs if name != stack for it in specs[name].services.values()]
+    own_services = specs[stack].services.values()
+    others = [
+        service for name in specs if name != stack for service in specs[name].services.values()
+    ]
     written = {
         mount.source
-        for service in own
+        for service in own_services
         for mount in service.mounts
         if not mount.read_only and mount.source
         if storage.is_local_data(mount)
@@ -43,7 +45,10 @@ def written_data(stack: str, specs: Mapping[str, StackSpec]) -> tuple[list[str],
     }
     # A service that is not pinned may have a different volume of this name on each phone.
     unpinned = {
-        it.source for one in own for it in one.mounts if it.source not in one.pinned_volumes
+        mount.source
+        for one in own_services
+        for mount in one.mounts
+        if mount.source not in one.pinned_volumes
     }
     shared = {mount.source for service in others for mount in service.mounts}
     return sorted(written - unpinned - shared), sorted(written & (unpinned | shared))
@@ -62,10 +67,10 @@ def locate(lab: DeployedLab, volumes: Collection[str]) -> DataLocations:
     raise OperationError(f"{closed}; `{hint('status')}` has the reason")
 
 
-def _places(found: homes.Homes, volumes: Collection[str]) -> tuple[DataLocations, str]:
+def _places(lab_homes: homes.Homes, volumes: Collection[str]) -> tuple[DataLocations, str]:
     """Returns which phones store the volumes, and an error text if a volume has failover and the
     btrfs disk image that holds it is not mounted."""
-    scan, groups = found.scan, inventory.volumes_of(found.groups)
+    scan, groups = lab_homes.scan, inventory.volumes_of(lab_homes.groups)
     serving: dict[str, str] = {}
     in_stores: list[str] = []
     closed = ""
@@ -214,8 +219,8 @@ def await_standby(
         if record.has_standby:
             alone.restart()
             if record.standby in now.reports:
-                found = _run(hosts[record.standby], "marks", stack, *marks).split()
-                if found == [*marks.values()]:
+                standby_marks = _run(hosts[record.standby], "marks", stack, *marks).split()
+                if standby_marks == [*marks.values()]:
                     return
         elif alone.expired:
             return

@@ -30,12 +30,16 @@ from .versions import Offer
 def versions_in(backup: Backup, stack: str) -> Versions:
     """Returns the image versions that the stack had when the backup was made."""
     state = recorded.parse(backup.state.get("deployment", {}).get("resources") or ())
-    return {name: it for name, it in state.versions.items() if state.stacks.get(name) == stack}
+    return {
+        name: version for name, version in state.versions.items() if state.stacks.get(name) == stack
+    }
 
 
 def running_now(lab: DeployedLab) -> dict[str, str]:
     """Returns each service's image reference, as the last `up` deployed it."""
-    return {name: it.reference() for name, it in recorded.read(lab.stack).versions.items()}
+    return {
+        name: version.reference() for name, version in recorded.read(lab.stack).versions.items()
+    }
 
 
 def named_in_files(lab: DeployedLab) -> dict[str, str]:
@@ -66,13 +70,13 @@ def offer(
 ) -> list[str]:
     """Returns warnings for a restore if the stacks' current images, given in ``present``, differ
     from the backup's. The flag ``runs`` says that the lab is running."""
-    found = {stack: [*differences(backup, stack, present)] for stack in sorted(stacks)}
-    differing = [stack for stack, lines in found.items() if lines]
+    lines_by_stack = {stack: [*differences(backup, stack, present)] for stack in sorted(stacks)}
+    differing = [stack for stack, lines in lines_by_stack.items() if lines]
     if not differing:
         return []
     lines = ["The data comes from different images. The present ones may migrate it, or refuse it:"]
-    lines += [line for stack in differing for line in found[stack]]
-    if locked := " ".join(it for it in differing if not is_in_code(it)):
+    lines += [line for stack in differing for line in lines_by_stack[stack]]
+    if locked := " ".join(stack for stack in differing if not is_in_code(stack)):
         again = hint("restore", file=str(file), volumes=locked if runs else "", images=True)
         lines.append(f"`{again}` also brings back the images of the backup.")
     if in_code := ", ".join(filter(is_in_code, differing)):
@@ -90,11 +94,11 @@ def lock_versions(
     specs, locks = lock.stacks_of(lab.configured), lock.load(lab.stack, lab.configured)
     for stack in sorted(specs.keys() & {*stacks}):
         # The records of updates name copies in the lost lab.
-        own = replace(locks.own(stack), update=None, last_update=None, undone=0)
-        images = {f"{stack}_{key}": it.image for key, it in specs[stack].services.items()}
+        stack_lock = replace(locks.own(stack), update=None, last_update=None, undone=0)
+        images = {f"{stack}_{key}": service.image for key, service in specs[stack].services.items()}
         saved = Update(stage=Stage.DONE, began=0, old=versions_in(backup, stack), new={})
         versions = renames.followed(saved, images).old
-        locks = locks.with_own(stack, own.with_versions(specs[stack], versions))
+        locks = locks.with_own(stack, stack_lock.with_versions(specs[stack], versions))
     lock.save(lab.stack, lab.configured, locks)
     lock.name_in_lab(lab.stack, lab.configured, echo)
     echo(f"wrote the backup's versions into {lock.name_of(lab.stack, lab.configured)}")
@@ -112,7 +116,11 @@ def restore_with_images(
     if pending := app.own_lock().update:
         raise OperationError(lock_file.unfinished(stack, pending))
     volumes, uncopied = data.written_data(stack, app.specs)
-    saved = {it.name: it for it in backup.volumes if it.name in names and it.stack == stack}
+    saved = {
+        volume.name: volume
+        for volume in backup.volumes
+        if volume.name in names and volume.stack == stack
+    }
     if lacking := sorted({*volumes} - saved.keys()):
         raise OperationError(
             f"the old images must not start on the present data of {', '.join(lacking)}; name the "
@@ -134,12 +142,14 @@ def restore_with_images(
     back = update.from_what_runs(app, back)
     lines = [
         f"This rolls {stack} back to {backup.day}, and sets its present data aside:",
-        *differences(backup, stack, {name: it.reference() for name, it in back.new.items()}),
+        *differences(
+            backup, stack, {name: version.reference() for name, version in back.new.items()}
+        ),
         *(f"- {volume} on {home}" for volume, home in homes.items()),
-        *(f"{it} stays as it is." for it in sorted({*uncopied, *saved} - {*volumes})),
+        *(f"{name} stays as it is." for name in sorted({*uncopied, *saved} - {*volumes})),
     ]
     confirm("\n".join(lines), yes=yes)
-    for volume, pieces in archive.contents(file, secret, [saved[it] for it in volumes]):
+    for volume, pieces in archive.contents(file, secret, [saved[name] for name in volumes]):
         copy = replace(volume, name=steps.copy_name(volume.name, back.began))
         host = lab.hosts[homes[volume.name]]
         target = replacing.VolumeReplacement(
@@ -159,7 +169,9 @@ def before_update(lab: DeployedLab, stack: str, made: float) -> Iterator[str]:
     with suppress(CloudletError):
         last = lock.load(lab.stack, lab.configured).own(stack).last_update
         if last and made < last.began:
-            images = sorted({it.image for name, it in last.old.items() if it != last.new.get(name)})
+            images = sorted(
+                {old.image for name, old in last.old.items() if old != last.new.get(name)}
+            )
             yield (
                 f"this data is from before the update of {stack}, so the present version may "
                 f"migrate it. To get {', '.join(images)} back, first run "

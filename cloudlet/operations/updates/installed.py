@@ -32,13 +32,13 @@ def in_files(app: RunningLab) -> dict[str, str]:
     """
     locks = lock.load(app.lab.stack, app.lab.configured).of(app.stack)
     looked_up = recorded.read(app.lab.stack).looked_up
-    found: dict[str, str] = {}
+    images: dict[str, str] = {}
     for key, service in app.spec.services.items():
         if service.build is None:
             image = image_lock.reference(locks, service.image)
             known = looked_up.get(f"stacks.{app.stack}: services.{key}.image", "")
-            found[f"{app.stack}_{key}"] = known if known.partition("@")[0] == image else image
-    return found
+            images[f"{app.stack}_{key}"] = known if known.partition("@")[0] == image else image
+    return images
 
 
 def check(app: RunningLab, images: Mapping[str, str]) -> VersionVerdict:
@@ -90,19 +90,19 @@ def check_needed_stacks(app: RunningLab) -> None:
 def forgotten_update(app: RunningLab) -> Update | None:
     """Returns the Swarm stack's last image update if the lock file does not record it. The update
     is reconstructed from the list of past images that the phones store with each volume."""
-    images, own = in_files(app), app.own_lock()
+    images, stack_lock = in_files(app), app.own_lock()
     update = last_update(check(app, images).observed, images)
-    known = own.last_update
+    known = stack_lock.last_update
     if update is None or (known and known.began >= update.began):
         return None
     # After an undo, the history ends with the previous update. A repeated command must not undo
     # that one, too, unless the files ask for its old version.
-    is_wanted = all(is_same_image(images[key], it.reference()) for key, it in update.new.items())
-    if own.undone > update.began and is_wanted:
+    is_wanted = all(is_same_image(images[key], new.reference()) for key, new in update.new.items())
+    if stack_lock.undone > update.began and is_wanted:
         return None
     exclusive, others = data.written_data(app.stack, app.specs)
     # A second stack may have begun to share a volume since the update.
-    pinned = {name for it in app.spec.services.values() for name in it.pinned_volumes}
+    pinned = {name for service in app.spec.services.values() for name in service.pinned_volumes}
     places = data.locate(app.lab, [*exclusive, *pinned.intersection(others)])
     copies = {
         volume: holders[0]
@@ -115,7 +115,7 @@ def forgotten_update(app: RunningLab) -> Update | None:
         copy = image_records.read(app.lab.host(phone)).get(steps.copy_name(volume, update.began))
         then = replace(update, old=_last_versions(copy.record if copy else {}, app.stack), new={})
         old = {**renames.followed(then, images).old, **old}
-    volumes = [it for it in sorted(places.homes) if it in exclusive or it in copies]
+    volumes = [name for name in sorted(places.homes) if name in exclusive or name in copies]
     return replace(update, old=old, volumes=volumes, copies=copies)
 
 
@@ -132,7 +132,7 @@ def last_update(records: Mapping[str, ImageRecord], services: Collection[str]) -
     if not changes:
         return None
     began = max(run.update for _, _, run in changes)
-    changes = [it for it in changes if it[2].update == began]
+    changes = [change for change in changes if change[2].update == began]
     return Update(
         stage=Stage.DONE,
         began=began,
@@ -142,9 +142,9 @@ def last_update(records: Mapping[str, ImageRecord], services: Collection[str]) -
 
 
 def _last_versions(record: ImageRecord, stack: str) -> dict[str, Locked]:
-    images = {name: it.runs[-1].image for name, it in record.items() if it.runs}
+    images = {name: history.runs[-1].image for name, history in record.items() if history.runs}
     return {
-        key: versions.locked(it)
-        for key, it in images.items()
-        if key.startswith(f"{stack}_") and "@" in it
+        key: versions.locked(image)
+        for key, image in images.items()
+        if key.startswith(f"{stack}_") and "@" in image
     }

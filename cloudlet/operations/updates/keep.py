@@ -23,8 +23,8 @@ def keep(app: RunningLab) -> None:
     Raises:
         OperationError, PhoneError: a rollback has replaced data, or the stack does not start.
     """
-    lab, own = app.lab, app.own_lock()
-    pending = own.update
+    lab, stack_lock = app.lab, app.own_lock()
+    pending = stack_lock.update
     if pending and pending.stage is Stage.COPYING:
         # The installed version is still the old one.
         update.undo(app, yes=True)
@@ -41,17 +41,17 @@ def keep(app: RunningLab) -> None:
     if pending and pending.stage is Stage.TRYING:
         last = steps.installed(pending)
     else:
-        last = installed.forgotten_update(app) or own.last_update
+        last = installed.forgotten_update(app) or stack_lock.last_update
     kept = {**(pending.versions if pending else {}), **kept}
     lock.name_in_lab(lab.stack, lab.configured, app.echo)
-    app.save(replace(own.with_versions(app.spec, kept), update=None, last_update=last))
+    app.save(replace(stack_lock.with_versions(app.spec, kept), update=None, last_update=last))
     if not app.up():
         raise OperationError(f"`up` has failed. Remove the cause, and run `{hint('up')}`")
     if app.stopped():
         # `update` has stopped them without Pulumi, so `up` may have seen nothing to do.
         with app.manager() as manager:
             services.resume(manager, app.stack, kept)
-    names = ", ".join(sorted({it.name() for it in kept.values()}))
+    names = ", ".join(sorted({version.name() for version in kept.values()}))
     app.echo(f"{app.stack} keeps {names}. Commit {lock.name_of(lab.stack, lab.configured)}")
 
 
@@ -69,10 +69,10 @@ def _missing_in_files(app: RunningLab) -> Versions:
     with app.manager() as manager:
         deployed = image_records.view_of(manager).deployed
     images = {
-        it.service: it.image
-        for it in deployed
-        if it.image and it.service in wanted and it.service in state
-        if not is_same_image(it.image, state[it.service].reference())
+        service.service: service.image
+        for service in deployed
+        if service.image and service.service in wanted and service.service in state
+        if not is_same_image(service.image, state[service.service].reference())
     }
     for finding in installed.check(app, wanted).findings:
         if isinstance(finding, Downgrade):

@@ -14,17 +14,17 @@ from components.project import user_files
 
 def unfinished(lab: LabConfig) -> Iterator[Problem]:
     """Yields a problem for each unfinished update."""
-    for stack, own in _stack_locks(lab).items():
-        if own.update:
-            message = lock_file.unfinished(stack, own.update)
+    for stack, stack_lock in _stack_locks(lab).items():
+        if stack_lock.update:
+            message = lock_file.unfinished(stack, stack_lock.update)
             yield Problem(kind="update-unfinished", subject=stack, message=message)
 
 
 def failed(lab: LabConfig) -> Iterator[Problem]:
     """Yields a problem for each stack that unattended runs keep from a version that has failed."""
-    for stack, own in _stack_locks(lab).items():
-        if own.is_held_back and not own.update:
-            message = lock_file.held_back(stack, own)
+    for stack, stack_lock in _stack_locks(lab).items():
+        if stack_lock.is_held_back and not stack_lock.update:
+            message = lock_file.held_back(stack, stack_lock)
             yield Problem(kind="update-failed", subject=stack, message=message)
 
 

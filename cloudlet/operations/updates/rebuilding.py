@@ -28,11 +28,11 @@ def rebuild(
     if not builds:
         return {}
     contexts = lab_images.lab_contexts(lab, {app.stack: app.spec}, ROOT, {})[app.stack]
-    outputs = (it["outputs"] for it in of_type(app.lab.stack.resources(), "BuiltImage"))
-    deployed = {it["service"]: it for it in outputs if it["stack"] == app.stack}
-    found: dict[str, Locked] = {}
+    outputs = (resource["outputs"] for resource in of_type(app.lab.stack.resources(), "BuiltImage"))
+    deployed = {output["service"]: output for output in outputs if output["stack"] == app.stack}
+    new_images: dict[str, Locked] = {}
     for key, users in builds.items():
-        names, build = [f"{app.stack}_{it.name}" for it in users], users[0].build
+        names, build = [f"{app.stack}_{user.name}" for user in users], users[0].build
         assert build is not None
         context, saved = replace(contexts[key], rebuilt=began), deployed.get(key)
         if versions.held_services(lab, app.spec) & {*names}:
@@ -40,7 +40,9 @@ def rebuild(
         elif (
             saved is None
             or saved["digest"] not in (context.digest, *context.former)
-            or any(it not in running or running[it].image != saved["reference"] for it in names)
+            or any(
+                name not in running or running[name].image != saved["reference"] for name in names
+            )
         ):
             app.echo(
                 f"warning: {names[0]} keeps its base image, because it does not run its present "
@@ -54,19 +56,22 @@ def rebuild(
                 reference = built_image.rebuild(saved, context, build, secret)
             if reference:
                 version = replace(versions.locked(reference), platforms=tuple(saved["platforms"]))
-                found |= dict.fromkeys(names, version)
-    return found
+                new_images |= dict.fromkeys(names, version)
+    return new_images
 
 
 def _secret_inputs(app: RunningLab, users: Sequence[Service], build: Build) -> dict[str, Any]:
-    lab, files = app.lab.configured, {key: it.data or b"" for key, it in build.secrets.items()}
-    passwords = {host: it.password.get_secret_value() for host, it in lab.logins.items()}
+    lab, files = (
+        app.lab.configured,
+        {key: secret.data or b"" for key, secret in build.secrets.items()},
+    )
+    passwords = {host: login.password.get_secret_value() for host, login in lab.logins.items()}
     return {
         "args": dict(build.args),
         "secrets": {key: base64.b64encode(data).decode() for key, data in files.items()},
         "logins": {
-            host: registry_login.header(host, it.username, passwords[host])
-            for host, it in lab.logins.items()
+            host: registry_login.header(host, login.username, passwords[host])
+            for host, login in lab.logins.items()
         },
         "hidden": [
             *(lab.secret_values | app.spec.secret_values | marked_values(users, "build")),

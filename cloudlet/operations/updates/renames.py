@@ -68,14 +68,23 @@ def _heirs(update: Update, former: str, images: Mapping[str, str]) -> list[str]:
 
 def followed(update: Update, images: Mapping[str, str]) -> Update:
     """Returns the update with the names of the services that now have ``images``."""
-    found = origins(update, images)
+    former_names = origins(update, images)
 
-    def versions(own: Versions) -> Versions:
-        return {name: own[former] for name, former in found.items() if former in own}
+    def versions(recorded: Versions) -> Versions:
+        return {
+            name: recorded[former] for name, former in former_names.items() if former in recorded
+        }
 
-    def names(own: Sequence[str]) -> list[str]:
+    def names(recorded: Sequence[str]) -> list[str]:
         return sorted(
-            {*own, *(name for name, it in found.items() if it in own and it not in images)}
+            {
+                *recorded,
+                *(
+                    name
+                    for name, former in former_names.items()
+                    if former in recorded and former not in images
+                ),
+            }
         )
 
     return replace(

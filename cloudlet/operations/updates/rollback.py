@@ -40,13 +40,13 @@ def with_present_names(app: RunningLab, update: Update) -> Update:
     the lock file could not give each of them its old version."""
     images = installed.in_files(app)
     origins, followed = renames.origins(update, images), renames.followed(update, images)
-    written = {f"{app.stack}_{key}": it for key, it in app.spec.services.items()}
+    written = {f"{app.stack}_{key}": service for key, service in app.spec.services.items()}
     lost = {name for name in update.old if update.old[name] != update.new.get(name)}
     lost -= {*origins.values(), *update.rebuilt}
     heirs = images.keys() - origins.keys()
     if not update.new:
         # A backup does not say which of its services have changed the data since.
-        heirs = {it for it in heirs if {*written[it].pinned_volumes} & {*update.volumes}}
+        heirs = {name for name in heirs if {*written[name].pinned_volumes} & {*update.volumes}}
     if not heirs:
         # The others were removed. A service that is now built here takes no version from the lock.
         lost &= written.keys()
@@ -69,33 +69,41 @@ def check_users(app: RunningLab, update: Update) -> None:
     """Raises OperationError if a container that the rollback does not cover would block it, or
     would migrate the old data again."""
     places = app.locate(update.volumes)
-    downtime.refuse_unmanaged(app.lab.hosts, {key: [it] for key, it in places.homes.items()})
+    downtime.refuse_unmanaged(app.lab.hosts, {key: [home] for key, home in places.homes.items()})
     others = app.other_users(update.volumes)
     with app.manager() as manager:
         unnamed.refuse_stop(manager, app.lab.hosts, others, app.lab.configured.compose_stacks)
         deployed = image_records.view_of(manager).deployed
     covered = renames.origins(
-        update, {it.service: it.image for it in deployed if it.stack == app.stack}
+        update,
+        {service.service: service.image for service in deployed if service.stack == app.stack},
     )
     writing = (
-        it for it in deployed if it.service not in covered and it.mounts.keys() & places.homes
+        service
+        for service in deployed
+        if service.service not in covered and service.mounts.keys() & places.homes
     )
-    for it, old in product(writing, sorted({it.reference() for it in update.old.values()})):
-        if not is_same_application(it.image, old):
+    for writer, old in product(
+        writing, sorted({version.reference() for version in update.old.values()})
+    ):
+        if not is_same_application(writer.image, old):
             continue
-        if (order := compare(it.image, old)) is Order.UNKNOWN:
-            facts = image_facts.look_up([it.image, old], app.lab.hosts, app.registries)
-            order = compare(it.image, old, facts.get(it.image, NO_FACTS), facts.get(old, NO_FACTS))
-        newer, older = contrast(it.image, old)
+        if (order := compare(writer.image, old)) is Order.UNKNOWN:
+            facts = image_facts.look_up([writer.image, old], app.lab.hosts, app.registries)
+            order = compare(
+                writer.image, old, facts.get(writer.image, NO_FACTS), facts.get(old, NO_FACTS)
+            )
+        newer, older = contrast(writer.image, old)
         if order is Order.NEWER:
             raise OperationError(
-                f"{it.service} runs {newer}, and would migrate the data of {older} again; nothing "
-                f"was done. Remove that service until after the rollback, and run `{hint('up')}`"
+                f"{writer.service} runs {newer}, and would migrate the data of {older} again; "
+                "nothing was done. Remove that service until after the rollback, and run "
+                f"`{hint('up')}`"
             )
         if order is Order.UNKNOWN:
             app.echo(
-                f"warning: {it.service} gets the data of {older}, too, and cloudlet cannot tell "
-                f"whether its {newer} is newer"
+                f"warning: {writer.service} gets the data of {older}, too, and cloudlet cannot "
+                f"tell whether its {newer} is newer"
             )
 
 
@@ -121,8 +129,10 @@ def changed_volumes(
         added = sorted({*storage.writable_sources(service)} & {*written} - {*update.volumes})
         if not added or name not in update.old or name not in images:
             continue
-        known = (it[name].reference() for it in (update.old, update.new) if name in it)
-        if not any(is_same_image(images[name], it) for it in known):
+        known = (
+            versions[name].reference() for versions in (update.old, update.new) if name in versions
+        )
+        if not any(is_same_image(images[name], image) for image in known):
             return f"{name} has got a different image and {', '.join(added)} since its update"
     return ""
 
@@ -137,7 +147,9 @@ def question(app: RunningLab, last: Update) -> str:
         if name in last.new and last.new[name] != old:
             offer = Offer(service=name, runs=last.new[name].reference(), target=old.reference())
             lines.append(f"- {name}: {' → '.join(offer.in_words())}")
-    lines += [f"- {it}: its earlier build, unless you have edited its files" for it in last.rebuilt]
+    lines += [
+        f"- {name}: its earlier build, unless you have edited its files" for name in last.rebuilt
+    ]
     if last.volumes:
         scan = homes.find_homes(app.lab, measured=last.volumes).scan
         lines.append(f"All writes since then are set aside, and {app.stack} no longer sees them:")

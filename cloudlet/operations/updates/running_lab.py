@@ -112,21 +112,21 @@ class RunningLab:
         return int(time.time())
 
     def record(self, update: Update) -> None:
-        own = self.own_lock().at_stage(self.spec, update)
-        last = own.last_update
+        stack_lock = self.own_lock().at_stage(self.spec, update)
+        last = stack_lock.last_update
         # An update that is being undone cannot be undone a second time.
         last = None if last and last.began == update.began else last
-        self.save(replace(own, update=update, last_update=last))
+        self.save(replace(stack_lock, update=update, last_update=last))
         # Only now, so that no `up` can start a stopped stack's new version before its backup.
         configured = self.lab.configured.stacks.get(self.stack)
         if configured and configured.stopped and update.stage in (Stage.TRYING, Stage.RESTARTING):
             set_stopped(self.lab.stack, self.stack, current_layout().root, self.echo, stopped=False)
 
     def close(self, update: Update) -> None:
-        own = self.own_lock().at_stage(self.spec, update).with_result(update)
-        last = update if update.stage is Stage.DONE else own.last_update
-        undone = update.began if update.is_undo and update.undone else own.undone
-        self.save(replace(own, update=None, last_update=last, undone=undone))
+        stack_lock = self.own_lock().at_stage(self.spec, update).with_result(update)
+        last = update if update.stage is Stage.DONE else stack_lock.last_update
+        undone = update.began if update.is_undo and update.undone else stack_lock.undone
+        self.save(replace(stack_lock, update=None, last_update=last, undone=undone))
 
     def locate(self, volumes: Collection[str]) -> steps.DataLocations:
         places = data.locate(self.lab, volumes)
@@ -141,9 +141,9 @@ class RunningLab:
             with self.manager() as manager:
                 services.stop(manager, self.stack, update.changed)
             if self.other_users(update.volumes):
-                found = homes.find_deployed_homes(self.lab)
-                holders = {volume: found.scan.holders(volume) for volume in update.volumes}
-                downtime.stop(found, holders, self.echo)
+                lab_homes = homes.find_deployed_homes(self.lab)
+                holders = {volume: lab_homes.scan.holders(volume) for volume in update.volumes}
+                downtime.stop(lab_homes, holders, self.echo)
 
     def release(self, update: Update) -> None:
         if update.volumes:
@@ -155,7 +155,9 @@ class RunningLab:
         """Returns the services outside the stack that mount one of the volumes."""
         with self.manager() as manager:
             specs = in_swarm.services_of(manager, volumes).items()
-        return sorted(name for name, it in specs if it["Labels"].get(NAMESPACE_LABEL) != self.stack)
+        return sorted(
+            name for name, spec in specs if spec["Labels"].get(NAMESPACE_LABEL) != self.stack
+        )
 
     def keep(self, volume: str, name: str, phone: str, *, is_replaced: bool) -> None:
         with self._step(f"copying {volume} on {phone}"):
@@ -192,19 +194,21 @@ class RunningLab:
     def _is_deployed(self) -> bool:
         """Returns whether the Swarm stack being updated runs the images in the lock file. Also
         checks Pulumi's state, which records an image version only after a successful rollout."""
-        own, state = self.own_lock(), recorded.read(self.lab.stack)
+        stack_lock, state = self.own_lock(), recorded.read(self.lab.stack)
         with self.manager() as manager:
             running = services.read(manager)
-        return services.are_deployed(self.spec, own.images, state.versions, running)
+        return services.are_deployed(self.spec, stack_lock.images, state.versions, running)
 
     def stopped(self) -> list[str]:
         with self.manager() as manager:
             running = services.read(manager).items()
-        return [name for name, it in running if it.stack == self.stack and it.is_stopped]
+        return [
+            name for name, service in running if service.stack == self.stack and service.is_stopped
+        ]
 
     def resume(self, update: Update) -> None:
         # `up` may have failed because the data is not that of the old version.
-        images = {name: it.reference() for name, it in update.old.items()}
+        images = {name: version.reference() for name, version in update.old.items()}
         planned = writers.planned(self.spec, images, self.own_lock())
         declared = writers.declared(self.specs.values())
         admission = DowngradeCheck(self.lab.hosts, self.manager, declared, {}, self.registries)
@@ -221,10 +225,10 @@ class RunningLab:
         declared = writers.declared([self.spec])
         # After a rename without the state, the former service stays. It matters if it may write.
         images = {
-            name: it.image
-            for name, it in running.items()
-            if it.stack == self.stack
-            if name in declared or (update.volumes and not it.is_stopped)
+            name: service.image
+            for name, service in running.items()
+            if service.stack == self.stack
+            if name in declared or (update.volumes and not service.is_stopped)
         }
         update = renames.followed(update, images)
         wanted = {name: update.versions[name].reference() for name in update.changed}
@@ -237,13 +241,13 @@ class RunningLab:
     def _deployed_images(self) -> dict[str, str]:
         with self.manager() as manager:
             running = services.read(manager).items()
-        return {name: it.image for name, it in running if it.stack == self.stack}
+        return {name: service.image for name, service in running if service.stack == self.stack}
 
     def watch(self, update: Update) -> str:
-        named = {f"{self.stack}_{key}": it for key, it in self.spec.services.items()}
+        named = {f"{self.stack}_{key}": service for key, service in self.spec.services.items()}
         with self.manager() as manager:
             names = sorted(named.keys() & services.read(manager).keys())
-        serving = [it for it in update.serving if it in named and named[it].replicas]
+        serving = [name for name in update.serving if name in named and named[name].replicas]
         rules = Rules(healthy_seconds=0, timeout_seconds=CONVERGE_TIMEOUT_SECONDS, serving=serving)
         undo = ""
         if update.stage is Stage.TRYING:
@@ -255,15 +259,19 @@ class RunningLab:
             self.echo(f"watching {self.stack} for {self.seconds:.0f} s: {watched}")
         with self._step("watching its tasks"):
             return watching.watch(
-                self.lab, names, update.pages, rules, lambda it: self.echo(f"waiting: {it}{undo}")
+                self.lab,
+                names,
+                update.pages,
+                rules,
+                lambda awaited: self.echo(f"waiting: {awaited}{undo}"),
             )
 
     def _step(self, words: str) -> AbstractContextManager[object]:
         return bar(ProgressCounter(what=f"{self.stack}: {words}"))
 
-    def save(self, own: StackLock) -> None:
+    def save(self, stack_lock: StackLock) -> None:
         stack, configured = self.lab.stack, self.lab.configured
-        lock.save(stack, configured, lock.load(stack, configured).with_own(self.stack, own))
+        lock.save(stack, configured, lock.load(stack, configured).with_own(self.stack, stack_lock))
 
 
 @contextmanager

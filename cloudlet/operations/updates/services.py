@@ -41,7 +41,7 @@ def read(manager: Engine) -> dict[str, RunningService]:
     """Returns the services of all stacks, by name."""
     nodes, homes = _ready_nodes(manager), in_swarm.homes(manager)
     all_tasks = tasks_by_service(checked_tasks(manager))
-    found: dict[str, RunningService] = {}
+    running: dict[str, RunningService] = {}
     for service in manager.get("/services", status=True):
         spec = service["Spec"]
         labels: dict[str, str] = spec.get("Labels") or {}
@@ -56,7 +56,7 @@ def read(manager: Engine) -> dict[str, RunningService]:
         has_ended = is_done(
             ended=progress.ended, wanted=progress.wanted, is_kept=is_kept_ended(service)
         )
-        found[spec["Name"]] = RunningService(
+        running[spec["Name"]] = RunningService(
             stack=labels[NAMESPACE_LABEL],
             image=container["Image"],
             has_ended=has_ended,
@@ -64,7 +64,7 @@ def read(manager: Engine) -> dict[str, RunningService]:
             is_serving=progress.running > 0 and not progress.ended and not progress.job,
             phones=sorted(phone for phone in nodes.values() if phone in phones),
         )
-    return found
+    return running
 
 
 def are_deployed(
@@ -91,10 +91,10 @@ def stop(manager: Engine, stack: str, changing: Collection[str]) -> None:
 
     Skips completed services, which would run again when resumed, unless their image is changing.
     """
-    own = {name: it for name, it in read(manager).items() if it.stack == stack}
-    names = [name for name, it in own.items() if not it.has_ended or name in changing]
+    running = {name: service for name, service in read(manager).items() if service.stack == stack}
+    names = [name for name, service in running.items() if not service.has_ended or name in changing]
     for name in names:
-        change = partial(holds.begin, hold=Hold.UPDATE, has_ended=own[name].has_ended)
+        change = partial(holds.begin, hold=Hold.UPDATE, has_ended=running[name].has_ended)
         job_runs.stop(manager, name, change)
     for name in names:
         stopping.await_no_tasks(manager, inspect_service(manager, name)["Spec"])
@@ -102,7 +102,7 @@ def stop(manager: Engine, stack: str, changing: Collection[str]) -> None:
 
 def resume(manager: Engine, stack: str, versions: Versions) -> None:
     """Sets the image versions of the stack's services, and starts those stopped by :func:`stop`."""
-    for name in (name for name, it in read(manager).items() if it.stack == stack):
+    for name in (name for name, service in read(manager).items() if service.stack == stack):
         image = versions[name].reference() if name in versions else ""
         task_history.clear_before_start(manager, inspect_service(manager, name)["Spec"])
         update_spec(manager, f"/services/{name}", partial(updating.resume, image=image))

@@ -141,7 +141,7 @@ def sources(update: Update, places: DataLocations) -> dict[str, str] | None:
     Raises:
         OperationError: the phone of a backup is unreachable.
     """
-    found: dict[str, str] = {}
+    phones: dict[str, str] = {}
     for volume in update.volumes:
         name, phone = copy_name(volume, update.began), update.copies.get(volume, "")
         if phone in places.unreachable:
@@ -153,8 +153,8 @@ def sources(update: Update, places: DataLocations) -> dict[str, str] | None:
         if not phone or not holders:
             return None
         # The phone may have a new name.
-        found[volume] = phone if phone in holders else holders[0]
-    return found
+        phones[volume] = phone if phone in holders else holders[0]
+    return phones
 
 
 def run(
@@ -218,8 +218,8 @@ def _restore(update: Update, lab: Lab) -> Update:
         return replace(update, stage=Stage.RESTARTING)
     lab.stop(update)
     places = lab.locate(update.volumes)
-    found = sources(update, places)
-    if found is None:
+    source_phones = sources(update, places)
+    if source_phones is None:
         lab.echo("A pre-update backup is missing, so only the new version may start")
         for volume in update.volumes:
             name = copy_name(volume, update.undone)
@@ -236,19 +236,23 @@ def _restore(update: Update, lab: Lab) -> Update:
         if home not in places.holders.get(name, ()):
             lab.keep(volume, name, home, is_replaced=True)
         lab.echo(f"putting the old data back into {volume}")
-        if lab.put_back(copy_name(volume, update.began), found[volume], volume, home, mark):
+        if lab.put_back(copy_name(volume, update.began), source_phones[volume], volume, home, mark):
             intact.append(volume)
     for home in sorted({places.homes[volume] for volume in places.in_stores}):
-        lab.await_standby([it for it in places.in_stores if places.homes[it] == home], home, mark)
+        lab.await_standby(
+            [volume for volume in places.in_stores if places.homes[volume] == home], home, mark
+        )
     # A copy on the primary phone has become the volume. A copy on another phone stays.
-    used_up = {volume: phone for volume, phone in found.items() if phone == places.homes[volume]}
+    used_up = {
+        volume: phone for volume, phone in source_phones.items() if phone == places.homes[volume]
+    }
     return replace(
         update, stage=Stage.RESTARTING, copies=used_up, set_aside=places.homes, intact=intact
     )
 
 
 def _restart(update: Update, lab: Lab) -> UpdateResult:
-    intact = {volume: it for volume, it in update.copies.items() if volume in update.intact}
+    intact = {volume: phone for volume, phone in update.copies.items() if volume in update.intact}
     _drop_copies(update, update.copies.keys() - intact.keys(), lab)
     lab.echo("starting the old version")
     lab.release(update)

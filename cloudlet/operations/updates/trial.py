@@ -53,8 +53,11 @@ class Trial:
 
 def judge(rules: Rules, before: Trial, seen: HealthSample) -> Trial:
     """Returns the health watch's state after one more observation. Start with ``Trial()``."""
-    tasks = {name: frozenset(it for it, _ in own.placed) for name, own in seen.services.items()}
-    ended = +Counter({name: len(before.tasks.get(name, own) - own) for name, own in tasks.items()})
+    tasks = {
+        name: frozenset(task for task, _ in progress.placed)
+        for name, progress in seen.services.items()
+    }
+    ended = +Counter({name: len(before.tasks.get(name, ids) - ids) for name, ids in tasks.items()})
     awaited = _awaited(seen)
     broken = [address for address, fault in seen.pages.items() if _BROKEN in fault]
     trial = Trial(
@@ -90,8 +93,8 @@ def _awaited(seen: HealthSample) -> str:
     lines = [
         *(
             f"{name} does not run all tasks"
-            for name, it in seen.services.items()
-            if not it.converged
+            for name, progress in seen.services.items()
+            if not progress.converged
         ),
         *(f"{address} does not answer ({fault})" for address, fault in seen.pages.items() if fault),
     ]

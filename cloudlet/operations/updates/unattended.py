@@ -34,10 +34,13 @@ def install_edited_tags(
         running = services.read(manager)
     edited: list[str] = []
     for name in _started_stacks(lab, specs, running):
-        own, asked = locks.own(name), versions.asked_images(specs[name], locks.of(name), running)
-        if any(asked.values()) and (writers.has_data(specs[name]) or own.failed):
+        stack_lock, asked = (
+            locks.own(name),
+            versions.asked_images(specs[name], locks.of(name), running),
+        )
+        if any(asked.values()) and (writers.has_data(specs[name]) or stack_lock.failed):
             edited.append(name)
-        elif own.is_held_back and not lab.configured.stacks[name].auto_update:
+        elif stack_lock.is_held_back and not lab.configured.stacks[name].auto_update:
             # The files no longer ask for the version that has failed.
             with open_stack(name) as app:
                 app.save(replace(app.own_lock(), is_held_back=False))

@@ -37,36 +37,49 @@ def show(lab: DeployedLab, echo: Callable[[str], None]) -> int:
     specs, locks = lock.stacks_of(lab.configured), lock.load(lab.stack, lab.configured)
     with any_manager(lab.managers, lab.swarm_id) as manager:
         running = services.read(manager)
-    found = {
+    offers_by_stack = {
         name: versions.offers(lab.configured, specs[name], locks.of(name), running)
         for name in specs
     }
-    for line in listing(found):
+    for line in listing(offers_by_stack):
         echo(line)
-    for name in (name for name in specs if any(it.build for it in specs[name].services.values())):
+    for name in (
+        name for name in specs if any(service.build for service in specs[name].services.values())
+    ):
         echo(f"`{hint('update', app=name)}` rebuilds the images of {name} on fresh base images.")
     if mirror := lab.configured.engine.registry_mirror:
         echo(f"For Docker Hub, cloudlet asked the mirror {mirror} first. It may lack newer tags.")
-    for name in found:
+    for name in offers_by_stack:
         if update := locks.own(name).update:
             echo(f"warning: {lock_file.unfinished(name, update)}")
-    return int(any(_has_digest(it) and it.problem for own in found.values() for it in own))
+    return int(
+        any(
+            _has_digest(offer) and offer.problem
+            for offers in offers_by_stack.values()
+            for offer in offers
+        )
+    )
 
 
-def listing(found: Mapping[str, Sequence[Offer]]) -> list[str]:
+def listing(offers_by_stack: Mapping[str, Sequence[Offer]]) -> list[str]:
     """Formats the available updates as a table, followed by the next steps. Does no I/O."""
-    offers = [(stack, offer) for stack, own in found.items() for offer in own]
+    offers = [
+        (stack, offer) for stack, stack_offers in offers_by_stack.items() for offer in stack_offers
+    ]
     if not offers:
         return ["No service of the lab runs an image from a registry."]
     rows = [
-        (stack, it.service, it.in_words()[0], _newer(it), it.next_series or "-")
-        for stack, it in offers
+        (stack, offer.service, offer.in_words()[0], _newer(offer), offer.next_series or "-")
+        for stack, offer in offers
     ]
-    lines = [*table([COLUMNS, *rows]), *dict.fromkeys(it.problem for _, it in offers if it.problem)]
-    lines += _remarks(it for _, it in offers)
-    if newer := [stack for stack, it in offers if it.changes]:
+    lines = [
+        *table([COLUMNS, *rows]),
+        *dict.fromkeys(offer.problem for _, offer in offers if offer.problem),
+    ]
+    lines += _remarks(offer for _, offer in offers)
+    if newer := [stack for stack, offer in offers if offer.changes]:
         lines.append(f"`{hint('update', app=newer[0])}` updates one stack, and can roll back.")
-    if places := sorted({_place_of_tags(stack) for stack, it in offers if it.next_series}):
+    if places := sorted({_place_of_tags(stack) for stack, offer in offers if offer.next_series}):
         lines.append(f"For the next series, first write its tag into {' or '.join(places)}.")
     return lines
 
@@ -83,9 +96,12 @@ def _newer(offer: Offer) -> str:
 
 def _remarks(offers: Iterable[Offer]) -> list[str]:
     return [
-        f"{it.service}: {line}"
-        for it in offers
-        for line in (it.doubt and f"cannot tell whether a version is newer: {it.doubt}", it.remark)
+        f"{offer.service}: {line}"
+        for offer in offers
+        for line in (
+            offer.doubt and f"cannot tell whether a version is newer: {offer.doubt}",
+            offer.remark,
+        )
         if line
     ]
 
@@ -128,8 +144,8 @@ def undo(app: RunningLab, *, yes: bool) -> None:
     Raises:
         OperationError, PhoneError: the old version does not run.
     """
-    own = app.own_lock()
-    last = own.update or installed.forgotten_update(app) or own.last_update
+    stack_lock = app.own_lock()
+    last = stack_lock.update or installed.forgotten_update(app) or stack_lock.last_update
     restore = hint("restore", file="<file>", volumes=app.stack, images=True)
     if last is None:
         raise OperationError(f"{app.stack} has no update to undo; `{restore}` restores a backup")
@@ -167,7 +183,7 @@ def from_what_runs(app: RunningLab, update: Update) -> Update:
     }
     # After `down`, no service exists.
     now = {**update.new, **{name: version for name, version in now.items() if version.digest}}
-    _pull(app, {name: it for name, it in update.old.items() if it != now.get(name)}, running)
+    _pull(app, {name: old for name, old in update.old.items() if old != now.get(name)}, running)
     pages = watching.answering_pages(app.lab, state, app.spec)
     return replace(update, new=now, pages=pages, serving=_serving(running), health_checked=())
 
@@ -177,7 +193,9 @@ def report(app: RunningLab, result: UpdateResult, *, wanted: UpdateOutcome) -> N
     stack, ended = app.stack, result.update
     file = lock.name_of(app.lab.stack, app.lab.configured)
     changed = {
-        it.name() for name, it in ended.versions.items() if ended.old[name] != ended.new.get(name)
+        version.name()
+        for name, version in ended.versions.items()
+        if ended.old[name] != ended.new.get(name)
     }
     runs = ", ".join(sorted(changed)) or "its version"
     logs = f"`{hint('ps')}` and `{hint('logs', service='<service>')}` show more"
@@ -273,11 +291,11 @@ def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
 
 def _record_held_back(app: RunningLab, offers: Sequence[Offer]) -> None:
     """Names a failed version that this run skips, and lets `status` name it, too."""
-    own, is_held_back = app.own_lock(), any(offer.has_failed for offer in offers)
+    stack_lock, is_held_back = app.own_lock(), any(offer.has_failed for offer in offers)
     if is_held_back:
-        app.echo(f"warning: {lock_file.held_back(app.stack, own)}")
-    if is_held_back != own.is_held_back:
-        app.save(replace(own, is_held_back=is_held_back))
+        app.echo(f"warning: {lock_file.held_back(app.stack, stack_lock)}")
+    if is_held_back != stack_lock.is_held_back:
+        app.save(replace(stack_lock, is_held_back=is_held_back))
 
 
 def _has_digest(offer: Offer) -> bool:
@@ -360,27 +378,31 @@ def _check_unnamed_data(app: RunningLab) -> None:
 
 def _services(app: RunningLab) -> dict[str, RunningService]:
     with app.manager() as manager:
-        return {name: it for name, it in services.read(manager).items() if it.stack == app.stack}
+        return {
+            name: service
+            for name, service in services.read(manager).items()
+            if service.stack == app.stack
+        }
 
 
 def _serving(running: Mapping[str, RunningService]) -> list[str]:
-    return sorted(name for name, it in running.items() if it.is_serving)
+    return sorted(name for name, service in running.items() if service.is_serving)
 
 
 def _offer_lines(app: RunningLab, offers: Sequence[Offer]) -> list[str]:
     return [
-        *(f"{it.service}: {' → '.join(it.in_words())}" for it in offers if it.changes),
+        *(f"{offer.service}: {' → '.join(offer.in_words())}" for offer in offers if offer.changes),
         *(
-            f"{it.service}: {it.next_series} is "
-            f"{'a new major version' if it.next_is_major else 'the next series'}; to get it, write "
-            f"it into {_place_of_tags(app.stack)}, and update again"
-            for it in offers
-            if it.next_series
+            f"{offer.service}: {offer.next_series} is "
+            f"{'a new major version' if offer.next_is_major else 'the next series'}; "
+            f"to get it, write it into {_place_of_tags(app.stack)}, and update again"
+            for offer in offers
+            if offer.next_series
         ),
         *(
-            f"{it.service}: stacks.{app.stack}.hold keeps its version"
-            for it in offers
-            if it.is_held
+            f"{offer.service}: stacks.{app.stack}.hold keeps its version"
+            for offer in offers
+            if offer.is_held
         ),
         *_remarks(offers),
     ]
@@ -388,10 +410,10 @@ def _offer_lines(app: RunningLab, offers: Sequence[Offer]) -> list[str]:
 
 def _cautions(offers: Sequence[Offer], uncopied: Collection[str]) -> list[str]:
     lines = [
-        f"The tag of {it.target.partition('@')[0]} has no number, so this may be a new major "
+        f"The tag of {offer.target.partition('@')[0]} has no number, so this may be a new major "
         "version."
-        for it in offers
-        if it.may_cross_major
+        for offer in offers
+        if offer.may_cross_major
     ]
     if uncopied:
         lines.append(
@@ -405,8 +427,10 @@ def _cautions(offers: Sequence[Offer], uncopied: Collection[str]) -> list[str]:
 def _check_processors(app: RunningLab, state: recorded.RecordedState, changing: Versions) -> None:
     facts = state.outputs.get("phones", {})
     nodes = [
-        replace(it, architecture=facts.get(it.name, {}).get("facts", {}).get("architecture", ""))
-        for it in nodes_of(app.lab.configured)
+        replace(
+            node, architecture=facts.get(node.name, {}).get("facts", {}).get("architecture", "")
+        )
+        for node in nodes_of(app.lab.configured)
     ]
     for key, service in app.spec.services.items():
         version = changing.get(f"{app.stack}_{key}")

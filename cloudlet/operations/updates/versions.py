@@ -59,8 +59,10 @@ class Offer:
 
     @property
     def next_is_major(self) -> bool:
-        own, later = (tag_versions.parse(tag_of(it)) for it in (self.runs, self.next_series))
-        return own is not None and later is not None and own.numbers[0] != later.numbers[0]
+        present, later = (
+            tag_versions.parse(tag_of(image)) for image in (self.runs, self.next_series)
+        )
+        return present is not None and later is not None and present.numbers[0] != later.numbers[0]
 
     def in_words(self) -> tuple[str, str]:
         """Returns the old and new version for display, with digests only if the tags are equal."""
@@ -78,8 +80,10 @@ class AutomaticLimits:
     failed: Mapping[str, Locked]
 
     @classmethod
-    def at(cls, now: int, own: StackLock) -> Self:
-        return cls(built_before=datetime.fromtimestamp(now, UTC) - MIN_IMAGE_AGE, failed=own.failed)
+    def at(cls, now: int, stack_lock: StackLock) -> Self:
+        return cls(
+            built_before=datetime.fromtimestamp(now, UTC) - MIN_IMAGE_AGE, failed=stack_lock.failed
+        )
 
     def applied(self, offers: Sequence[Offer]) -> Iterator[Offer]:
         """Yields the offers, with the running image in place of each one that is not allowed."""
@@ -165,35 +169,42 @@ def offers(
             return replace(stays, problem=str(error))
 
     alone = [*map_all(offer, sorted(written), REGISTRY_LIMIT)]
-    found = {each.service: each for each in (limits.applied(alone) if limits else alone)}
+    by_service = {
+        candidate.service: candidate for candidate in (limits.applied(alone) if limits else alone)
+    }
     keys = [name.removeprefix(f"{spec.name}_") for name in held]
     for group in released_together.groups(spec, keys):
-        members = [found[name] for key in group if (name := f"{spec.name}_{key}") in found]
-        found |= {it.service: it for it in _in_step(members, lab)}
-    return [*found.values()]
+        members = [
+            by_service[name] for key in group if (name := f"{spec.name}_{key}") in by_service
+        ]
+        by_service |= {member.service: member for member in _in_step(members, lab)}
+    return [*by_service.values()]
 
 
 def _in_step(group: Sequence[Offer], lab: LabConfig) -> Iterator[Offer]:
     """Yields the offers that must change so that the group's images keep the same version."""
-    present, newest = {it.service: it.runs for it in group}, {it.service: it.target for it in group}
+    present, newest = (
+        {offer.service: offer.runs for offer in group},
+        {offer.service: offer.target for offer in group},
+    )
     source = image_tags.LabReleases(lab, lab.engine.registry_mirror)
-    if not any(it.is_asked for it in group):
+    if not any(offer.is_asked for offer in group):
         agreed = released_together.agree(present, newest, source)
-    elif all(it.is_asked and it.changes for it in group):
+    elif all(offer.is_asked and offer.changes for offer in group):
         # The files may ask for a tag that has not moved for all images yet.
         agreed = newest if released_together.have_all_moved(present, newest, source) else present
     else:
         return
-    for it in (it for it in group if it.target != agreed[it.service]):
-        remark = released_together.why_waiting(it.target, agreed.keys() - {it.service})
-        yield replace(it, target=agreed[it.service], remark=remark)
+    for offer in (offer for offer in group if offer.target != agreed[offer.service]):
+        remark = released_together.why_waiting(offer.target, agreed.keys() - {offer.service})
+        yield replace(offer, target=agreed[offer.service], remark=remark)
 
 
 def locked(reference: str, known: Sequence[Locked] = ()) -> Locked:
     """Builds a lock file entry from an ``image@digest`` that a service has run. Its platforms come
     from the ``known`` entries, because the registry may no longer have this version."""
     image, _, digest = reference.partition("@")
-    platforms = next((it.platforms for it in known if it.digest == digest), ())
+    platforms = next((version.platforms for version in known if version.digest == digest), ())
     return Locked(image=image, digest=digest, platforms=platforms)
 
 

@@ -35,7 +35,9 @@ def answering_pages(lab: DeployedLab, recorded: RecordedState, spec: StackSpec) 
     ]
     ports = recorded.outputs.get("applications", {}).get(spec.name, {}).get("ports", ())
     served = lab.configured.stacks if spec.name == proxy.STACK else [spec.name]
-    hosts = (host for it in served for host in stack_variables.hosts(lab.configured, it).values())
+    hosts = (
+        host for stack in served for host in stack_variables.hosts(lab.configured, stack).values()
+    )
     addresses = {
         *(f"https://{host}" for host in hosts),
         *(lab.pages[title] for title in titles if title in lab.pages),
@@ -66,14 +68,14 @@ def watch(
                 while not trial.has_passed:
                     if clock.now() - probed > PAGE_POLL_SECONDS:
                         faults, probed = _probe(lab, pages), clock.now()
-                    found = {name: progress_of(manager, name) for name in services}
-                    for name, progress in found.items():
+                    progresses = {name: progress_of(manager, name) for name in services}
+                    for name, progress in progresses.items():
                         failures[name].add(progress)
                     outage.restart()
-                    sample = HealthSample(at=clock.now() - began, services=found, pages=faults)
+                    sample = HealthSample(at=clock.now() - began, services=progresses, pages=faults)
                     trial = judge(rules, trial, sample)
                     if name := trial.culprit:
-                        return f"{trial.fault}\n{failures[name].explain(found[name])}"
+                        return f"{trial.fault}\n{failures[name].explain(progresses[name])}"
                     if trial.fault:
                         return trial.fault
                     if trial.awaited and reminder.expired:
@@ -88,4 +90,8 @@ def watch(
 
 
 def _probe(lab: DeployedLab, addresses: Collection[str]) -> dict[str, str]:
-    return probe_pages(replace(lab, pages={it: it for it in addresses})) if addresses else {}
+    return (
+        probe_pages(replace(lab, pages={address: address for address in addresses}))
+        if addresses
+        else {}
+    )
