@@ -15,7 +15,9 @@ Map = dict[str, Any]
 
 def labs(_context: click.Context, _parameter: click.Parameter, start: str) -> list[str]:
     """Completes the name of a lab."""
-    return _matching(start, (it.name.split(".")[1] for it in lab_folder().glob("Pulumi.*.yaml")))
+    return _matching(
+        start, (file.name.split(".")[1] for file in lab_folder().glob("Pulumi.*.yaml"))
+    )
 
 
 def phones(context: click.Context, _parameter: click.Parameter, start: str) -> list[str]:
@@ -31,18 +33,18 @@ def stacks(context: click.Context, _parameter: click.Parameter, start: str) -> l
 def services(context: click.Context, _parameter: click.Parameter, start: str) -> list[str]:
     """Completes the name of a service in the lab's compose files."""
     folder, stacks = lab_folder(), _setting(context, "stacks")
-    found: list[str] = []
+    names: list[str] = []
     for stack in stacks:
         written = _map(stacks, stack)
         files: list[str] = [written[key] for key in ("file",) if key in written]
         match written.get("compose"):
             case str(path):
-                files += [path, *(str(it) for it in (folder / path).glob("*compose*.y*ml"))]
+                files += [path, *(str(file) for file in (folder / path).glob("*compose*.y*ml"))]
             case several:
                 files += several or ()
         for file in [*files, *(written.get("files") or ())]:
-            found += [f"{stack}_{name}" for name in _map(_read(folder / file), "services")]
-    return _matching(start, found)
+            names += [f"{stack}_{name}" for name in _map(_read(folder / file), "services")]
+    return _matching(start, names)
 
 
 def _matching(start: str, names: Iterable[object]) -> list[str]:
@@ -55,8 +57,8 @@ def _setting(context: click.Context, key: str) -> Map:
 
 
 def _map(content: Map, key: str) -> Map:
-    found = content.get(key)
-    return cast("Map", found) if isinstance(found, dict) else {}
+    section = content.get(key)
+    return cast("Map", section) if isinstance(section, dict) else {}
 
 
 def _read(file: Path) -> Map:

@@ -30,8 +30,8 @@ def services_and_stacks(
     """Completes the name of a service or of a stack."""
     stacks = lab_settings(context).get("stacks")
     known: list[str] = list(stacks) if isinstance(stacks, dict) else []  # pyright: ignore[reportUnknownArgumentType]
-    own = [name for name in known if name.startswith(start)]
-    return sorted([*own, *completers.services(context, parameter, start)])
+    stack_names = [name for name in known if name.startswith(start)]
+    return sorted([*stack_names, *completers.services(context, parameter, start)])
 
 
 def service(complete: Callable[..., list[str]] = completers.services, **example: str) -> Any:
@@ -67,8 +67,8 @@ def ports(text: str) -> str:
     if not text:
         example = hint("forward", service="postgres", port="5432")
         raise OperationError(f"name a port, as in `{example}`")
-    found = re.fullmatch(r"(?:([0-9]{1,5}):)?([0-9]{1,5})", text)
-    if not found or not all(1 <= int(it) <= 65535 for it in found.groups() if it):
+    match = re.fullmatch(r"(?:([0-9]{1,5}):)?([0-9]{1,5})", text)
+    if not match or not all(1 <= int(port) <= 65535 for port in match.groups() if port):
         raise click.BadParameter(
             f"{text!r} is not a port; write the task's port, as in 5432, or first a port of your "
             "computer, as in 15432:5432"

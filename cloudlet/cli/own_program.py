@@ -65,6 +65,6 @@ def backend_variables() -> dict[str, str]:
         url = url or user_files.read_yaml(layout.root / PROJECT_FILE)["backend"]["url"]
     with suppress(OSError, ValueError, KeyError, TypeError):
         url = url or json.loads(logins.read_bytes())["current"]
-    found = {"PULUMI_BACKEND_URL": str(url)} if url else {}
+    variables = {"PULUMI_BACKEND_URL": str(url)} if url else {}
     # That folder has the backend's token, and the plugins.
-    return found | ({"PULUMI_HOME": str(home)} if url and logins.is_file() else {})
+    return variables | ({"PULUMI_HOME": str(home)} if url and logins.is_file() else {})

@@ -38,9 +38,9 @@ def folder(*, create: bool = False) -> None:
     own_program.expect_first_lab()
     if is_own_program():
         os.environ.update(own_program.backend_variables())
-    if (found := project_folder()) and found != Path.cwd():
-        os.environ.update(absolute_paths(os.environ, Path.cwd(), found))
-    if found or is_checkout(SOURCE):
+    if (root := project_folder()) and root != Path.cwd():
+        os.environ.update(absolute_paths(os.environ, Path.cwd(), root))
+    if root or is_checkout(SOURCE):
         plugins.renew_launchers(current_layout())
     elif create and project.is_empty(Path.cwd()):
         say(f"wrote {', '.join(project.write_project(Path.cwd()))}")

@@ -65,13 +65,17 @@ def _may_remove(saved: Sequence[SavedResource], settings: Mapping[str, Any]) -> 
     kept = {PHONE: names("phones"), STACK: names("stacks")}
     if "names" in settings:
         kept[STACK] += PROXY_STACKS
-    return any(name_of(it["urn"]) not in kept[it["type"]] for it in saved if it["type"] in kept)
+    return any(
+        name_of(resource["urn"]) not in kept[resource["type"]]
+        for resource in saved
+        if resource["type"] in kept
+    )
 
 
 def _decrypted_settings(stack: PulumiStack) -> dict[str, Any]:
     from cloudlet.operations import labs
 
-    return {key: it.get("objectValue") for key, it in labs.own_values(stack).items()}
+    return {key: setting.get("objectValue") for key, setting in labs.own_values(stack).items()}
 
 
 def force(stack: PulumiStack, names: str) -> None:

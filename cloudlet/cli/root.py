@@ -107,15 +107,21 @@ class LazyGroup(click.Group):
         raise click.exceptions.NoSuchCommand(cmd_name, possibilities=known, ctx=ctx)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        found = {
-            name: it for name in self.list_commands(ctx) if (it := self.get_command(ctx, name))
+        by_name = {
+            name: command
+            for name in self.list_commands(ctx)
+            if (command := self.get_command(ctx, name))
         }
-        parts = {"Daily use": [found.pop(name) for name in DAILY if name in found]}
+        parts = {"Daily use": [by_name.pop(name) for name in DAILY if name in by_name]}
         for section in Section:
-            parts[section.value] = [it for it in found.values() if _SECTIONS[it] is section]
-        for title, own in parts.items():
+            parts[section.value] = [
+                command for command in by_name.values() if _SECTIONS[command] is section
+            ]
+        for title, members in parts.items():
             with formatter.section(title):
-                formatter.write_dl([(f"{it.name:12}", it.get_short_help_str(80)) for it in own])
+                formatter.write_dl(
+                    [(f"{command.name:12}", command.get_short_help_str(80)) for command in members]
+                )
 
 
 def _version(context: click.Context, _parameter: click.Parameter, given: bool) -> None:

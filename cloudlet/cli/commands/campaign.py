@@ -63,5 +63,5 @@ def run(
         given = option_hint("keep_going") if keep_going else "--folder"
         raise OperationError(f"{given} is for a campaign with an owner; add {option_hint('owner')}")
     else:
-        for each in seeds:
-            prepare.load_test("campaign").run(prepare.stack(stack), echo, lab, each, numbers)
+        for seed_number in seeds:
+            prepare.load_test("campaign").run(prepare.stack(stack), echo, lab, seed_number, numbers)

@@ -59,7 +59,9 @@ def up(
         file = lab_folder() / f"Pulumi.{_lab().name}.yaml"
         # A script may start the usual four, and add them to the file one by one.
         usual = _lab().phones(count)
-        phones = usual + [it for it in commands.phones_for(_lab(), file) if it not in usual]
+        phones = usual + [
+            phone for phone in commands.phones_for(_lab(), file) if phone not in usual
+        ]
     commands.up(_lab(), images_for, phones, kind, blank, closed=closed, verbose=True)
 
 
@@ -148,8 +150,8 @@ def replace(phone: str, kind: str | None) -> None:
 def clock(phone: str, seconds: int) -> None:
     """Make a phone's clock wrong by SECONDS, such as -7200."""
     with locked(_lab()) as lifecycle:
-        docker, found = lifecycle.existing(phone, running=True)
-        field.set_clock(docker, found.container, seconds)
+        docker, simulated = lifecycle.existing(phone, running=True)
+        field.set_clock(docker, simulated.container, seconds)
 
 
 @run.command()
@@ -158,8 +160,8 @@ def clock(phone: str, seconds: int) -> None:
 def wifi(phone: str, state: str) -> None:
     """Switch a phone's wifi on or off."""
     with locked(_lab()) as lifecycle:
-        docker, found = lifecycle.existing(phone, running=True)
-        field.switch_wifi(docker, found.container, on=state == "on")
+        docker, simulated = lifecycle.existing(phone, running=True)
+        field.switch_wifi(docker, simulated.container, on=state == "on")
 
 
 @run.command()
@@ -174,14 +176,14 @@ def air(
 ) -> None:
     """Start, replace or stop a wifi network near a phone."""
     with locked(_lab()) as lifecycle:
-        docker, found = lifecycle.existing(phone, running=True)
+        docker, simulated = lifecycle.existing(phone, running=True)
         if action == "remove":
-            field.remove_network(docker, found.container, ssid)
+            field.remove_network(docker, simulated.container, ssid)
         else:
             network = field.WifiNetwork(
                 ssid=ssid, password=password, route=not no_route, signal=signal
             )
-            field.add_network(docker, found.container, network)
+            field.add_network(docker, simulated.container, network)
 
 
 @run.group()

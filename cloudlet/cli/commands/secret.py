@@ -9,7 +9,9 @@ from components.project.hints import hint
 
 def _complete(context: click.Context, _parameter: click.Parameter, start: str) -> list[str]:
     return [
-        it for it in lab_secrets.names(daily_options.lab_settings(context)) if it.startswith(start)
+        name
+        for name in lab_secrets.names(daily_options.lab_settings(context))
+        if name.startswith(start)
     ]
 
 
