@@ -113,8 +113,8 @@ def warnings(target: str, make: MakeCall) -> list[str]:
     script may pass the same variables to several targets."""
     known = {name for other in TARGETS for name in _variables_of(other)}
     used = {name for goal in (target, *make.goals) for name in _variables_of(goal)}
-    own = [name for name in _variables_of(target) if name not in _COMMON.split()]
-    advice = f"it has {' '.join(own)}" if own else "leave it out"
+    accepted = [name for name in _variables_of(target) if name not in _COMMON.split()]
+    advice = f"it has {' '.join(accepted)}" if accepted else "leave it out"
     # Scripts pass YES to any target, in case it asks.
     ignored = [name for name in make.typed if name in known - used - {"YES"}]
     return [f"`make {target}` ignores {name}; {advice}" for name in ignored]
@@ -176,9 +176,9 @@ def _refuse_ignored_narrowing(target: str, make: MakeCall) -> None:
 
 
 def _narrowing_advice(target: str) -> str:
-    own = [variable.name for variable in TARGETS[target] if variable.name in _NARROWING]
-    if own:
-        return f"choose with {' and '.join(own)}"
+    narrowing = [variable.name for variable in TARGETS[target] if variable.name in _NARROWING]
+    if narrowing:
+        return f"choose with {' and '.join(narrowing)}"
     return "for one application, run `make remove APP=...` and `make up`"
 
 
