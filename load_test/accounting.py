@@ -114,7 +114,7 @@ def judge(
 
     Args:
         confirmed: ids of the orders that the shop confirmed in the run.
-        found: the database at one moment, with the orders of all runs.
+        stored: the database at one moment, with the orders of all runs.
         before: the broker's message count no later than that moment.
         after: the broker's message count no earlier than that moment.
         lost_earlier: the number of drinks and dishes lost before the run; not counted again.

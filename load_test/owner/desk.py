@@ -136,7 +136,7 @@ def _printed(log: Path) -> str:
 
 
 def _lab_file(user_file: Path, lab: SimulatedLab, folder: Path) -> dict[str, Any]:
-    """Returns a lab configuration for the fault test, with passwords from the lab file ``own``."""
+    """Returns a lab configuration for the fault test, with passwords from ``user_file``."""
     whole = yaml.safe_load(user_file.read_text("utf-8"))
     config = {key: value for key, value in whole["config"].items() if key in _COPIED}
     config |= yaml.safe_load(configuration.block(lab, PHONES))["config"]

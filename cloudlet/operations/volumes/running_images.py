@@ -19,18 +19,20 @@ from .homes import Homes
 
 
 def admit_staged(
-    found: Homes, replacements: Iterable[VolumeReplacement], *, yes: bool
+    lab_homes: Homes, replacements: Iterable[VolumeReplacement], *, yes: bool
 ) -> dict[VolumeReplacement, str]:
     """Returns each restored volume's new list of the container images that have used its data.
 
     Raises OperationError if a newer image than the deployed one has written that data. If that
     image came from the compose files, not from `update` or a manual change, asks the user instead.
     """
-    deployed = _deployed(found)
+    deployed = _deployed(lab_homes)
     admitted: dict[VolumeReplacement, str] = {}
     for replacement in replacements:
         staged = image_history.parse(replacing.staged_images(replacement.host, replacement.volume))
-        findings = image_records.older_than(replacement.volume, staged, deployed, found.answering)
+        findings = image_records.older_than(
+            replacement.volume, staged, deployed, lab_homes.answering
+        )
         lines = [*map(describe_held_service, findings)]
         if any(finding.blocks for finding in findings):
             remedy = f"write it into the compose file and run `{hint('up')}`"

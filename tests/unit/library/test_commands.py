@@ -195,7 +195,7 @@ def test_restore_advises_no_update_for_newer_data(in_code, monkeypatch):
     monkeypatch.setattr(running_images.replacing, "staged_images", lambda *_: "")
     monkeypatch.setattr(running_images.image_records, "older_than", lambda *_: [Mock()])
     with pytest.raises(OperationError) as caught:
-        running_images.admit_staged(found=Mock(), replacements=[Mock(stack="shop")], yes=True)
+        running_images.admit_staged(lab_homes=Mock(), replacements=[Mock(stack="shop")], yes=True)
     assert_advises_no_update(str(caught.value))
 
 

@@ -51,8 +51,8 @@ def with_digest(image: str, digest: str) -> str:
 
 
 def registry_auth(image: str, service_auth: Values | None, known: Mapping[str, Values]) -> str:
-    """Returns the X-Registry-Auth header for `image`, from the service's credentials (`own`) or
-    else the Docker provider's (`known`, which maps registry names to credentials)."""
+    """Returns the X-Registry-Auth header for `image`, from the service's credentials or else the
+    Docker provider's (`known`, which maps registry names to credentials)."""
     credentials: Values = {}
     if service_auth is not None:
         if service_auth.get("username") and service_auth.get("password"):
