@@ -123,8 +123,9 @@ def _run(arguments: argparse.Namespace) -> None:
             for step, measured in done.items():
                 name = f"{step}{kind}{_speeds(cluster)}"
                 _keep(arguments, "cloudlet", name, phones, measured, load)
-            for step in () if cluster.speeds else (AGAIN, PREVIEW, REFRESH):
-                _keep(arguments, EMPTY, step.name, phones, cluster.empty(step), load)
+            if not cluster.speeds:
+                for step in (AGAIN, PREVIEW, REFRESH):
+                    _keep(arguments, EMPTY, step.name, phones, cluster.empty(step), load)
             steps = timeline.spans(done[UP.name].lines)
             title = f"up, {phones} bare phones: {done[UP.name].seconds:.1f} s"
             slow = "-slow" if cluster.speeds else ""
@@ -152,7 +153,8 @@ def _ansible(arguments: argparse.Namespace) -> None:
             cluster.bare(phones)
             ansible.forget_host_keys(cluster)
             try:
-                for step in (UP,) if cluster.speeds else (UP, CHECK):
+                steps = (UP,) if cluster.speeds else (UP, CHECK)
+                for step in steps:
                     done = ansible.play(cluster, program, phones)
                     if step is CHECK and ansible.changed(done):
                         raise RuntimeError(f"the playbook changes something twice:\n{done.output}")

@@ -216,7 +216,8 @@ def lifecycle(
     only the first `up`, because the other commands transfer little data."""
     cluster.bare(phones)
     measurements: dict[str, Measured] = {}
-    for step in (UP,) if cluster.speeds else STEPS:
+    steps = (UP,) if cluster.speeds else STEPS
+    for step in steps:
         if step is DESTROY and idle_minutes:
             options = [f"--stack={STACK}", f"--config-file={cluster.config}"]
             idle = [sys.executable, "-m", "bench", "idle", *options, f"--minutes={idle_minutes}"]

@@ -102,7 +102,8 @@ def update_own_files(folder: Path) -> None:
     if is_clone(folder) or not any(map(lab_files.is_lab_file, folder.glob("Pulumi.*.yaml"))):
         return
     _check_links()
-    for name in (DIAL,) if is_own_program() else (DIAL, SCHEMA):
+    names = (DIAL,) if is_own_program() else (DIAL, SCHEMA)
+    for name in names:
         copy_if_changed(TEMPLATE / name, folder / name)
 
 

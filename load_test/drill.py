@@ -156,7 +156,8 @@ def _faults(lab: DeployedLab, simulated: str | None, only: str) -> Iterable[Faul
     """
     roles = {name: phone.role for name, phone in lab.configured.phones.items()}
     for fault in (faults.killed, faults.cut_off):
-        for phone in [only] if only else roles:
+        phones = [only] if only else roles
+        for phone in phones:
             what = faults.about(phone, roles[phone], faults.seen(lab), faults.moving(lab, phone))
             yield fault(lab, phone, what, simulated)
     if only:

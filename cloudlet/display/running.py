@@ -137,8 +137,9 @@ class _Live(Watcher):
             self._screen.close()
 
     def finish(self, ending: Ending, stack: str) -> None:
-        for line in () if ending is Ending.INTERRUPTED else self._fallback.rest():
-            self._screen.output(line)
+        if ending is not Ending.INTERRUPTED:
+            for line in self._fallback.rest():
+                self._screen.output(line)
         with suppress(OSError):
             self._screen.finish(ending, closing_messages(self._board, ending, stack))
 

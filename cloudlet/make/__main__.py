@@ -13,7 +13,8 @@ def main(target: str) -> int:
     dollars.restore(os.environ)
     make = MakeCall(os.environ)
     try:
-        for goal in make.goals if target == "--check" else [target]:
+        goals = make.goals if target == "--check" else [target]
+        for goal in goals:
             check(goal, make)
     except UsageError as error:
         print(error, file=sys.stderr)

@@ -221,7 +221,9 @@ def _newly_public_errors(names: Names, stacks: LabStacks) -> Iterator[str]:
 
 
 def _missing_passwords(names: Names) -> Iterator[str]:
-    for name in () if pulumi.runtime.is_dry_run() else names.without_password:
+    if pulumi.runtime.is_dry_run():
+        return
+    for name in names.without_password:
         yield (
             f"{login.secret_name(name)}: is missing, but names.{name}.login needs it; run "
             f"`{hint('up')}` once to create it"

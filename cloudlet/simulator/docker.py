@@ -104,8 +104,10 @@ class DockerCli:
     def networks(self) -> dict[str, list[str]]:
         """Returns the IPv4 subnets of every Docker network, by the network's name."""
         names = self.run("network", "ls", "--format={{.Name}}").split()
+        if not names:
+            return {}
         subnets_by_network: dict[str, list[str]] = {}
-        for network in json.loads(self.run("network", "inspect", *names)) if names else []:
+        for network in json.loads(self.run("network", "inspect", *names)):
             configs = (network.get("IPAM") or {}).get("Config") or []
             subnets = [config.get("Subnet", "") for config in configs]
             subnets_by_network[network["Name"]] = [subnet for subnet in subnets if "." in subnet]

@@ -69,7 +69,8 @@ def switch_wifi(docker: DockerCli, container: str, *, on: bool) -> None:
     # address.
     link = ("ip", "link", "set", "wlan0", "up" if on else "down")
     radio = ("nmcli", "radio", "wifi", "on" if on else "off")
-    for command in (link, radio) if on else (radio, link):
+    commands = (link, radio) if on else (radio, link)
+    for command in commands:
         docker.run("exec", container, *command)
 
 

@@ -31,6 +31,7 @@ def run(yes: bool, verbose: bool, stack: str) -> int:
 
         warnings = unreachable_phones.warnings(prepared)
     status = lifecycle.down(current_layout(), stack, verbose=verbose)
-    for line in () if status else warnings:
-        say(line)
+    if not status:
+        for line in warnings:
+            say(line)
     return status

@@ -43,10 +43,11 @@ def show(lab: DeployedLab, echo: Callable[[str], None]) -> int:
     }
     for line in listing(offers_by_stack):
         echo(line)
-    for name in (
-        name for name in specs if any(service.build for service in specs[name].services.values())
-    ):
-        echo(f"`{hint('update', app=name)}` rebuilds the images of {name} on fresh base images.")
+    for name, spec in specs.items():
+        if any(service.build for service in spec.services.values()):
+            echo(
+                f"`{hint('update', app=name)}` rebuilds the images of {name} on fresh base images."
+            )
     if mirror := lab.configured.engine.registry_mirror:
         echo(f"For Docker Hub, cloudlet asked the mirror {mirror} first. It may lack newer tags.")
     for name in offers_by_stack:

@@ -84,12 +84,11 @@ def _check_stores_are_open(
     that no service uses. A failover after this check is safe: it unmounts the disk image that holds
     the staged files, so swapping them in fails."""
     groups = inventory.volumes_of(lab_homes.groups)
-    for replacement in (
-        replacement for replacement in replacements if replacement.volume in groups
-    ):
-        is_protected = decide(
-            replacement.volume, lab_homes.scan, groups[replacement.volume]
-        ).record.is_on
+    for replacement in replacements:
+        if replacement.volume not in groups:
+            continue
+        group = groups[replacement.volume]
+        is_protected = decide(replacement.volume, lab_homes.scan, group).record.is_on
         if is_protected and not replacing.room(replacement.host, replacement.volume).is_in_store:
             raise OperationError(
                 f"{replacement.host.name} no longer serves {replacement.volume} from its store. "

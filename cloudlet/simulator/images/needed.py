@@ -26,9 +26,11 @@ def needed_by(lab_file: Path, project: Path) -> tuple[Image, ...]:
         stacks: dict[str, Any] = config.get("cloudlet:stacks") or {}
         for stack in stacks.values():
             names = stack.get("compose") or stack.get("files") or stack["file"]
-            for name in [names] if isinstance(names, str) else names:
+            listed = [names] if isinstance(names, str) else names
+            for name in listed:
                 path = project / name
-                for file in path.glob("*.y*ml") if path.is_dir() else [path]:
+                files = path.glob("*.y*ml") if path.is_dir() else [path]
+                for file in files:
                     text += user_files.read_text(file)
                     if (dockerfile := file.with_name("Dockerfile")).is_file():
                         text += user_files.read_text(dockerfile)

@@ -15,9 +15,12 @@ from pulumi.runtime.proto import language_pb2, plugin_pb2
 def refusal(folder: Path, options: Container[str]) -> str:
     """Returns the error that Pulumi's official Python plugin gives if the package manager (pip, uv
     or Poetry) of the Pulumi program in `folder` is missing; empty if it is installed."""
-    for tool in () if "toolchain" in options else ("uv", "poetry"):
-        if any((directory / f"{tool}.lock").exists() for directory in (folder, *folder.parents)):
-            return "" if shutil.which(tool) else f"Could not find `{tool}` executable"
+    if "toolchain" not in options:
+        for tool in ("uv", "poetry"):
+            if any(
+                (directory / f"{tool}.lock").exists() for directory in (folder, *folder.parents)
+            ):
+                return "" if shutil.which(tool) else f"Could not find `{tool}` executable"
     return "" if util.find_spec("pip") else "calling `python -m pip list`: No module named pip"
 
 

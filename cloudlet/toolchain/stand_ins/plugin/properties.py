@@ -90,7 +90,8 @@ def _parts(value: Any, *, into_secrets: bool = True) -> Iterator[Any]:
     if isinstance(value, Secret) and into_secrets:
         yield from _parts(value.value)
     elif isinstance(value, dict | list):
-        for item in value.values() if isinstance(value, dict) else value:
+        members = value.values() if isinstance(value, dict) else value
+        for item in members:
             yield from _parts(item, into_secrets=into_secrets)
 
 
