@@ -28,14 +28,15 @@ def places(reasons):
 
 IN_PYTHON = {
     "the failure is the answer to the question": """
-        builder_run.succeeds engine_api.is_good ssh._authenticates ssh.answers swarm_api.leader_of
+        builder_run.succeeds engine_api.is_good ssh._authenticates session.answers
+        swarm_api.leader_of
         receiver.read_inventory ensure.version_of golang._version stock_image.find_login
         sections._output_of cabled_phone.probe recover._refuse_with_quorum""",
     "only a registry's answer that the tag is missing is empty": "image_tags.digest",
     "the caller learns which phones have failed": """
         claiming.claim_reachable copies.collect_reports inventory.with_ages standby.ask
         image_records._read_phones carry_over.collect health._ask_swarm lab_lock._hold_lock
-        moved.find""",
+        moved.find copy_passwords._apply""",
     "it asks only the phones that have just answered": "on_phones.list_all",
     "a loop asks again": """
         reboot._knows_all_nodes status.await_new_leader upgrade._members nftables._namespace_of
@@ -49,7 +50,7 @@ IN_PYTHON = {
         locked_images._has_image one_time.has_ended_well""",
     "the last known value stays": """
         condition._login_drift disks._query_phones carry_over.running_images
-        image.is_digest_deleted""",
+        image.is_digest_deleted copy_passwords.read""",
     "it has another source": """
         release._git
         version.of_checkout folder_notes._load sent_images._is_on_same_network""",
