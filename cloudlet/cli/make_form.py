@@ -19,6 +19,16 @@ from components.project.selection import default_lab
 _ASSIGNMENT: Final = re.compile(r"([A-Za-z_][\w-]*)=(.*)", re.DOTALL)
 # The first argument of these commands may be a path, and so may contain `=`.
 _WITH_PATH: Final = ("add", "cp", "restore")
+# The variables of docs/reference/environment.md. A prefix would also admit their misspellings.
+_SETTINGS: Final = frozenset(
+    """
+    CLOUDLET_BACKUP_PASSPHRASE CLOUDLET_CLOSED_LAB CLOUDLET_DEBUG CLOUDLET_FORCE
+    CLOUDLET_LISTEN_TIMEOUT CLOUDLET_OFFLINE CLOUDLET_PHONE_PASSWORD CLOUDLET_PRUNE CLOUDLET_RENEW
+    CLOUDLET_REPORT_URL CLOUDLET_ROLLOUT_TIMEOUT CLOUDLET_TAKE_OVER CLOUDLET_WIFI_PASSWORD
+    PULUMI_ACCESS_TOKEN PULUMI_BACKEND_URL PULUMI_CONFIG_PASSPHRASE PULUMI_CONFIG_PASSPHRASE_FILE
+    PULUMI_HOME PULUMI_OPTION_CONFIG_FILE PULUMI_PARALLEL
+    """.split()  # noqa: SIM905  a list would take twenty lines
+)
 
 
 class MakeFormError(click.ClickException):
@@ -79,11 +89,29 @@ def _translate(
             f"`cloudlet {target}` takes no bare word beside variables; run one command at a time, "
             "and put a value with spaces in quotes"
         )
+    if target in checks.REMOVING:
+        _refuse_unknown_variables(target, variables)
     for warning in checks.warnings(target, make):
         print(f"warning: {_for_cloudlet(warning)}", file=sys.stderr)
     if "DEBUG" in variables:
         os.environ[run_log.DEBUG] = "1" if make.is_yes("DEBUG") else ""
     return command(target, make)
+
+
+def _refuse_unknown_variables(target: str, variables: Mapping[str, str]) -> None:
+    """Refuses `cloudlet down DRY_RUN=1`, which would remove the lab. make must accept such a
+    variable, because users' scripts pass their own."""
+    if target == "clean" and "STACK" in variables:
+        raise UsageError(
+            "`cloudlet clean` removes the lab dev and all that cloudlet installed here, and has no "
+            f"STACK; to remove one lab, write `cloudlet down STACK={variables['STACK']}`"
+        )
+    known = {variable.name for variable in TARGETS[target]} | {"STACK", "DEBUG", "YES"}
+    if unknown := sorted(variables.keys() - known - _SETTINGS):
+        raise UsageError(
+            f"`cloudlet {target}` {checks.REMOVING[target]}, and has no {unknown[0]}; leave it "
+            f"out. If it is an environment variable, write {unknown[0]}=... before `cloudlet`"
+        )
 
 
 def _call(

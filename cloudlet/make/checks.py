@@ -21,7 +21,7 @@ _STRICT: Final = ("use", "passphrase", "update", "cp")
 # Even a strict target accepts these variables.
 _COMMON: Final = "STACK DEBUG PYTHON MADE CLOUDLET* PULUMI_* DOCKER_* SSH_* AWS_* *_proxy *_PROXY"
 # What each target removes or replaces if the variable that should narrow it is ignored.
-_REMOVING: Final = {
+REMOVING: Final = {
     "down": "removes the whole lab",
     "clean": "removes the whole lab",
     "remove": "removes a whole application",
@@ -89,7 +89,7 @@ def check(target: str, make: MakeCall) -> None:
         _check_test_selection(target, make)
         _check_test_lab(make)
     _check_spelling(target, make)
-    if target in _REMOVING:
+    if target in REMOVING:
         _refuse_ignored_narrowing(target, make)
     if make.bare_words and target in _BARE_WORD_ADVICE:
         word = make.bare_words[0]
@@ -161,7 +161,7 @@ def _refuse_application_as_stack(target: str, make: MakeCall) -> None:
 def _refuse_partial_removal(target: str, make: MakeCall) -> None:
     names_part = any(name in make.typed for name in ("APP", "PHONE", "SERVICE", "VOLUME"))
     if names_part or make.bare_words:
-        raise UsageError(f"`make {target}` {_REMOVING[target]}; {_narrowing_advice(target)}")
+        raise UsageError(f"`make {target}` {REMOVING[target]}; {_narrowing_advice(target)}")
 
 
 def _refuse_ignored_narrowing(target: str, make: MakeCall) -> None:
@@ -170,7 +170,7 @@ def _refuse_ignored_narrowing(target: str, make: MakeCall) -> None:
     for name in make.typed:
         if name not in used and intended_name(name, _NARROWING):
             raise UsageError(
-                f"`make {target}` {_REMOVING[target]}, and has no {name}; "
+                f"`make {target}` {REMOVING[target]}, and has no {name}; "
                 f"{_narrowing_advice(target)}"
             )
 

@@ -28,7 +28,9 @@ or an error.
 
 `cloudlet` also accepts make's form: `cloudlet move VOLUME=notes_db PHONE=phone-2 YES=1`. As with
 make, such a line takes further variables from the environment. It cannot also have options or a
-second command, except in `refresh up`, and `cloudlet` expands no `$`.
+second command, except in `refresh up`, and `cloudlet` expands no `$`. Unlike make, `cloudlet`
+refuses an unknown variable after `down`, `clean`, `remove`, `delete-volume` and `restore`. These
+take only their own, and [the documented](environment.md) `CLOUDLET_*` and `PULUMI_*` variables.
 
 `--stack LAB` (make: `STACK=LAB`) [chooses the lab](../guides/lab.md#select-a-lab).
 

@@ -15,6 +15,7 @@ from cloudlet.make.targets import TARGETS, UsageError
 from components.project import run_log
 from tests.unit.cloudlet.test_spellings import advised_by, forwarded
 from tests.unit.command_reference import ROOT, WORDS
+from tests.unit.project.test_make_variables import REMOVING
 
 PAGES = [
     *(ROOT / "README.md", ROOT / "docs/README.md"),
@@ -144,6 +145,7 @@ def test_an_argument_with_an_equals_sign_stays_an_argument(project, line, name, 
         ("down NAME=school", "`cloudlet down STACK=school`"),
         ("down YES=1 school", "`cloudlet down STACK=school`"),
         ("down STACK=", "STACK is empty"),
+        ("clean STACK=school", "`cloudlet down STACK=school`"),
         ("down YES=maybe", "neither yes nor no"),
         ("delete-volume VOLUME=v PHOEN=p", "write PHONE=p"),
         ("restore VOLUME=v", "write VOLUMES=v"),
@@ -165,6 +167,28 @@ def test_a_mistake_runs_nothing_in_any_folder_of_the_project(project, capsys, li
 def test_each_command_refuses_a_misspelled_lab(target, capsys):
     assert result(target, "stack=school") == REFUSED
     assert "STACK=school" in capsys.readouterr().err
+
+
+def complete_line(target):
+    return [target, *(f"{variable.name}=1" for variable in TARGETS[target])]
+
+
+@pytest.mark.parametrize("target", REMOVING)
+@pytest.mark.parametrize("name", ["FOO", "DRY_RUN", "JSON", "CLOUDLET_STACK", "PULUMI_BACKEND_ULR"])
+def test_a_command_that_removes_refuses_a_variable_that_it_does_not_know(target, name, capsys):
+    os.environ["YES"] = "1"
+    assert result(*complete_line(target), f"{name}=1") == REFUSED
+    assert f"has no {name}" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("target", REMOVING)
+def test_a_command_that_removes_takes_the_manuals_environment_variables(target):
+    page = (ROOT / "docs/reference/environment.md").read_text()
+    table = page.partition("## Variables for compose files")[0]
+    names = re.findall(r"`((?:CLOUDLET|PULUMI)_\w+)`", table)
+    assert "PULUMI_BACKEND_URL" in names
+    variables = [f"{name}=" for name in names]
+    assert result(*complete_line(target), "YES=1", "DEBUG=0", *variables) != REFUSED
 
 
 def test_the_selected_lab_is_the_default(project):
