@@ -73,8 +73,10 @@ def manual_commands():
 def test_each_make_command_of_the_manual_does_the_same_with_cloudlet():
     without_redirection = (re.sub(r" [<>] ?[\w.]+$", "", line) for line in manual_commands())
     lines = {tuple(shlex.split(line, comments=True)[1:]) for line in without_redirection}
-    # `make clean` would do its work here. The clone's targets have their own test.
-    lines = {words for words in lines if words[0] not in ("clean", *CLONE_TARGETS)}
+    # make does the work of `clean` and `ready` itself. The clone's targets have their own test.
+    own_recipes = {words for words in lines if words[0] in ("clean", "ready")}
+    assert REFUSED not in [result(*words) for words in own_recipes]
+    lines = {words for words in lines - own_recipes if words[0] not in CLONE_TARGETS}
     assert len(lines) > 150
     for words in sorted(lines):
         expected, actual = result_of_make(*words), result(*words)
