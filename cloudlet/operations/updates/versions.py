@@ -143,10 +143,11 @@ def offers(
     If the compose or lock files request new versions, only those services change. Otherwise each
     gets the newest stable version of its release series, unless the setting ``hold`` lists it.
     Images that are released together get the newest version that all of them have.
+    With ``limits``, only a stack with ``autoUpdate`` gets a version that its files do not request.
     """
     written, asked = _written_images(spec, running), asked_images(spec, lock, running)
     built_before = limits.built_before if limits else None
-    is_asked = any(asked.values())
+    seeks_releases = not any(asked.values()) and (limits is None or _has_auto_update(lab, spec))
     held = held_services(lab, spec)
 
     def offer(name: str) -> Offer:
@@ -161,7 +162,9 @@ def offers(
             if name in held:
                 return replace(stays, is_held=True)
             # A digest in the compose file is the user's decision.
-            return stays if is_asked or "@" in written[name] else _newest(stays, lab, built_before)
+            if not seeks_releases or "@" in written[name]:
+                return stays
+            return _newest(stays, lab, built_before)
         except OperationError as error:
             if asked[name]:
                 return replace(stays, problem=f"{name}: {error}", is_asked=True)
@@ -179,6 +182,10 @@ def offers(
         ]
         by_service |= {member.service: member for member in _in_step(members, lab)}
     return [*by_service.values()]
+
+
+def _has_auto_update(lab: LabConfig, spec: StackSpec) -> bool:
+    return spec.name in lab.stacks and lab.stacks[spec.name].auto_update
 
 
 def _in_step(group: Sequence[Offer], lab: LabConfig) -> Iterator[Offer]:

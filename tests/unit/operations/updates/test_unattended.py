@@ -185,6 +185,15 @@ def test_a_stack_waits_for_a_refused_one_that_it_needs_and_is_not_blamed(site):
     assert (site.deploy(), site.runs["shop"]) == (([], 0), 1)
 
 
+def test_a_stack_without_auto_update_gets_no_release_beyond_its_tag(site):
+    # The update of base deploys this tag, too, because the volume is empty.
+    site.data("wiki_data").rows.clear()
+    site.write("base", site.release("base"))
+    site.write("wiki", site.release("wiki"))
+    site.release("wiki")
+    assert (site.deploy(), site.runs["wiki"]) == (([], 0), 1)
+
+
 def test_new_stacks_and_those_without_data_need_no_update(site):
     site.stacks["page"] = {"services": {"web": {"image": "acme/wiki:1.0.0"}}}
     site.stacks["new"] = site.stacks["wiki"]
