@@ -8,6 +8,7 @@ from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from components.compose import StackSpec
+from components.images.update_record import Update
 from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.remote.swarm_api import any_manager
@@ -96,7 +97,22 @@ def _end_unfinished(
     echo: Callable[[str], None],
 ) -> list[str]:
     locks, order = lock.load(lab.stack, lab.configured), stack_order.arrange(specs).order
-    return _update_each((name for name in order if locks.own(name).update), open_stack, echo)
+    pending = {name: found for name in order if (found := locks.own(name).update)}
+    for name, unfinished in pending.items():
+        _check_volumes(specs[name], unfinished)
+    return _update_each(pending, open_stack, echo)
+
+
+def _check_volumes(spec: StackSpec, unfinished: Update) -> None:
+    """Raises OperationError if the files have dropped a volume of the update. No stack may then be
+    deployed, because `up` does not hold a stack in the middle of its update."""
+    mounted = {volume for service in spec.services.values() for volume in service.pinned_volumes}
+    if dropped := sorted({*unfinished.volumes} - mounted):
+        raise OperationError(
+            f"stacks.{spec.name} no longer mounts {', '.join(dropped)}, but its update has not "
+            f"ended, so nothing was done. Revert that edit until "
+            f"`{hint('update', app=spec.name)}` or an unattended run has ended the update"
+        )
 
 
 def _update_each(

@@ -222,6 +222,32 @@ def test_a_stack_with_data_that_gets_no_backup_is_left_to_a_person(site):
     assert (site.starts, "run `make update APP=wiki` at a terminal" in site.text) == ([], True)
 
 
+def interrupt(site, stage):
+    """Kills the deployment as soon as the lock file has this stage of an update."""
+    save = running_lab.RunningLab.save
+
+    def die(app, own):
+        save(app, own)
+        if own.update and own.update.stage is stage:
+            raise SystemExit
+
+    with pytest.MonkeyPatch.context() as patch, pytest.raises(SystemExit):
+        patch.setattr(running_lab.RunningLab, "save", die)
+        site.deploy()
+    site.starts = []
+
+
+@pytest.mark.parametrize("stage", [Stage.COPYING, Stage.TRYING, Stage.RESTORING, Stage.RESTARTING])
+def test_a_volume_that_is_renamed_during_an_update_is_refused(automatic, stage):
+    automatic.write("wiki", tag := automatic.release("wiki", crashes=True))
+    interrupt(automatic, stage)
+    automatic.write("wiki", tag, volume="renamed")
+    for command in (automatic.deploy, automatic.night):
+        with pytest.raises(OperationError, match=r"(?s)wiki_data.*`make update APP=wiki`"):
+            command()
+    assert automatic.starts == []
+
+
 @pytest.mark.integration
 @pytest.mark.parametrize("crashes", [False, True])
 @pytest.mark.parametrize("is_recorded", [False, True])
