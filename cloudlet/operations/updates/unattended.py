@@ -8,6 +8,7 @@ from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from components.compose import StackSpec
+from components.images.lock_file import StackLock
 from components.images.update_record import Update
 from components.project.errors import CloudletError
 from components.project.hints import hint
@@ -35,13 +36,12 @@ def install_edited_tags(
         running = services.read(manager)
     edited: list[str] = []
     for name in _started_stacks(lab, specs, running):
-        stack_lock, asked = (
-            locks.own(name),
-            versions.asked_images(specs[name], locks.of(name), running),
-        )
-        if any(asked.values()) and (writers.has_data(specs[name]) or stack_lock.failed):
+        own, asked = locks.own(name), versions.asked_images(specs[name], locks.of(name), running)
+        if name in failed and _is_superseded(own, asked):
+            failed.remove(name)
+        if any(asked.values()) and (writers.has_data(specs[name]) or own.failed):
             edited.append(name)
-        elif stack_lock.is_held_back and not lab.configured.stacks[name].auto_update:
+        elif own.is_held_back and not lab.configured.stacks[name].auto_update:
             # The files no longer ask for the version that has failed.
             with open_stack(name) as app:
                 app.save(replace(app.own_lock(), is_held_back=False))
@@ -70,6 +70,13 @@ def install_releases(
         if name not in started:
             echo(f"{name} does not run, so it gets no update")
     return failed + _update_each((name for name in started if name in wanted), open_stack, echo)
+
+
+def _is_superseded(own: StackLock, asked: Mapping[str, str]) -> bool:
+    """Returns whether an update was rolled back, and the files name a different tag by now."""
+    tags = {name: image.partition("@")[0] for name, image in asked.items() if image}
+    tried = own.failed.items()
+    return not own.update and any(tags.get(name, old.image) != old.image for name, old in tried)
 
 
 def _checked_specs(lab: DeployedLab) -> dict[str, StackSpec]:

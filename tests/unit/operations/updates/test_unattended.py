@@ -231,9 +231,10 @@ def interrupt(site, stage):
         if own.update and own.update.stage is stage:
             raise SystemExit
 
-    with pytest.MonkeyPatch.context() as patch, pytest.raises(SystemExit):
+    with pytest.MonkeyPatch.context() as patch, suppress(SystemExit):
         patch.setattr(running_lab.RunningLab, "save", die)
         site.deploy()
+    assert site.locks.own("wiki").update.stage is stage
     site.starts = []
 
 
@@ -246,6 +247,15 @@ def test_a_volume_that_is_renamed_during_an_update_is_refused(automatic, stage):
         with pytest.raises(OperationError, match=r"(?s)wiki_data.*`make update APP=wiki`"):
             command()
     assert automatic.starts == []
+
+
+@pytest.mark.parametrize("stage", [Stage.COPYING, Stage.RESTARTING])
+def test_a_tag_that_mends_an_interrupted_update_is_installed_after_its_rollback(site, stage):
+    site.write("wiki", site.release("wiki", crashes=True))
+    interrupt(site, stage)
+    site.write("wiki", site.release("wiki"))
+    assert (site.deploy(), site.runs["wiki"]) == (([], 0), 2)
+    site.assert_safe()
 
 
 @pytest.mark.integration
