@@ -7,17 +7,20 @@ from functools import partial
 from cloudlet import lifecycle
 from cloudlet.cli import prepare, questions
 from cloudlet.cli.root import echo
-from cloudlet.operations.errors import OperationError
+from cloudlet.operations.configuration import lock
+from cloudlet.operations.errors import OperationError, RegistryOutageError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import obstacles, unfinished_down
 from cloudlet.operations.recorded import not_up
-from cloudlet.operations.updates import running_lab, unattended
+from cloudlet.operations.updates import outages, running_lab, unattended
 from cloudlet.pulumi_run.process import SIGNALLED
 from cloudlet.toolchain.terminal import say
 from components.dynamic.lab_lock import LabBusyError
 from components.project.hints import hint, option_hint
 from components.project.saved_state import UnreadableStateError
 from components.remote.swarm_api import NoManagerError
+
+_PASSING = (LabBusyError, NoManagerError, RegistryOutageError, UnreadableStateError)
 
 
 def refuse_options(**given: object) -> None:
@@ -54,12 +57,12 @@ def run(stack: str, *, releases: bool, app: str = "", seconds: float | None, ver
         else:
             failed = unattended.install_edited_tags(lab, open_stack, echo)
             status = lifecycle.up(stack, unattended=True, verbose=verbose)
-    except (LabBusyError, NoManagerError, UnreadableStateError) as error:
+        return _exit_code(lab, failed, status)
+    except _PASSING as error:
         return _try_later(str(error))
-    return _exit_code(lab, failed, status)
 
 
-def _exit_code(lab: DeployedLab, failed: list[str], status: int) -> int:
+def _exit_code(lab: DeployedLab, failed: unattended.Failures, status: int) -> int:
     if status >= SIGNALLED or not (failed or status):
         return status
     for name in failed:
@@ -68,7 +71,13 @@ def _exit_code(lab: DeployedLab, failed: list[str], status: int) -> int:
             "terminal tries it again",
             file=sys.stderr,
         )
-    obstacle = obstacles.after_failure(lab)
+    # An obstacle may have ended since it made an update fail.
+    passing = [str(error) for error in failed.values() if isinstance(error, _PASSING)]
+    obstacle = (
+        "\n".join(passing)
+        or obstacles.after_failure(lab)
+        or outages.find(lab, lock.stacks_of(lab.configured).values())
+    )
     return _try_later(obstacle) if obstacle else 1
 
 

@@ -9,3 +9,7 @@ class OperationError(CloudletError):
 
 class SimulatorStoppedError(OperationError):
     """The lab uses simulated phones, and the simulator is not running."""
+
+
+class RegistryOutageError(OperationError):
+    """A registry is unreachable, broken, or limits the pulls. A later attempt may succeed."""

@@ -9,7 +9,7 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Any, TypeVar
 
-from cloudlet.operations.errors import OperationError
+from cloudlet.operations.errors import OperationError, RegistryOutageError
 from components.compose.image_references import familiar, registry_of, untagged
 from components.config.lab import LabConfig
 from components.images import image_facts, version_choice
@@ -156,7 +156,7 @@ def _query_registries(
             reasons.append(f"{base.partition('://')[2]}: {error}")
             # The image's own registry is the last one.
             is_missing = isinstance(error, NotFoundError | DeniedError)
-            kind = MissingImageError if is_missing else OperationError
+            kind = MissingImageError if is_missing else RegistryOutageError
     raise kind(f"image {familiar(image)}: {'; '.join(reasons)}")
 
 

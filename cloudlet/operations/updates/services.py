@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from cloudlet.operations.errors import OperationError
+from cloudlet.operations.errors import OperationError, RegistryOutageError
 from cloudlet.operations.labs import DeployedLab
 from components.compose import StackSpec
 from components.compose.data_folders import RELEASE_LABEL
@@ -125,9 +125,10 @@ def pull(
             # Otherwise the image cleanup would treat the image as the user's, and never delete it.
             image_cleanup.run(host, "claim", stack, version.digest)
             if reason := registry.pull(client, reference, "", _login(version.image, lab)):
-                advice = pull_errors.advice(reason) or "Nothing was changed"
-                raise OperationError(
-                    f"{phone} cannot pull {reference} ({reason}). {advice}"
+                advice = pull_errors.advice(reason)
+                kind = RegistryOutageError if advice else OperationError
+                raise kind(
+                    f"{phone} cannot pull {reference} ({reason}). {advice or 'Nothing was changed'}"
                 ) from None
             image = client.get(f"/images/{reference}/json")
     settings: Mapping[str, Any] = image.get("Config") or {}

@@ -22,13 +22,14 @@ from .running_lab import RunningLab
 from .services import RunningService
 
 OpenStack = Callable[[str], AbstractContextManager[RunningLab]]
+# The error of each stack whose update has failed or was refused.
+Failures = dict[str, CloudletError]
 
 
 def install_edited_tags(
     lab: DeployedLab, open_stack: OpenStack, echo: Callable[[str], None]
-) -> list[str]:
-    """Ends the unfinished updates, and updates each stack with data whose files name a new image.
-    Returns the stacks for which that has failed or was refused."""
+) -> Failures:
+    """Ends the unfinished updates, and updates each stack with data that has a new image."""
     specs = _checked_specs(lab)
     failed = _end_unfinished(lab, specs, open_stack, echo)
     locks = lock.load(lab.stack, lab.configured)
@@ -38,21 +39,21 @@ def install_edited_tags(
     for name in _started_stacks(lab, specs, running):
         own, asked = locks.own(name), versions.asked_images(specs[name], locks.of(name), running)
         if name in failed and _is_superseded(own, asked):
-            failed.remove(name)
+            del failed[name]
         if any(asked.values()) and (writers.has_data(specs[name]) or own.failed):
             edited.append(name)
         elif own.is_held_back and not lab.configured.stacks[name].auto_update:
             # The files no longer ask for the version that has failed.
             with open_stack(name) as app:
                 app.save(replace(app.own_lock(), is_held_back=False))
-    return failed + _update_each((name for name in edited if name not in failed), open_stack, echo)
+    return failed | _update_each((name for name in edited if name not in failed), open_stack, echo)
 
 
 def install_releases(
     lab: DeployedLab, open_stack: OpenStack, echo: Callable[[str], None], only: str = ""
-) -> list[str]:
+) -> Failures:
     """Ends the unfinished updates, and updates the stacks with ``autoUpdate``, or ``only`` one of
-    them. Returns the stacks for which that has failed or was refused."""
+    them."""
     wanted = [name for name, stack in lab.configured.stacks.items() if stack.auto_update]
     if only and only not in wanted:
         raise OperationError(
@@ -69,7 +70,7 @@ def install_releases(
     for name in wanted:
         if name not in started:
             echo(f"{name} does not run, so it gets no update")
-    return failed + _update_each((name for name in started if name in wanted), open_stack, echo)
+    return failed | _update_each((name for name in started if name in wanted), open_stack, echo)
 
 
 def _is_superseded(own: StackLock, asked: Mapping[str, str]) -> bool:
@@ -102,7 +103,7 @@ def _end_unfinished(
     specs: Mapping[str, StackSpec],
     open_stack: OpenStack,
     echo: Callable[[str], None],
-) -> list[str]:
+) -> Failures:
     locks, order = lock.load(lab.stack, lab.configured), stack_order.arrange(specs).order
     pending = {name: found for name in order if (found := locks.own(name).update)}
     for name, unfinished in pending.items():
@@ -124,13 +125,13 @@ def _check_volumes(spec: StackSpec, unfinished: Update) -> None:
 
 def _update_each(
     stacks: Iterable[str], open_stack: OpenStack, echo: Callable[[str], None]
-) -> list[str]:
-    failed: list[str] = []
+) -> Failures:
+    failed: Failures = {}
     for name in stacks:
         try:
             with open_stack(name) as app:
                 update.update(replace(app, is_unattended=True), yes=False)
         except CloudletError as error:
             echo(f"error: {name}: {error}")
-            failed.append(name)
+            failed[name] = error
     return failed

@@ -7,7 +7,7 @@ from functools import partial
 
 from cloudlet.operations import recorded
 from cloudlet.operations.configuration import lock
-from cloudlet.operations.errors import OperationError
+from cloudlet.operations.errors import OperationError, RegistryOutageError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.volumes import downtime
@@ -21,7 +21,7 @@ from components.remote.swarm_api import any_manager
 from components.services import updating
 from components.volumes import stores, unnamed, writers
 
-from . import data, installed, rebuilding, rollback, services, steps, versions, watching
+from . import data, installed, outages, rebuilding, rollback, services, steps, versions, watching
 from .running_lab import RunningLab
 from .services import RunningService
 from .steps import UpdateOutcome, UpdateResult
@@ -257,6 +257,8 @@ def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
         app.echo(_nothing_to_update(app.stack, offers))
         return None
     installed.check_needed_stacks(app)
+    if app.is_unattended:
+        outages.check_trial(app, {offer.service: offer.target for offer in offers})
 
     state = recorded.read(lab.stack)
     known = [*rebuilt.values(), *locks.values(), *state.versions.values()]
@@ -321,7 +323,8 @@ def _check_lookups(stack: str, offers: Sequence[Offer]) -> None:
     # Holding all services would leave nothing to update.
     if to_hold and len(to_hold) < len(offers):
         lines.append(_how_to_hold(stack, to_hold))
-    raise OperationError("\n".join(lines))
+    is_outage = all(offer.is_outage for offer in offers if offer.problem in problems)
+    raise (RegistryOutageError if is_outage else OperationError)("\n".join(lines))
 
 
 def _start_time(now: int, last_update: Update | None) -> int:

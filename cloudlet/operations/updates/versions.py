@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Self
 
 from cloudlet.operations.configuration import image_tags
-from cloudlet.operations.errors import OperationError
+from cloudlet.operations.errors import OperationError, RegistryOutageError
 from cloudlet.program.stack_files import unknown_holds
 from components.compose import StackSpec
 from components.compose.image_references import familiar, untagged
@@ -32,8 +32,9 @@ class Offer:
     Both have a digest. ``is_asked`` is set if the compose or lock file names ``target``, and
     ``is_held`` if the setting ``hold`` lists the service. ``next_series`` is an image of a later
     release series, which the user must write into the compose file to get it. ``problem`` is a
-    registry's error; ``doubt`` and ``remark`` are notes on the chosen tag. ``has_failed`` is set if
-    an unattended update leaves the service alone, because its next version was rolled back before.
+    registry's error, which may pass if ``is_outage``. ``doubt`` and ``remark`` are notes on the
+    chosen tag. ``has_failed`` is set if an unattended update leaves the service alone, because its
+    next version was rolled back before.
     """
 
     service: str
@@ -43,6 +44,7 @@ class Offer:
     is_held: bool = False
     next_series: str = ""
     problem: str = ""
+    is_outage: bool = False
     doubt: str = ""
     remark: str = ""
     has_failed: bool = False
@@ -166,6 +168,7 @@ def offers(
                 return stays
             return _newest(stays, lab, built_before)
         except OperationError as error:
+            stays = replace(stays, is_outage=isinstance(error, RegistryOutageError))
             if asked[name]:
                 return replace(stays, problem=f"{name}: {error}", is_asked=True)
             # Without the service's name, the same error of several services is listed once.

@@ -8,9 +8,10 @@ import pytest
 
 from cloudlet import cli, lifecycle
 from cloudlet.cli import prepare, questions
-from cloudlet.operations.errors import OperationError
+from cloudlet.operations.configuration import lock
+from cloudlet.operations.errors import OperationError, RegistryOutageError
 from cloudlet.operations.lifecycle import obstacles, take_over, unfinished_down
-from cloudlet.operations.updates import unattended
+from cloudlet.operations.updates import outages, unattended
 from components.dynamic.lab_lock import LabBusyError
 from components.project.saved_state import UnreadableStateError
 from components.remote.ssh import PhoneError, UnreachableError
@@ -22,10 +23,11 @@ def world(monkeypatch):
     """A lab in which each step succeeds, until a test gives that step an error."""
     made = Mock()
     made.lab.return_value = SimpleNamespace(
-        stack=made.stack, swarm_id="swarm", managers=[], hosts={"a": Mock()}
+        stack=made.stack, swarm_id="swarm", managers=[], hosts={"a": Mock()}, configured=Mock()
     )
     made._removals.return_value, made.up.return_value = ("", ()), 0
-    made.install_edited_tags.return_value = made.install_releases.return_value = []
+    made.install_edited_tags.return_value = made.install_releases.return_value = {}
+    made.find.return_value = ""
     made.any_manager.return_value = made.connect.return_value = nullcontext()
     for owner, names in [
         (prepare, "lab authority"),
@@ -35,6 +37,8 @@ def world(monkeypatch):
         (obstacles, "any_manager connect"),
         (unattended, "install_edited_tags install_releases"),
         (lifecycle, "up"),
+        (lock, "stacks_of"),
+        (outages, "find"),
     ]:
         for name in names.split():
             monkeypatch.setattr(owner, name, getattr(made, name))
@@ -88,7 +92,22 @@ def test_only_an_obstacle_that_may_pass_gives_75(world, command, step, effect, s
     ],
 )
 def test_a_failed_update_does_not_stop_the_other_edits(world, failed, up, is_phone_off, status):
-    world.install_edited_tags.return_value, world.up.return_value = failed, up
+    world.install_edited_tags.return_value = dict.fromkeys(failed, OperationError("it crashes"))
+    world.up.return_value = up
     world.connect.side_effect = UnreachableError("a does not answer") if is_phone_off else None
     assert cli.main(["up", "--unattended"]) == status
     assert world.up.call_args.kwargs["unattended"]
+
+
+@pytest.mark.parametrize("command", ["up", "update"])
+@pytest.mark.parametrize("error", [RegistryOutageError, LabBusyError, NoManagerError])
+def test_an_update_that_met_an_obstacle_gives_75_even_if_that_has_ended(world, command, error):
+    failed = {"wiki": error("try later")}
+    world.install_edited_tags.return_value = world.install_releases.return_value = failed
+    assert cli.main([command, "--unattended"]) == 75
+
+
+@pytest.mark.parametrize(("up", "status"), [(0, 0), (1, 75)])
+def test_a_deployment_that_fails_during_a_registry_outage_gives_75(world, up, status):
+    world.up.return_value, world.find.return_value = up, "example.org does not answer"
+    assert cli.main(["up", "--unattended"]) == status

@@ -9,9 +9,10 @@ import pytest
 
 from cloudlet.cli import update_offer
 from cloudlet.operations.configuration import stopped
-from cloudlet.operations.errors import OperationError
-from cloudlet.operations.updates import problems, running_lab, unattended, update, watching
+from cloudlet.operations.errors import OperationError, RegistryOutageError
+from cloudlet.operations.updates import outages, problems, running_lab, unattended, update, watching
 from components.images.update_record import Stage
+from components.images.upstream import NoResponseError, NotFoundError, RefusedError
 from components.project.run_options import RunOptions
 from tests.unit.imitated_lab import ImitatedLab
 
@@ -61,12 +62,14 @@ class Site(ImitatedLab):
         """Returns the stacks whose update has failed, and the exit code of the last `up`."""
         self.read_files()
         self.said = []
-        return unattended.install_edited_tags(self.deployed, self.open, self.said.append), self.up()
+        self.errors = unattended.install_edited_tags(self.deployed, self.open, self.said.append)
+        return [*self.errors], self.up()
 
     def night(self):
         self.read_files()
         self.said = []
-        return unattended.install_releases(self.deployed, self.open, self.said.append)
+        self.errors = unattended.install_releases(self.deployed, self.open, self.said.append)
+        return [*self.errors]
 
     @property
     def runs(self):
@@ -218,7 +221,9 @@ def test_a_stack_with_data_that_gets_no_backup_is_left_to_a_person(site):
     site.write("wiki", site.release("wiki"), volumes=["data:/data", "shared:/shared"])
     site.stacks["wiki"]["volumes"]["shared"] = {"external": True, "name": "base_data"}
     site.read_files()
-    assert unattended.install_edited_tags(site.deployed, site.open, site.said.append) == ["wiki"]
+    assert unattended.install_edited_tags(site.deployed, site.open, site.said.append).keys() == {
+        "wiki"
+    }
     assert (site.starts, "run `make update APP=wiki` at a terminal" in site.text) == ([], True)
 
 
@@ -316,6 +321,35 @@ def test_a_bad_release_is_tried_once_and_the_next_one_keeps_its_data(automatic):
         automatic.night()
     assert (automatic.runs["wiki"], automatic.in_status()) == (3, [])
     assert (len(automatic.copies("wiki")), set_aside in automatic.copies("wiki")) == (2, True)
+
+
+@pytest.mark.parametrize("error", [NoResponseError, RefusedError, NotFoundError])
+@pytest.mark.parametrize("needed_for", ["tag", "release", "new service"])
+def test_a_registry_outage_stops_nothing_and_blames_no_version(automatic, needed_for, error):
+    site, answer = automatic, automatic.releases.answer
+    is_outage, silent = error is not NotFoundError, "acme/wiki"
+    tag = site.release("wiki")
+    if needed_for != "release":
+        site.write("wiki", tag)
+    if needed_for == "new service":
+        site.releases.publish(silent := "acme/cache")
+        site.stacks["wiki"]["services"]["cache"] = {"image": "acme/cache:1.0.0"}
+
+    def fail(name, what):
+        if name == silent:
+            raise error("fails")
+        return answer(name, what)
+
+    site.releases.answer = fail
+    site.read_files()
+    found = outages.find(site.deployed, site.specs.values())
+    assert (silent in found) == (is_outage and needed_for != "release")
+    site.night()
+    assert isinstance(site.errors.get("wiki"), RegistryOutageError) == is_outage
+    if is_outage:
+        assert site.starts == []
+        site.releases.answer = answer
+        assert (site.night(), site.runs["wiki"]) == ([], 1)
 
 
 def test_a_version_whose_backup_has_failed_gets_its_trial_later(automatic):
