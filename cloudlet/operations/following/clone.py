@@ -1,6 +1,7 @@
 """The git clone from which `follow` deploys. No step here discards an edit or a commit."""
 
 import os
+import re
 import shlex
 import subprocess
 from collections.abc import Sequence
@@ -15,6 +16,8 @@ from cloudlet.operations.errors import OperationError
 OWN_SUBJECT: Final = "cloudlet follow:"
 GIT_TIMEOUT_SECONDS: Final = 600
 _IDENTITY: Final = ("-c", "user.name=cloudlet", "-c", "user.email=cloudlet@localhost")
+# Some of git's errors quote a URL with its token, which may stand in place of the user name.
+_LOGIN_IN_URL: Final = re.compile(r"(?<=://)[^/\s]+@")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -147,5 +150,5 @@ def _git(folder: Path, *words: str) -> str:
         raise OperationError(f"git has not ended within {GIT_TIMEOUT_SECONDS} s") from None
     if done.returncode:
         reason = os.fsdecode(done.stderr or done.stdout).strip().removeprefix("fatal: ")
-        raise OperationError(f"git: {reason}")
+        raise OperationError(f"git: {_LOGIN_IN_URL.sub('', reason)}")
     return os.fsdecode(done.stdout).removesuffix("\n")

@@ -226,6 +226,20 @@ def test_a_submodule_is_deployed_at_its_recorded_commit_and_keeps_local_edits(si
     assert (site.round(), (site.home / "served").read_text()) == ((0, ["3 up"]), "1\n2\n")
 
 
+@pytest.mark.parametrize("login", ["anna:secret", "secret", "anna:s@secret"])
+def test_an_error_of_git_shows_no_token_of_the_remote(site, login):
+    site.push(
+        "git init -q shop; git -C shop -c user.name=B -c user.email=b@c commit -qm A "
+        "--allow-empty; git submodule -q add ./shop shop"
+    )
+    # A relative submodule inherits the remote's login. git refuses this one before it connects.
+    shell(site.clone, "git config --global protocol.https.allow never")
+    url = f"https://{login}@localhost/shop"
+    site.push(f"git config -f .gitmodules submodule.shop.url {url}")
+    assert (site.round(), "secret" in site.printed) == ((1, []), False), site.printed
+    assert "https://localhost/shop" in site.printed
+
+
 def test_new_requirements_are_installed_before_the_deployment(site):
     pip = "import pathlib, sys; sys.exit(pathlib.Path.home().joinpath('offline').exists())"
     (site.home / "offline").touch()
