@@ -36,21 +36,25 @@ def record_of(spec: ServiceSpec) -> Record | None:
     return json.loads(labels[_RECORD_LABEL]) if _RECORD_LABEL in labels else None
 
 
-def stop(
-    spec: ServiceSpec,
-    successors: Collection[str],
-    *,
-    was_running: bool = False,
-    listened: Collection[int] = (),
+def begin(
+    spec: ServiceSpec, successors: Collection[str], *, was_running: bool, listened: Collection[int]
 ) -> None:
-    """Changes a spec to run no task, and to publish no port."""
-    record = record_of(spec)
-    if record is None:
-        record = Record(successors=[], was_running=was_running, listened=sorted(listened))
+    """Changes a spec to run no task, unless a handover has stopped it already."""
+    if record_of(spec) is None:
         holds.begin(spec, Hold.HANDOVER, has_ended=not was_running)
-        # Swarm refuses a port of the routing mesh even if a service without tasks has it.
-        if ports := spec.get("EndpointSpec", {}).pop("Ports", None):
-            record["ports"] = ports
+        record = Record(
+            successors=sorted(successors), was_running=was_running, listened=sorted(listened)
+        )
+        _store(spec, record)
+
+
+def give_up(spec: ServiceSpec, successors: Collection[str]) -> None:
+    """Takes the ports from a stopped service, and records further successors. Swarm refuses a port
+    of the routing mesh even if a service without tasks has it."""
+    if (record := record_of(spec)) is None:
+        return
+    if ports := spec.get("EndpointSpec", {}).pop("Ports", None):
+        record["ports"] = ports
     record["successors"] = sorted({*record["successors"], *successors})
     _store(spec, record)
 

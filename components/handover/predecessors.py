@@ -48,7 +48,7 @@ def stop(
 
     def change(spec: ServiceSpec) -> None:
         if applies(spec):
-            held_spec.stop(spec, successors, was_running=was_running, listened=listened)
+            held_spec.begin(spec, successors, was_running=was_running, listened=listened)
 
     try:
         tasks = manager.get("/tasks", filters={"service": [service]})
@@ -58,11 +58,15 @@ def stop(
         opened = opened_ports(manager, service) or ()
         listened = [port.number for port in opened if port.protocol == "tcp"]
         job_runs.stop(manager, service, change)
-        record = held_spec.record_of(inspect_service(manager, service)["Spec"])
-        if record:
-            stopping.await_no_tasks(manager, spec)
-            stopping.await_no_containers(manager, spec, tasks)
-        return record
+        if held_spec.record_of(inspect_service(manager, service)["Spec"]) is None:
+            return None
+        stopping.await_no_tasks(manager, spec)
+        stopping.await_no_containers(manager, spec, tasks)
+        # Not earlier: a second update would delete the stopping tasks, and their phones might
+        # then keep the tasks' networks.
+        give_up = partial(held_spec.give_up, successors=successors)
+        update_spec(manager, f"/services/{service}", give_up)
+        return held_spec.record_of(inspect_service(manager, service)["Spec"])
     except EngineError as error:
         if error.status != 404:
             raise

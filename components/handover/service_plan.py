@@ -57,8 +57,10 @@ class ServicePlan:
 
     @property
     def may_be_stopped(self) -> frozenset[str]:
-        """The services that this `up` or an earlier one may stop. Only a rollout starts them."""
-        return self.unfinished | {step.predecessor for step in self.handovers}
+        """The services that this `up` or an earlier one may stop: predecessors, and successors that
+        fail. Only a rollout starts them."""
+        predecessors = {step.predecessor for step in self.handovers}
+        return self.unfinished | predecessors | {*self.stopped}
 
     def stops_first(self, service: str) -> bool:
         """Returns whether a successor cannot start before the service's old tasks have ended."""

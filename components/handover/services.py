@@ -16,7 +16,10 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service, update_spec
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.run import shared
+from components.services.convergence import Progress
 from components.services.docker_spec import constraints_of
+from components.services.drift import changed_keys
+from components.services.ports import ContainerPort
 from components.services.sending import update_service, wants_tasks
 from components.services.waiting import progress_of
 
@@ -59,7 +62,8 @@ class ServiceHandover:
         self._run = shared(_Run)
         self._stopped: dict[str, held_spec.Record] = {}
         self._has_made_room = False
-        # The service's spec before its own rollout, if it was stopped for a handover.
+        self._old_spec: ServiceSpec | None = None
+        # The same, if the service was stopped for a handover.
         self._held_spec: ServiceSpec | None = None
         self.is_final = False
         """Whether data has moved or was renewed, so that no old version may run again."""
@@ -80,6 +84,12 @@ class ServiceHandover:
             record["was_running"] for record in (held_record, *self._stopped.values()) if record
         )
 
+    @property
+    def listened(self) -> frozenset[ContainerPort]:
+        """The ports of the service's old task, if a handover has stopped it."""
+        record = held_spec.record_of(self._held_spec) if self._held_spec else None
+        return frozenset(map(ContainerPort, record["listened"] if record else ()))
+
     def stop_predecessors(self) -> None:
         self._stop(self._props.get("stops", ()))
 
@@ -98,14 +108,15 @@ class ServiceHandover:
             if self._props.get("stops_first"):
                 predecessors.refuse_data_loss(manager, [service], self._compose_stacks)
                 predecessors.stop(manager, service, ())
-            elif self._is_successor and progress_of(manager, service).waiting:
+            elif self._is_successor and _only_waits(progress_of(manager, service)):
                 # Swarm gives up a waiting task of an earlier spec, even if that task is up to date:
                 # https://github.com/moby/swarmkit/blob/master/manager/scheduler/scheduler.go
                 # (``noSuitableNode``).
                 predecessors.stop(manager, service, self._stopped, has_failed=True)
             running = inspect_service(manager, service)
-            if held_spec.record_of(running["Spec"]):
-                self._held_spec = deepcopy(running["Spec"])
+            self._old_spec = deepcopy(running["Spec"])
+            if held_spec.record_of(self._old_spec):
+                self._held_spec = self._old_spec
             yield running
             self._run.sent[service] = set()
 
@@ -176,10 +187,15 @@ class ServiceHandover:
             successors = self._run.sent.pop(service, set[str]())
             if self._held_spec:
                 predecessors.stop(manager, service, successors, has_failed=True)
-                held_spec.stop(self._held_spec, successors)
+                held_spec.give_up(self._held_spec, successors)
                 update_service(manager, service, self._held_spec, "")
             elif self._stopped and self.keeps_new_spec:
-                predecessors.stop(manager, service, self._stopped, has_failed=True)
+                sent = inspect_service(manager, service)["Spec"]
+                if self._old_spec and changed_keys(self._old_spec, sent) == ["deploy.mode"]:
+                    # Only its further replicas have needed the room.
+                    update_service(manager, service, self._old_spec, "")
+                else:
+                    predecessors.stop(manager, service, self._stopped, has_failed=True)
 
     def _release_predecessors(self) -> None:
         """Takes the service out of its predecessors' records, unless it still has their volume, as
@@ -200,6 +216,10 @@ class ServiceHandover:
                 return {}
             predecessors.resume(self._manager, name)
             return {name: record}
+
+
+def _only_waits(progress: Progress) -> bool:
+    return bool(progress.waiting) and not progress.running
 
 
 def _next_step() -> str:

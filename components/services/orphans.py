@@ -30,11 +30,11 @@ def remove_orphan(manager: Engine, kind: str, docker_id: str, *, name: str, make
     stack's compose file.
     """
     if kind != "networks" and _is_defined(manager, kind, name, maker):
-        filters = {"label": [f"{NAMESPACE_LABEL}={maker}"]}
-        stack_objects: list[dict[str, Any]] = manager.get(f"/{kind}", filters=filters)
-        newer = re.compile(rf"{re.escape(name)}-[0-9a-f]{{8}}")
-        others = [item for item in stack_objects if item["ID"] != docker_id]
-        if not any(newer.fullmatch(item["Spec"]["Name"]) for item in others):
+        # The replacement may have a fixed name, or belong to a different stack.
+        newer = re.compile(rf"{re.escape(name)}(-[0-9a-f]{{8}})?")
+        contents: list[dict[str, Any]] = manager.get(f"/{kind}")
+        others = [content for content in contents if content["ID"] != docker_id]
+        if not any(newer.fullmatch(content["Spec"]["Name"]) for content in others):
             return False
     try:
         manager.delete(f"/{kind}/{docker_id}")

@@ -171,7 +171,7 @@ class RolloutProvider(Provider):
                     words = rollout_drift.format_keys(changed)
                     echo_once(f"{props['service']}: differs from its file in {words}; updating it")
                 rolls_back = was_running and rollout_wait.should_roll_back(manager, props, running)
-                ports = rollout_wait.choose_ports(manager, props, rolls_back=rolls_back)
+                ports = rollout_wait.choose_ports(manager, props, handover, rolls_back=rolls_back)
                 if changed or renewal.wanted(spec):
                     rolls_back &= _send(manager, props, spec, running, handover)
                 elif "spec" in outs and rollout_changes.needs_login(props, running):
@@ -225,7 +225,9 @@ class RolloutProvider(Provider):
                 ) and rollout_wait.should_roll_back(manager, _news, running)
                 may_end = bool(_news.get("may_end"))
                 was_running = may_end and rollout_wait.was_healthy(manager, running)
-                ports = rollout_wait.choose_ports(manager, _news, _olds, rolls_back=rolls_back)
+                ports = rollout_wait.choose_ports(
+                    manager, _news, handover, _olds, rolls_back=rolls_back
+                )
                 spec = whole_numbers(_news["spec"])
                 if sent is None:
                     spec = rollout_changes.keep_legacy_form(spec, running["Spec"], _olds, _news)

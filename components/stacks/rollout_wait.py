@@ -147,7 +147,12 @@ def _is_no_server(props: RolloutInputs) -> bool:
 
 
 def choose_ports(
-    manager: Engine, props: RolloutInputs, before: RolloutOutputs | None = None, *, rolls_back: bool
+    manager: Engine,
+    props: RolloutInputs,
+    handover: ServiceHandover,
+    before: RolloutOutputs | None = None,
+    *,
+    rolls_back: bool,
 ) -> VersionPorts:
     """Returns the ports to wait for. Call it before the new spec is sent, because it may ask the
     old task. ``before`` is the last rollout."""
@@ -165,7 +170,7 @@ def choose_ports(
     opened = None
     is_edited = before is not None and before["spec_digest"] != props["spec_digest"]
     if is_edited and (new.depends_on_old_task or old.depends_on_old_task):
-        opened = opened_ports(manager, props["service"])
+        opened = handover.listened or opened_ports(manager, props["service"])
     awaited = new.awaited(opened or ())
     if awaited and _skips_wait(props, before):
         awaited = AwaitedPorts()

@@ -36,7 +36,7 @@ def ports_of(service_spec):
 
 class Mesh:
     def __init__(self):
-        self.specs, self.waiting = {}, ""
+        self.specs, self.waiting, self.tasks = {}, "", 0
         pools = {"Config": [{"Subnet": "10.77.1.0/24"}]}
         self.networks = [
             {"Id": "back-id", "Name": "back", "Scope": "swarm", "IPAM": pools}
@@ -83,7 +83,11 @@ def mesh(monkeypatch, clock):
     for wait in ("await_no_tasks", "await_no_containers"):
         monkeypatch.setattr(predecessors.stopping, wait, lambda *_: None)
     monkeypatch.setattr(services, "update_service", lambda _, __, new, ___: made.post("", new))
-    monkeypatch.setattr(services, "progress_of", lambda *_: SimpleNamespace(waiting=made.waiting))
+    monkeypatch.setattr(
+        services,
+        "progress_of",
+        lambda *_: SimpleNamespace(waiting=made.waiting, running=made.tasks),
+    )
     monkeypatch.setattr(networks, "manager_of", lambda _: nullcontext(made))
     return made
 
@@ -218,8 +222,28 @@ def test_a_successor_that_is_rolled_back_onto_the_volume_keeps_it_alone(mesh, pr
     assert [*mesh.running()] == ["pg"]
 
 
-def test_a_successor_that_has_waited_since_an_earlier_up_gets_new_tasks(mesh):
+@pytest.mark.parametrize("running_tasks", [0, 1])
+def test_a_successor_whose_tasks_all_wait_since_an_earlier_up_gets_new_ones(mesh, running_tasks):
     mesh.add(spec("old"), spec("new"))
-    mesh.waiting = "insufficient resources"
+    mesh.waiting, mesh.tasks = "insufficient resources", running_tasks
     with ServiceHandover(mesh, "new", {"may_stop": ["old"]}).own_turn() as running:
-        assert not wants_tasks(running["Spec"])
+        assert wants_tasks(running["Spec"]) == bool(running_tasks)
+
+
+def test_a_service_keeps_its_replicas_if_further_ones_find_no_room(mesh):
+    mesh.add(spec("old"), spec("web"))
+    scaled = spec("web", mode={"Replicated": {"Replicas": 9}})
+    roll_out(mesh, scaled, may_stop=["old"], lacks_room=True, fails=True)
+    assert mesh.specs == {"old": spec("old"), "web": spec("web")}
+
+
+def test_a_service_keeps_its_ports_until_its_tasks_have_ended(mesh, monkeypatch):
+    mesh.add(spec("old", 1))
+    ports = []
+    monkeypatch.setattr(
+        predecessors.stopping,
+        "await_no_tasks",
+        lambda *_: ports.append(ports_of(mesh.specs["old"])),
+    )
+    predecessors.stop(mesh, "old", ["new"])
+    assert (ports, ports_of(mesh.specs["old"])) == ([{1}], set())

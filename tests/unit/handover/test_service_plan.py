@@ -138,4 +138,9 @@ def test_a_service_with_an_encrypted_spec_may_have_any_port():
 def test_a_service_that_may_stop_for_room_is_rolled_out_even_if_it_is_unchanged():
     saved = [*deployed("old", MEMORY)[1:], *attempted("old", Claims(memory=900))]
     plan = service_plan.plan(saved, {"old": MEMORY, "new": MEMORY})
-    assert (plan.may_be_stopped, plan.stopped) == ({"old"}, {"new": {"old": ""}})
+    assert (plan.may_be_stopped, plan.stopped) == ({"old", "new"}, {"new": {"old": ""}})
+
+
+def test_a_failed_successor_is_rolled_out_even_if_only_its_own_edit_is_taken_back():
+    saved = deployed("old", MEMORY) + deployed("web", MEMORY, predecessors={"old": ""})
+    assert "web" in service_plan.plan(saved, {"web": MEMORY}).may_be_stopped

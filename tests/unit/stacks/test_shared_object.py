@@ -250,3 +250,9 @@ def test_a_network_that_another_user_has_just_removed_gets_no_message(swarm, cap
     swarm.stacks, swarm.delete = (), delete
     shared_object.SharedObjectProvider().delete("n1", NETWORK)
     assert capsys.readouterr().out == ""
+
+
+def test_a_shared_secret_goes_when_its_successor_has_a_fixed_name(swarm):
+    swarm.secrets["s2"] = "edge_key"
+    shared_object.SharedObjectProvider().delete("s1", SECRET)
+    assert [*swarm.secrets] == ["s2"]
