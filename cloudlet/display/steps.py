@@ -36,7 +36,6 @@ _WORDS: Final = {
     "Failover": ("installing failover",) * 2 + ("removing failover",),
     "Standby": ("preparing a standby",) * 2 + ("",),
     "Registry": ("starting the registry",) * 2 + ("removing the registry",),
-    "PortHandover": ("",) * 3,
     "Acme": ("getting the certificate",) * 2 + ("",),
     "FloatingAddress": ("installing the floating address",) * 2
     + ("removing the floating address",),

@@ -55,7 +55,7 @@ class UpdatedService(Manager):
         self.before, self.new, self.restored = Program(), Program(), Program()
         self.phase, self.changed_at, self.is_resumed = "before", clock.now - 1000, False
         monkeypatch.setattr(rollout, "manager_of", lambda _: nullcontext(self))
-        monkeypatch.setattr(rollout, "update_service", lambda *_: self.enter("new"))
+        monkeypatch.setattr(rollout, "update_service", lambda *_, **__: self.enter("new"))
         monkeypatch.setattr(port_probe, "read_sockets", self.read_sockets)
 
     @property

@@ -37,12 +37,15 @@ def install_edited_tags(
         running = services.read(manager)
     edited: list[str] = []
     for name in _started_stacks(lab, specs, running):
-        own, asked = locks.own(name), versions.asked_images(specs[name], locks.of(name), running)
-        if name in failed and _is_superseded(own, asked):
+        stack_lock, asked = (
+            locks.own(name),
+            versions.asked_images(specs[name], locks.of(name), running),
+        )
+        if name in failed and _is_superseded(stack_lock, asked):
             del failed[name]
-        if any(asked.values()) and (writers.has_data(specs[name]) or own.failed):
+        if any(asked.values()) and (writers.has_data(specs[name]) or stack_lock.failed):
             edited.append(name)
-        elif own.is_held_back and not lab.configured.stacks[name].auto_update:
+        elif stack_lock.is_held_back and not lab.configured.stacks[name].auto_update:
             # The files no longer ask for the version that has failed.
             with open_stack(name) as app:
                 app.save(replace(app.own_lock(), is_held_back=False))
@@ -73,11 +76,13 @@ def install_releases(
     return failed | _update_each((name for name in started if name in wanted), open_stack, echo)
 
 
-def _is_superseded(own: StackLock, asked: Mapping[str, str]) -> bool:
+def _is_superseded(stack_lock: StackLock, asked: Mapping[str, str]) -> bool:
     """Returns whether an update was rolled back, and the files name a different tag by now."""
     tags = {name: image.partition("@")[0] for name, image in asked.items() if image}
-    tried = own.failed.items()
-    return not own.update and any(tags.get(name, old.image) != old.image for name, old in tried)
+    tried = stack_lock.failed.items()
+    return not stack_lock.update and any(
+        tags.get(name, old.image) != old.image for name, old in tried
+    )
 
 
 def _checked_specs(lab: DeployedLab) -> dict[str, StackSpec]:
@@ -105,7 +110,7 @@ def _end_unfinished(
     echo: Callable[[str], None],
 ) -> Failures:
     locks, order = lock.load(lab.stack, lab.configured), stack_order.arrange(specs).order
-    pending = {name: found for name in order if (found := locks.own(name).update)}
+    pending = {name: record for name in order if (record := locks.own(name).update)}
     for name, unfinished in pending.items():
         _check_volumes(specs[name], unfinished)
     return _update_each(pending, open_stack, echo)

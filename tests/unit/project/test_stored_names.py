@@ -65,7 +65,7 @@ PROVIDERS = {
     ("wifi", "WifiProvider"): "WifiJoined",
 }
 
-NOT_MADE_ANY_MORE = ("Scale", "LostVolumes", "DeliveredImage")
+NOT_MADE_ANY_MORE = ("Scale", "LostVolumes", "DeliveredImage", "PortHandover")
 
 
 def stored(module: str, name: str) -> str:

@@ -6,6 +6,7 @@ import pytest
 import swarm_answers
 from fake_manager import Manager
 
+from components.handover.services import ServiceHandover
 from components.remote.ssh import PhoneError
 from components.stacks import rollout_wait
 
@@ -61,7 +62,10 @@ class Swarm(Manager):
 
 def roll_out(swarm, *, is_new):
     props = {"service": NAME, "spec": swarm.wanted, "start_seconds": 0, "takes_back": True}
-    rollout_wait.wait_or_roll_back(swarm, props, rolls_back=not is_new, was_running=not is_new)
+    ports, handover = rollout_wait.VersionPorts(), ServiceHandover(swarm, NAME, None)
+    rollout_wait.wait_or_roll_back(
+        swarm, props, ports, handover, rolls_back=not is_new, was_running=not is_new
+    )
 
 
 @pytest.mark.parametrize("is_new", [False, True])

@@ -99,6 +99,7 @@ def test_the_volumes_other_users_run_again_even_after_a_failure(lab, monkeypatch
         "spec": spec,
         "spec_digest": "",
         "replicas": 1,
+        "takes_back": True,
     }
     provider = rollout.RolloutProvider()
     with pytest.raises(PhoneError, match=failing) if failing else nullcontext():

@@ -119,6 +119,7 @@ def test_every_photo_returns_if_the_nas_was_off_during_both_changes(owner, tmp_p
         status = owner.tries("cloudlet status --check")
         assert status.status == 1
         assert f"the backups on {nas.SERVER} may still have" in status.output
+        assert '"copy-old-password"' in owner.tries("cloudlet status --json").output
     state = owner.laptop.cloudlet("pulumi", "stack", "export").ok().output
     assert "previous_passwords" in state
     assert not any(password in state for password in PASSWORDS)

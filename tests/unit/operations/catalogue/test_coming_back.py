@@ -157,7 +157,9 @@ def test_the_name_of_an_own_folder_leads_to_its_path(lab, folder, name):
 def test_settings_with_a_mistake_say_how_to_start_without_them(lab):
     changed(lab, stacks={"notes": {**ENTRY, "limits": {"memory": "much"}}})
     removed(lab)
-    with pytest.raises(OperationError, match=r"(?s)much.*remove removedStacks\.notes"):
+    with pytest.raises(
+        OperationError, match=r"(?s)limits\.memory.*not a size.*remove removedStacks\.notes"
+    ):
         lab.add("notes")
     lab.unset("cloudlet:removedStacks")
     lab.add("notes")

@@ -8,6 +8,7 @@ ROOT = Path(__file__).parents[4]
 ELSEWHERE = {
     "address-changed": "swarm/new_router/test_only_manager.py",
     "copy-late": "monitoring/shared_monitoring/test_advice_for_phones.py",
+    "copy-old-password": "backup/lost_laptop/test_changed_password.py",
     "disk-full": "phones/shared_phones/test_hogs.py",
     "data-unnamed": "catalogue/shared_apps/test_folders.py",
     "majority-lost": "swarm/shared_members/test_lost_quorum.py",

@@ -165,7 +165,7 @@ def test_the_keys_reach_every_field_of_a_service():
     of_cloudlet = {"guard_port", "pinned_volumes", "default_sysctls", "own_hosts", "as_written"}
     # These steer `up`, and are no part of the service that runs. A build shows as a new image.
     of_up = {"depends_on_done", "depends_on_outside", "depends_on_started", "may_end", "as_compose"}
-    of_up |= {"proxied_ports", "called_hostnames", "written_start_period"}
+    of_up |= {"proxied_ports", "called_hostnames", "written_start_period", "depends_on_restart"}
     unset = {"healthcheck", "logging", "mounts", "ports", "secrets", "configs", "ulimits"}
     assert constant - of_cloudlet - of_up - unset == {
         *("name", "build", "secret_marks", "update.no_delay", "rollback.no_delay"),
