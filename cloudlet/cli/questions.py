@@ -101,7 +101,7 @@ def prune(stack: PulumiStack, volumes: str) -> None:
     if not volumes:
         return
     from components.compose.data_folders import RELEASE_SUFFIX
-    from components.moving_in.receipts import Receipts
+    from components.mounted_folders.receipts import Receipts
 
     os.environ[run_options.PRUNE] = volumes
     receipts = Receipts(lab_folder(), stack.name)

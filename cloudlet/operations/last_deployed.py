@@ -1,7 +1,7 @@
 """Reads the folders' roles and the images' volumes, so that a command sees the stacks of `up`."""
 
 from components.config import LabConfig
-from components.moving_in import last_deployment
+from components.mounted_folders import last_deployment
 
 from .pulumi_cli import PulumiStack
 

@@ -15,7 +15,7 @@ from components.config.lab import RegistryConfig
 from components.config.model import Battery, Configuration, Routing, WrittenSwarm
 from components.config.model.phones import PhoneSsh, WrittenPhone, WrittenSsh
 from components.config.resolving import resolve
-from components.moving_in.stack_paths import StackPaths
+from components.mounted_folders.stack_paths import StackPaths
 from components.placement.constraints import Node
 from components.project.saved_state import SavedResource, of_type, plain
 from components.remote.ssh import Host

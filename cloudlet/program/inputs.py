@@ -23,7 +23,7 @@ from components.images.lab_images import registry_place
 from components.images.lock_file import LockFile
 from components.images.registry_place import RegistryPlace
 from components.members.swarm_init import SwarmSettings
-from components.moving_in.image_mounts import ImageMounts
+from components.mounted_folders.image_mounts import ImageMounts
 from components.names import host_routes, public
 from components.names.hostnames import Hostnames
 from components.phone import FirewallPorts, PhoneArgs, Wifi

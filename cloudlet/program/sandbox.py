@@ -14,7 +14,7 @@ from components.compose.devices import TUN
 from components.compose.files import LARGEST
 from components.compose.report import one_line
 from components.compose.translation.disk import DiskEntry
-from components.moving_in.app_folder import AppFolder
+from components.mounted_folders.app_folder import AppFolder
 from components.names.hostnames import owner
 from components.project import run_options
 

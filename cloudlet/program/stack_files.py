@@ -16,11 +16,11 @@ from components.images import lab_images
 from components.images.lab_images import private_files
 from components.images.lock_file import LockFile
 from components.members.layout import Endpoint, SwarmLayout
-from components.moving_in.app_folder import AppFolder
-from components.moving_in.image_mounts import ImageMounts
-from components.moving_in.last_deployment import NOTHING, LastDeployment
-from components.moving_in.review import Review
-from components.moving_in.stack_source import StackSource, text_of
+from components.mounted_folders.app_folder import AppFolder
+from components.mounted_folders.image_mounts import ImageMounts
+from components.mounted_folders.last_deployment import NOTHING, LastDeployment
+from components.mounted_folders.review import Review
+from components.mounted_folders.stack_source import StackSource, text_of
 from components.names.hostnames import Hostnames
 from components.placement import dns_port
 from components.placement.constraints import Node

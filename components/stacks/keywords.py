@@ -15,10 +15,10 @@ from components.config.paths import portable
 from components.dynamic import program_state
 from components.images import lab_images, registry_login
 from components.images.registry import Registry
-from components.moving_in.app_folder import AppFolder
-from components.moving_in.image_mounts import ImageMounts
-from components.moving_in.stack_paths import StackPaths
-from components.moving_in.stack_source import StackSource
+from components.mounted_folders.app_folder import AppFolder
+from components.mounted_folders.image_mounts import ImageMounts
+from components.mounted_folders.stack_paths import StackPaths
+from components.mounted_folders.stack_source import StackSource
 from components.names import name_variables
 from components.project.argument_errors import ArgumentTypeError, ArgumentValueError
 from components.project.arguments import check_keywords, check_plain, check_type, is_output

@@ -8,10 +8,10 @@ from components.compose import ComposeError, StackSpec, secret_places
 from components.compose.model import services_by_name
 from components.images.lock_file import LockFile
 from components.members.layout import SwarmLayout
-from components.moving_in import lab_keys
-from components.moving_in.image_mounts import ImageMounts
-from components.moving_in.review import Review, review
-from components.moving_in.stack_source import StackSource
+from components.mounted_folders import lab_keys
+from components.mounted_folders.image_mounts import ImageMounts
+from components.mounted_folders.review import Review, review
+from components.mounted_folders.stack_source import StackSource
 from components.names import login, one_machine
 from components.names.hostnames import Hostnames, Routed, Specs, adapted
 from components.names.proxy import Route

@@ -73,7 +73,7 @@ class RolloutArgs:
     job: str = ""
     updating: str = ""
     storage: pulumi.Input[dict[str, Any]] | None = None
-    """For the next plan; see ``moving_in/last_deployment.py``."""
+    """For the next plan; see ``mounted_folders/last_deployment.py``."""
     ports: ServerPorts = field(default_factory=ServerPorts)
     subnets: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
     """The fixed subnets of the service's networks, by the network's name in Docker."""

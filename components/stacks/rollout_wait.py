@@ -9,7 +9,7 @@ from components.compose.identifiers import OWNER_STOPPED_LABEL
 from components.dynamic import echo_once, show
 from components.handover.services import ServiceHandover
 from components.images import pull_errors
-from components.moving_in import mirror_undo
+from components.mounted_folders import mirror_undo
 from components.pulumi_compat import recorded_inputs
 from components.remote import host_cache
 from components.remote.engine_api import Engine

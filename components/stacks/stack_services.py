@@ -12,7 +12,7 @@ from pulumi.output import UNKNOWN
 from components.compose import Service, secret_marks
 from components.handover.claims import Claims
 from components.images.update_record import Stage, Update
-from components.moving_in.last_deployment import storage_of
+from components.mounted_folders.last_deployment import storage_of
 from components.project.own_program import is_in_code
 from components.remote.swarm_objects import ServiceSpec
 from components.services import holds, idle, spec_changes, spec_secrets, updating

@@ -1,1 +1,1 @@
-"""Wires the decisions of `volumes` and `moving_in` into a Pulumi program, before services."""
+"""Wires the decisions of `volumes` and `mounted_folders` into a Pulumi program, before services."""

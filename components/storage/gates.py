@@ -21,10 +21,10 @@ from components.compose.data_folders import DataFolder, FolderRole
 from components.compose.secret_places import masked
 from components.images.image_facts import Registries
 from components.images.lock_file import LockFile
-from components.moving_in import releases, separate_files
-from components.moving_in.importer import Importer, Manager
-from components.moving_in.mirroring import Consent, forecasts
-from components.moving_in.receipts import Receipts
+from components.mounted_folders import releases, separate_files
+from components.mounted_folders.importer import Importer, Manager
+from components.mounted_folders.mirroring import Consent, forecasts
+from components.mounted_folders.receipts import Receipts
 from components.names import proxy
 from components.project import run_log, run_options
 from components.project.folder import lab_folder

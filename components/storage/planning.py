@@ -10,9 +10,9 @@ from pulumi.runtime import settings
 from components import pulumi_compat
 from components.dynamic import program_state
 from components.images.declared_volumes import DeclaredVolumes
-from components.moving_in import last_deployment, releases
-from components.moving_in.image_mounts import ImageMounts
-from components.moving_in.receipts import Receipts
+from components.mounted_folders import last_deployment, releases
+from components.mounted_folders.image_mounts import ImageMounts
+from components.mounted_folders.receipts import Receipts
 from components.project.folder import lab_folder
 
 

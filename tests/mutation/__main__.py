@@ -26,12 +26,12 @@ SUBJECTS = {
         "cloudlet/operations/lifecycle/removals.py": ["operations/lifecycle/test_removals.py"],
         "components/compose/translation/absent_files.py": [
             "compose/test_absent_files.py",
-            "moving_in/test_mirror_plan.py",
-            "moving_in/test_releases.py",
+            "mounted_folders/test_mirror_plan.py",
+            "mounted_folders/test_releases.py",
         ],
-        "components/moving_in/kept_files.py": ["moving_in/test_mirror_plan.py"],
-        "components/moving_in/mirror_plan.py": ["moving_in/test_mirror_plan.py"],
-        "components/transfer/databases.py": ["moving_in/test_mirror_plan.py"],
+        "components/mounted_folders/kept_files.py": ["mounted_folders/test_mirror_plan.py"],
+        "components/mounted_folders/mirror_plan.py": ["mounted_folders/test_mirror_plan.py"],
+        "components/transfer/databases.py": ["mounted_folders/test_mirror_plan.py"],
         "components/volumes/abandoned.py": [
             "volumes/test_abandoned.py",
             "volumes/test_version_check.py",
@@ -46,7 +46,7 @@ SUBJECTS = {
         "components/volumes/decision.py": ["volumes/test_decision_steps.py"],
     },
     "ownership": {
-        "components/moving_in/steps.py": ["moving_in/test_steps.py"],
+        "components/mounted_folders/steps.py": ["mounted_folders/test_steps.py"],
         "components/project/identities.py": [
             "library/test_refactoring.py",
             "stacks/test_existing.py",

@@ -8,8 +8,8 @@ import yaml
 from file_trees import write
 
 from components.compose import load_compose
-from components.moving_in import last_deployment
-from components.moving_in.app_folder import AppFolder
+from components.mounted_folders import last_deployment
+from components.mounted_folders.app_folder import AppFolder
 
 LARGE = os.urandom(1_100_000)
 SQLITE = b"SQLite format 3\0"

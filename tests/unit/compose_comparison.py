@@ -20,7 +20,7 @@ from components.compose import ComposeError, Origin, Service, StackSpec, load_co
 from components.compose.data_folders import RELEASE_LABEL, RELEASE_SUFFIX, key_of
 from components.compose.templates import ESCAPED
 from components.config.fields import compose_files
-from components.moving_in.app_folder import AppFolder
+from components.mounted_folders.app_folder import AppFolder
 
 GOLDEN = Path(__file__).parents[1] / "golden" / "applications"
 APPLICATIONS = sorted(path for path in GOLDEN.iterdir() if path.is_dir())

@@ -92,8 +92,8 @@ def add_repository(app, seed):
 def _plan(app, deployed, *, is_inferred):
     """Plans the application after the plan ``deployed``, and describes the result."""
     from components.compose import ComposeError, load_compose  # noqa: PLC0415
-    from components.moving_in import last_deployment  # noqa: PLC0415
-    from components.moving_in.app_folder import AppFolder  # noqa: PLC0415
+    from components.mounted_folders import last_deployment  # noqa: PLC0415
+    from components.mounted_folders.app_folder import AppFolder  # noqa: PLC0415
 
     known = dict(last_deployment.parse(deployed.get("state", ())).folders)
     for volume, folder in known.items():

@@ -28,11 +28,11 @@ from components.compose.identifiers import NAMESPACE_LABEL, PHONE_LABEL, VOLUME_
 from components.images import image_lock, lock_file
 from components.images.image_facts import Registries
 from components.images.upstream import NotFoundError, Upstream
-from components.moving_in import first_copy, last_deployment, source
-from components.moving_in.app_folder import AppFolder
-from components.moving_in.importer import Importer
-from components.moving_in.mirroring import Mirror
-from components.moving_in.receipts import Receipts
+from components.mounted_folders import first_copy, last_deployment, source
+from components.mounted_folders.app_folder import AppFolder
+from components.mounted_folders.importer import Importer
+from components.mounted_folders.mirroring import Mirror
+from components.mounted_folders.receipts import Receipts
 from components.placement.groups import volume_groups
 from components.placement.pipeline import Ingress, place
 from components.project.run_options import RunOptions

@@ -17,9 +17,9 @@ from wired_phone import WiredPhone
 
 from cloudlet.operations.files import arguments, copying, unpacking
 from components.compose.translation import filler
-from components.moving_in import first_copy, importer, staging
-from components.moving_in.mirroring import Consent
-from components.moving_in.receipts import Receipts
+from components.mounted_folders import first_copy, importer, staging
+from components.mounted_folders.mirroring import Consent
+from components.mounted_folders.receipts import Receipts
 from components.remote.ssh import connect
 from components.volumes.locating import Copy
 from tests.unit.needed_programs import needed

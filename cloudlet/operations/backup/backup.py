@@ -14,8 +14,8 @@ from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.operations.swarm import swarm_folder
 from cloudlet.operations.volumes import homes, mounted, volume_files
 from cloudlet.operations.volumes.mounted import PhoneVolume
-from components.moving_in import last_deployment
-from components.moving_in.stack_paths import StackPaths
+from components.mounted_folders import last_deployment
+from components.mounted_folders.stack_paths import StackPaths
 from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.project.sizes import format_size

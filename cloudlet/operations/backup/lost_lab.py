@@ -21,7 +21,7 @@ from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.operations.swarm import sole_manager, swarm_folder
 from cloudlet.operations.updates import from_backup
 from cloudlet.operations.volumes import restore_plan, volume_restore
-from components.moving_in.receipts import Receipts
+from components.mounted_folders.receipts import Receipts
 from components.phones.contact import first_contact
 from components.project.hints import hint
 from components.project.program_terms import by_form

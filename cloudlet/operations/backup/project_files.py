@@ -15,10 +15,10 @@ from components.compose.translation import listing
 from components.config.fields import from_root
 from components.config.paths import portable
 from components.images import build_context
-from components.moving_in.app_folder import AppFolder
-from components.moving_in.last_deployment import LastDeployment
-from components.moving_in.stack_paths import BuildPaths, MountedPath, StackPaths
-from components.moving_in.stack_source import StackSource
+from components.mounted_folders.app_folder import AppFolder
+from components.mounted_folders.last_deployment import LastDeployment
+from components.mounted_folders.stack_paths import BuildPaths, MountedPath, StackPaths
+from components.mounted_folders.stack_source import StackSource
 from components.project.errors import CloudletError
 from components.project.folder import PROJECT_FILE, is_checkout
 from components.project.hints import hint

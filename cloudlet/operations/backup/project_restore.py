@@ -13,7 +13,7 @@ from cloudlet.operations.plural import count_of
 from cloudlet.operations.prompts import agrees, confirm
 from components.compose.data_folders import KEEP_FILE
 from components.compose.translation.disk import GitError
-from components.moving_in import git_files
+from components.mounted_folders import git_files
 from components.project import atomic_file, ignored_folders
 from components.project.hints import hint
 from components.transfer.entries import listed, shown

@@ -15,8 +15,8 @@ from cloudlet.operations.prompts import confirm
 from cloudlet.operations.volumes import in_place
 from cloudlet.toolchain.progress import ByteCounter, reporting
 from components.compose.data_folders import KEEP_FILE
-from components.moving_in import kept_files
-from components.moving_in.receipts import Receipts
+from components.mounted_folders import kept_files
+from components.mounted_folders.receipts import Receipts
 from components.project.batching import batches
 from components.project.errors import CloudletError
 from components.project.folder import lab_folder

@@ -12,9 +12,9 @@ from components.compose.translation import role_advice
 from components.compose.translation.disk import GitError
 from components.compose.translation.folder_kinds import is_cache
 from components.config import LabConfig
-from components.moving_in import git_files, last_deployment
-from components.moving_in.last_deployment import LastDeployment
-from components.moving_in.receipts import Receipts
+from components.mounted_folders import git_files, last_deployment
+from components.mounted_folders.last_deployment import LastDeployment
+from components.mounted_folders.receipts import Receipts
 from components.project.errors import CloudletError
 
 

@@ -2,7 +2,7 @@
 
 The role rules, the packer, the checks and backups read :func:`content`. Names from elsewhere, such
 as git or a phone, pass through :func:`is_sent`. An import copies every file, and has its listing in
-``moving_in/source.py``.
+``mounted_folders/source.py``.
 """
 
 import posixpath

@@ -12,8 +12,8 @@ from cloudlet.operations import labs
 from cloudlet.operations.monitoring.service_problems import TaskFailure, of_services
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.volumes import copies
-from components.moving_in import deployed_folders
-from components.moving_in.receipts import Receipts
+from components.mounted_folders import deployed_folders
+from components.mounted_folders.receipts import Receipts
 from components.project import run_options
 from components.services import volume_data
 from components.volumes import origins

@@ -24,13 +24,13 @@ from cloudlet.operations.phones import packages
 from cloudlet.operations.volumes import homes, set_aside_files
 from components.compose.data_folders import KEEP_FILE
 from components.compose.translation.filler import read_script
-from components.moving_in import deployed_folders, last_deployment, mirror_undo, releases
-from components.moving_in.review import review
+from components.mounted_folders import deployed_folders, last_deployment, mirror_undo, releases
+from components.mounted_folders.review import review
 from components.project import run_options
 from components.remote.ssh import PhoneError
 from tests.advised import advised, arguments
 from tests.unit import operations_samples
-from tests.unit.moving_in.test_releases import ReleasedApp
+from tests.unit.mounted_folders.test_releases import ReleasedApp
 from tests.unit.operations.phones.test_upgrade import Phones, with_swarm
 
 pytestmark = [pytest.mark.integration, pytest.mark.parametrize("phone", ["busybox"], indirect=True)]

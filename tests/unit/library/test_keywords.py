@@ -19,7 +19,7 @@ from components.images.registry import Registry, RegistryArgs
 from components.images.registry_place import RegistryPlace
 from components.members.swarm_init import SwarmSettings
 from components.mocks import Mocks
-from components.moving_in.image_mounts import ImageMounts
+from components.mounted_folders.image_mounts import ImageMounts
 from components.storage import declared_stacks, planning
 
 DATABASE = "services: {db: {image: db, volumes: ['data:/d']}}\nvolumes: {data}"

@@ -15,10 +15,10 @@ from cloudlet.operations import labs, program_lab
 from cloudlet.operations.backup import project_files
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
-from components.moving_in.app_folder import AppFolder
-from components.moving_in.last_deployment import NOTHING
-from components.moving_in.stack_paths import StackPaths
-from components.moving_in.stack_source import StackSource
+from components.mounted_folders.app_folder import AppFolder
+from components.mounted_folders.last_deployment import NOTHING
+from components.mounted_folders.stack_paths import StackPaths
+from components.mounted_folders.stack_source import StackSource
 from components.project import run_options
 
 SECRET = {"4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270"}

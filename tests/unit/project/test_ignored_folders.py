@@ -7,8 +7,8 @@ import pytest
 
 from cloudlet.operations.backup import archive
 from cloudlet.toolchain.file_lock import exclusive
-from components.moving_in.kept_files import Receipt
-from components.moving_in.receipts import Receipts
+from components.mounted_folders.kept_files import Receipt
+from components.mounted_folders.receipts import Receipts
 from components.project.run_log import Log
 
 pytestmark = pytest.mark.integration

@@ -16,9 +16,9 @@ from components import compose
 from components.compose.model import Build
 from components.images import build_context, lock_file
 from components.images.image_lock import LockError
-from components.moving_in.app_folder import AppFolder
-from components.moving_in.kept_files import Receipt
-from components.moving_in.receipts import Receipts
+from components.mounted_folders.app_folder import AppFolder
+from components.mounted_folders.kept_files import Receipt
+from components.mounted_folders.receipts import Receipts
 from components.project import saved_state
 from components.project.run_log import Log
 

@@ -15,7 +15,7 @@ from sqlite_files import count_rows, log_rows, write_database
 from components.compose.translation.filler import WRITTEN
 from components.compose.translation.listing import content
 from components.compose.translation.packing import pack
-from components.moving_in.app_folder import AppFolder
+from components.mounted_folders.app_folder import AppFolder
 from tests.unit.needed_programs import needed
 
 SCRIPT = Path(__file__).parents[3] / "components" / "scripts" / "fill_volume.sh"

@@ -14,8 +14,8 @@ from recorder import ANSWERS, Recorder, run
 from cloudlet.program import resources
 from components import compose, pulumi_compat
 from components.images.lock_file import LockFile
-from components.moving_in import releases
-from components.moving_in.importer import Importer
+from components.mounted_folders import releases
+from components.mounted_folders.importer import Importer
 from components.phone import Phone
 from components.placement.pipeline import Ingress, place
 from components.project import run_options

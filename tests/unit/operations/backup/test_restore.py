@@ -16,8 +16,8 @@ from cloudlet.operations.backup.archive import Backup
 from cloudlet.operations.configuration import backup_passwords
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
-from components.moving_in.kept_files import Receipt
-from components.moving_in.receipts import Receipts
+from components.mounted_folders.kept_files import Receipt
+from components.mounted_folders.receipts import Receipts
 from components.project.saved_state import UnreadableStateError
 from components.remote.ssh import (
     AuthenticationError,

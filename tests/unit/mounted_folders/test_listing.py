@@ -14,13 +14,13 @@ from compose_app import LARGE, SQLITE, ComposeApp, chosen
 from cloudlet.operations.backup import project_files
 from cloudlet.operations.plan.git_copy import Repository
 from components.compose import ComposeError
-from components.moving_in import deployed_folders, lab_keys
-from components.moving_in.kept_files import Receipt
-from components.moving_in.receipts import Receipts
-from components.moving_in.stack_paths import MountedPath
+from components.mounted_folders import deployed_folders, lab_keys
+from components.mounted_folders.kept_files import Receipt
+from components.mounted_folders.receipts import Receipts
+from components.mounted_folders.stack_paths import MountedPath
 from components.project import run_options
 from components.volumes import on_phones
-from tests.unit.moving_in.test_releases import VOLUME, ReleasedApp, files
+from tests.unit.mounted_folders.test_releases import VOLUME, ReleasedApp, files
 
 ROOT = Path(__file__).parents[3]
 KEY = b"a private key"
@@ -149,7 +149,7 @@ def test_nothing_else_lists_a_mounted_folder():
     found = set()
     for file in (*ROOT.glob("components/**/*.py"), *ROOT.glob("cloudlet/**/*.py")):
         source = file.read_text()
-        if file.parent.name not in ("moving_in", "translation") and not KNOWS_FOLDERS.search(
+        if file.parent.name not in ("mounted_folders", "translation") and not KNOWS_FOLDERS.search(
             source
         ):
             continue

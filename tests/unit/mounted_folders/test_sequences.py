@@ -12,7 +12,7 @@ from mirrored_app import App, files_in, on_phone
 from cloudlet.operations.configuration.add import add
 from cloudlet.operations.labs import configured
 from cloudlet.program import stack_files
-from components.moving_in import importer, mirror
+from components.mounted_folders import importer, mirror
 from components.remote.ssh import PhoneError
 from components.volumes import image_records
 from components.volumes.image_history import History, ImageRun

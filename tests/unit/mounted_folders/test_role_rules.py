@@ -16,9 +16,9 @@ from cloudlet.operations.labs import configured
 from cloudlet.operations.monitoring import folder_notes
 from cloudlet.operations.recorded import RecordedState
 from components.compose import ComposeError, load_compose
-from components.moving_in import deployed_folders, last_deployment, releases
-from components.moving_in.app_folder import AppFolder
-from components.moving_in.receipts import Receipts
+from components.mounted_folders import deployed_folders, last_deployment, releases
+from components.mounted_folders.app_folder import AppFolder
+from components.mounted_folders.receipts import Receipts
 from components.placement.diagnostics import with_notes
 from components.placement.pipeline import Ingress, place
 from components.project import run_options

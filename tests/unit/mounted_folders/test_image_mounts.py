@@ -8,8 +8,8 @@ from compose_app import ROLLOUT, ComposeApp
 from components.compose import ComposeError
 from components.compose.model import ImageVolumes
 from components.images import dockerfile_volumes, legacy_volumes
-from components.moving_in import last_deployment
-from components.moving_in.image_mounts import ImageMounts
+from components.mounted_folders import last_deployment
+from components.mounted_folders.image_mounts import ImageMounts
 
 VOLUME = "app_of-web-store-data"
 

@@ -7,7 +7,7 @@ from compose_app import ComposeApp
 from cloudlet.operations.configuration import stack_secrets
 from cloudlet.operations.configuration.add import add
 from cloudlet.operations.configuration.remove import remove
-from tests.unit.moving_in.test_role_rules import state_of
+from tests.unit.mounted_folders.test_role_rules import state_of
 
 USES_TOKEN = {"environment": {"TOKEN": "${TOKEN:-none}"}}
 

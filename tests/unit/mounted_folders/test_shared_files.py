@@ -9,7 +9,7 @@ import pytest
 import yaml
 from compose_app import ROLLOUT, SQLITE, ComposeApp, chosen
 
-from components.moving_in import last_deployment, separate_files
+from components.mounted_folders import last_deployment, separate_files
 from components.remote.ssh import PhoneError
 from components.services.fingerprints import content_name, spec_digest
 from components.volumes import on_phones

@@ -13,8 +13,8 @@ from mirrored_app import files_in, on_phone
 from cloudlet.cli import questions
 from cloudlet.operations.configuration.add import add
 from cloudlet.operations.errors import OperationError
-from components.moving_in.mirroring import forecasts
-from components.moving_in.receipts import Receipts
+from components.mounted_folders.mirroring import forecasts
+from components.mounted_folders.receipts import Receipts
 from components.project import run_options
 
 pytestmark = [pytest.mark.integration, pytest.mark.parametrize("phone", ["busybox"], indirect=True)]

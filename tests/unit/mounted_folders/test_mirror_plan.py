@@ -6,9 +6,15 @@ import pytest
 
 from components.compose.data_folders import FileContent, MirroredFile
 from components.compose.translation.absent_files import MAX_UNASKED_BYTES, MAX_UNASKED_FILES
-from components.moving_in import kept_files
-from components.moving_in.kept_files import KeptBecause, Receipt
-from components.moving_in.mirror_plan import UNFINISHED, Comparison, dump_list, entry_of, parse_list
+from components.mounted_folders import kept_files
+from components.mounted_folders.kept_files import KeptBecause, Receipt
+from components.mounted_folders.mirror_plan import (
+    UNFINISHED,
+    Comparison,
+    dump_list,
+    entry_of,
+    parse_list,
+)
 from components.transfer import databases
 
 

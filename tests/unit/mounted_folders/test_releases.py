@@ -9,10 +9,10 @@ from compose_app import LARGE, ComposeApp, chosen
 
 from components.compose import ComposeError
 from components.compose.translation.packing import unpack
-from components.moving_in import deployed_folders, last_deployment, releases
-from components.moving_in.kept_files import Receipt
-from components.moving_in.receipts import Receipts
-from components.moving_in.review import review
+from components.mounted_folders import deployed_folders, last_deployment, releases
+from components.mounted_folders.kept_files import Receipt
+from components.mounted_folders.receipts import Receipts
+from components.mounted_folders.review import review
 from components.placement.pipeline import Ingress, place
 from components.project import run_options
 from components.remote.ssh import PhoneError

@@ -8,8 +8,8 @@ import pytest
 from compose_app import LARGE, ROLLOUT, SQLITE, ComposeApp, chosen
 
 from components.compose import ComposeError
-from components.moving_in import checksums, last_deployment
-from components.moving_in.app_folder import AppFolder
+from components.mounted_folders import checksums, last_deployment
+from components.mounted_folders.app_folder import AppFolder
 from components.services.fingerprints import spec_digest
 
 

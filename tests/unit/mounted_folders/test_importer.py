@@ -17,8 +17,8 @@ from wired_phone import WiredPhone
 
 from cloudlet.operations.volumes import incomplete
 from components.compose import DataFolder
-from components.moving_in import first_copy, importer, staging
-from components.moving_in.receipts import Receipts
+from components.mounted_folders import first_copy, importer, staging
+from components.mounted_folders.receipts import Receipts
 from components.remote.ssh import connect
 from components.volumes import replacing
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 from mirrored_app import on_phone
 
-from tests.unit.moving_in.test_role_rules import printed_mounts
+from tests.unit.mounted_folders.test_role_rules import printed_mounts
 
 pytestmark = [pytest.mark.integration, pytest.mark.parametrize("phone", ["busybox"], indirect=True)]
 

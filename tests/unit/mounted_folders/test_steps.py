@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from components.compose.data_folders import DataFolder, FolderRole
-from components.moving_in.steps import ImportStep, VolumeFacts, VolumeImportState, decide
+from components.mounted_folders.steps import ImportStep, VolumeFacts, VolumeImportState, decide
 from components.volumes.folder_record import FolderRecord
 
 ABSENT = DataFolder(volume="s_dir-data", path="data")
