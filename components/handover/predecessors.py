@@ -17,7 +17,7 @@ from components.services.ports import AwaitedPorts, ContainerPort
 from components.services.task_records import is_wanted
 from components.services.volume_data import restore_advice
 from components.services.waiting import ServiceFailedError, Startup, wait_converged
-from components.volumes import unnamed
+from components.volumes import anonymous_volumes
 
 from . import held_spec
 
@@ -29,7 +29,7 @@ def refuse_data_loss(manager: Engine, services: Collection[str], stacks: Collect
     """Raises PhoneError if a stop would delete data that the services' own rollouts would save.
     ``stacks`` are those under ``compose:``."""
     if services and stacks:
-        unnamed.refuse_stop(manager, host_cache.all_hosts(manager), services, stacks)
+        anonymous_volumes.refuse_stop(manager, host_cache.all_hosts(manager), services, stacks)
 
 
 def stop(

@@ -16,7 +16,7 @@ from components.remote.parallel import map_all
 from components.remote.ssh import Host, PhoneError, connect
 from components.transfer.on_phone import unwrap_time
 from components.volumes import folder_record, image_records, in_swarm, on_phones
-from components.volumes.admission import Ruling
+from components.volumes.downgrade_check import Ruling
 
 from . import first_copy, source
 from .mirror import MirrorEdit

@@ -28,7 +28,7 @@ from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, UnreachableError
 from components.run import shared
 
-from . import access, admission, aspects, daemon_json, docker_config, wifi
+from . import access, admission, daemon_json, docker_config, settings_text, wifi
 from .admission import Admission, AdmissionProps
 from .survey import Survey, cached_survey, invalidate_survey, survey
 from .wifi import Wifi, WifiSettings
@@ -93,8 +93,8 @@ class ConditionProvider(Provider):
         return ReadResult(id_, {**_without_secrets(props), **observed})
 
     def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
-        changed, name = aspects.differing(_olds, _news), _olds["phone"]["name"]
-        configured = aspects.wanted(
+        changed, name = settings_text.differing(_olds, _news), _olds["phone"]["name"]
+        configured = settings_text.wanted(
             ssid=_olds["wifi_settings"].get("ssid"), daemon=_olds["daemon_keys"]
         )
         for aspect in changed:
@@ -106,8 +106,8 @@ class ConditionProvider(Provider):
                 if same or words:
                     echo_once(f"daemon.json of the phones: {same}" if same else f"{name}: {words}")
                 continue
-            words = aspects.describe(aspect, actual, expected)
-            echo_once(f"{name}: {words}; {aspects.advise(aspect, actual) or repair_hint()}")
+            words = settings_text.describe(aspect, actual, expected)
+            echo_once(f"{name}: {words}; {settings_text.advise(aspect, actual) or repair_hint()}")
         for words in admission.changes(Admission.from_inputs(_olds), Admission.from_inputs(_news)):
             echo_once(words)
         if differ := _olds.get(LOGINS_DIFFER):
@@ -118,14 +118,14 @@ class ConditionProvider(Provider):
     def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
         # First, so that a repair that fails does not keep a removed key on the phone.
         outputs = _update_logins(_olds, _news)
-        repairs = aspects.differing(_olds, _news) or changed_keys(_olds, _news, self.updates)
+        repairs = settings_text.differing(_olds, _news) or changed_keys(_olds, _news, self.updates)
         if _logins_change(_olds, _news) and not repairs:
             return UpdateResult(outputs)
         try:
             _repair(Host.from_inputs(_news["phone"]), _news)
         except UnreachableError as error:
             if (
-                aspects.differing(_olds, _news) != ["daemon_json"]
+                settings_text.differing(_olds, _news) != ["daemon_json"]
                 or changed_keys(_olds, _news, self.updates)
                 or _olds["daemon_json"] != _olds["daemon_keys"]
             ):
@@ -163,7 +163,7 @@ class Condition(Resource, module="cloudlet", name="Condition"):
         self, name: str, args: ConditionArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
         inputs = {
-            **aspects.wanted(ssid=args.wifi.ssid if args.wifi else None, daemon=args.daemon),
+            **settings_text.wanted(ssid=args.wifi.ssid if args.wifi else None, daemon=args.daemon),
             "phone": args.phone,
             "address": args.address,
             "data_path_port": args.data_path_port,
@@ -218,7 +218,7 @@ def _login_drift(props: _Outputs) -> dict[str, str]:
 
 
 def _observed(now: Survey, props: _Outputs) -> dict[str, Any]:
-    observed = aspects.observed(
+    observed = settings_text.observed(
         now,
         daemon=props["daemon_keys"],
         address=props["address"],
@@ -244,8 +244,8 @@ def _repair(host: Host, props: _Inputs) -> None:
 def _drift(host: Host, props: _Inputs) -> dict[str, str]:
     now = _observed(survey(host), props)
     return {
-        aspect: aspects.describe(aspect, now[aspect], props.get(aspect))
-        for aspect in aspects.differing(now, {key: props.get(key) for key in now})
+        aspect: settings_text.describe(aspect, now[aspect], props.get(aspect))
+        for aspect in settings_text.differing(now, {key: props.get(key) for key in now})
     }
 
 

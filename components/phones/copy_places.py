@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Self
 from components.compose.data_folders import is_release
 from components.compose.identifiers import BACKUP_LABEL
 from components.compose.storage import is_local_data
-from components.project.spans import format_duration
+from components.project.durations import format_duration
 
 if TYPE_CHECKING:
     from components.compose import Service, StackSpec

@@ -9,7 +9,7 @@ from components.project.polling import clock
 from components.remote.swarm_objects import ServiceSpec
 from components.run import shared
 
-from .needs import may_need
+from .startup_dependencies import may_need
 
 
 @dataclass(eq=False, kw_only=True)

@@ -7,7 +7,7 @@ more cases. This module does no I/O.
 from collections.abc import Iterator
 
 from components.remote.swarm_objects import ServiceSpec
-from components.volumes import version_messages, writers
+from components.volumes import downgrade_inputs, version_messages
 from components.volumes.image_history import OTHER_DATA
 from components.volumes.version_check import check
 from components.volumes.version_model import Abandoned, Downgrade, PlannedService, VolumeState
@@ -19,8 +19,8 @@ def for_change(old: ServiceSpec, new: ServiceSpec, image: str) -> Iterator[str]:
     ``image`` is the new image's name and tag, which a preview knows before the digest. It is empty
     if cloudlet builds the image, or if the name contains a secret.
     """
-    deployed = writers.deployed([old])
-    mounts = writers.written_volumes(new["TaskTemplate"]["ContainerSpec"])
+    deployed = downgrade_inputs.deployed([old])
+    mounts = downgrade_inputs.written_volumes(new["TaskTemplate"]["ContainerSpec"])
     for service in deployed:
         # The service may also have data in a database, or in a folder of the phone.
         other = {OTHER_DATA + service.stack: ""}

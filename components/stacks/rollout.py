@@ -51,7 +51,7 @@ from components.services.spec_changes import (
 from components.services.waiting import (
     progress_of,
 )
-from components.volumes import image_records, renewal, unnamed, version_messages
+from components.volumes import anonymous_volumes, image_records, renewal, version_messages
 
 from . import rollout_changes, rollout_drift, rollout_plan, rollout_restarts, rollout_wait
 from .drain import Drain
@@ -363,7 +363,7 @@ def _move_unnamed_data(
     has_image = props.get("storage", {}).get("image", {}).get("image")
     if is_new or not (is_replaced or restarts) or not has_image:
         return False
-    return unnamed.carry_over(manager, host_cache.all_hosts(manager), spec, echo_once)
+    return anonymous_volumes.carry_over(manager, host_cache.all_hosts(manager), spec, echo_once)
 
 
 def _record_changed_image(manager: Engine, props: RolloutOutputs) -> None:

@@ -78,7 +78,8 @@ class RolloutArgs:
     subnets: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
     """The fixed subnets of the service's networks, by the network's name in Docker."""
     later_names: Sequence[str] = ()
-    """What the service may need, but gets only after its rollout (``services/needs.py``)."""
+    """What the service may need, but gets only after its rollout; see
+    ``services/startup_dependencies.py``."""
     check_start_period: float | None = None
     """How long the health check's program may be missing; ``None`` sets no limit."""
     restart_inputs: Mapping[str, Any] = field(default_factory=dict[str, Any])

@@ -15,7 +15,7 @@ from components.pulumi_compat import current_call
 from components.services import filled_folders, spec_changes, volume_data
 from components.services.drift import changed_keys
 from components.services.spec_secrets import texts
-from components.volumes import writers
+from components.volumes import downgrade_inputs
 
 from . import data_warnings
 from .rollout_props import RolloutInputs, RolloutOutputs, has_spec, image_of
@@ -58,7 +58,7 @@ def in_words(olds: Props, news: Props) -> str:
     plan = describe(olds, {spec_changes.KNOWN_SECRETS: [*run_log.stack_secrets()], **news})
     if len(plan["changes"]) == 1 and plan["changes"][0][0] == "stopped":
         return "stops" if plan["changes"][0][2] else "starts again"
-    if has_spec(news) and writers.is_filler(news["spec"]):
+    if has_spec(news) and downgrade_inputs.is_filler(news["spec"]):
         # Its command is cloudlet's own script, and its labels are checksums.
         return "checks the folder's files on the phone again"
     changes = [

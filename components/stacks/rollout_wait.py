@@ -26,11 +26,11 @@ from components.services import (
 )
 from components.services.early_start import EARLY_LABEL
 from components.services.health_checks import declares_health_check
-from components.services.needs import has_in_settings
 from components.services.port_probe import opened_ports
 from components.services.ports import AwaitedPorts, ServerPorts
 from components.services.rollback import resume, roll_back
 from components.services.sending import replicas_of, wants_tasks
+from components.services.startup_dependencies import has_in_settings
 from components.services.updating import HELD, TRYING
 from components.services.verdict import JOB_TIMEOUT_SECONDS
 from components.services.waiting import (
@@ -41,7 +41,7 @@ from components.services.waiting import (
     progress_of,
     wait_converged,
 )
-from components.volumes import renewal, writers
+from components.volumes import downgrade_inputs, renewal
 
 from . import remount
 from .rollout_props import RolloutInputs, RolloutOutputs
@@ -143,7 +143,9 @@ def _startup(
 
 
 def _is_no_server(props: RolloutInputs) -> bool:
-    return bool(props.get("job") or props.get("until_done")) or writers.is_filler(props["spec"])
+    return bool(props.get("job") or props.get("until_done")) or downgrade_inputs.is_filler(
+        props["spec"]
+    )
 
 
 def choose_ports(

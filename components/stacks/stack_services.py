@@ -24,11 +24,11 @@ from components.services.docker_spec import (
 )
 from components.services.early_start import EarlyStart, EarlyStarts, may_start_early
 from components.services.fingerprints import first_spec_digest, spec_digest, spec_parts
-from components.services.needs import later_names
 from components.services.ports import server_ports
 from components.services.service_args import IGNORED, service_args
 from components.services.stack_order import in_dependency_order
 from components.services.start_order import when_started
+from components.services.startup_dependencies import later_names
 from components.storage.gates import Gate
 
 from . import rollout_restarts

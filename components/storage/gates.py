@@ -32,8 +32,13 @@ from components.project.hook_threads import in_thread
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import manager_of
 from components.services.stack_order import StackOrder, in_dependency_order
-from components.volumes import writers
-from components.volumes.admission import DowngradeCheck, Ruling, downgrade_policy, new_image_policy
+from components.volumes import downgrade_inputs
+from components.volumes.downgrade_check import (
+    DowngradeCheck,
+    Ruling,
+    downgrade_policy,
+    new_image_policy,
+)
 from components.volumes.version_model import PlannedService
 from components.volumes.volume_homes import Volumes
 from components.volumes.volume_labels import VolumeLabels
@@ -138,7 +143,7 @@ class Gates:
         spec, lock = self._specs[stack], self._lock.own(stack)
         doubt = await self._check_volumes(spec)
         starting = {name: image for name, image in images.items() if name not in doubt.services}
-        planned = writers.planned(spec, await _resolved(starting), lock)
+        planned = downgrade_inputs.planned(spec, await _resolved(starting), lock)
         ruling = await self._check_versions(stack, planned) if _has_versions(spec) else Ruling()
         # The version check comes first: it detects a service that would switch to an empty volume.
         if not (doubt.services or ruling.refusal or ruling.question):
@@ -251,7 +256,7 @@ class Gates:
     def _admission(self) -> asyncio.Future[DowngradeCheck]:
         async def when_homes_are_labelled() -> DowngradeCheck:
             hosts, manager, homes = await self._phones()
-            declared = writers.declared(self._specs.values())
+            declared = downgrade_inputs.declared(self._specs.values())
             return DowngradeCheck(hosts, manager, declared, homes, self._registries)
 
         return asyncio.ensure_future(when_homes_are_labelled())
@@ -305,7 +310,11 @@ class Gates:
         held = self._held_services(holds)
         if questions := [hold.question for hold in holds if hold.question]:
             _write_question("\n".join(questions))
-        stacks = [name for name, spec in self._specs.items() if held & {*writers.declared([spec])}]
+        stacks = [
+            name
+            for name, spec in self._specs.items()
+            if held & {*downgrade_inputs.declared([spec])}
+        ]
         headline = f"`up` has not deployed {', '.join(stacks)}, because you must decide about data:"
         reasons = (reason for hold in holds for reason in hold.reasons)
         error = pulumi.RunError("\n".join([headline, *dict.fromkeys(reasons)]))
@@ -355,7 +364,7 @@ def _write_question(text: str) -> None:
 
 
 def _has_versions(spec: StackSpec) -> bool:
-    return spec.name not in proxy.STACKS and writers.has_data(spec)
+    return spec.name not in proxy.STACKS and downgrade_inputs.has_data(spec)
 
 
 def _receipts() -> Receipts:

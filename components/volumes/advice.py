@@ -4,13 +4,13 @@ will use, and how to choose it. Does no I/O."""
 import time
 from collections.abc import Iterator, Sequence
 
+from components.project.durations import format_duration
 from components.project.hints import hint
 from components.project.program_terms import lab_source, setting_name
-from components.project.spans import format_duration
 
 from . import old_passwords
 from .decision import DataState, VolumeVerdict
-from .locating import Copy, Kind, VolumeScan
+from .scan_model import Copy, Kind, VolumeScan
 
 # The error of read_copies.sh on a phone that has no backup settings and no backup password.
 NO_SETTINGS = "has no list of their places"

@@ -15,7 +15,7 @@ from components.project.program_terms import lab_source
 
 from . import advice
 from .decision import DataState, VolumeVerdict, decide
-from .locating import HomeError, Kind, VolumeScan
+from .scan_model import HomeError, Kind, VolumeScan
 
 
 @dataclass(frozen=True, kw_only=True)

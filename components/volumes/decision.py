@@ -18,7 +18,7 @@ from components.failover.lineage import NO_GENERATION, Generation, begun_at
 from components.failover.record import NOBODY, Record
 from components.placement.groups import VolumeGroup
 
-from .locating import Copy, Kind, VolumeScan
+from .scan_model import Copy, Kind, VolumeScan
 
 # The tolerated difference between the clocks of two phones, in seconds.
 CLOCK_SKEW = 60

@@ -24,7 +24,7 @@ from components.remote.ssh import Host, PhoneError, UnreachableError, connect
 
 from . import copies, failover_package, inventory, on_phones, standby, switching
 from .decision import decide
-from .locating import StoredHomes
+from .scan_model import StoredHomes
 from .standby import SETUP, Protected
 
 _SSH_CONFIG = """Host *

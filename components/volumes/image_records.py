@@ -13,9 +13,9 @@ from components.remote.swarm_api import name_of, nodes_by_id
 from components.remote.swarm_objects import ServiceSpec
 from components.run import RunLock, shared
 
-from . import folder_record, image_history, in_swarm, on_phones, version_check, writers
+from . import downgrade_inputs, folder_record, image_history, in_swarm, on_phones, version_check
 from .image_history import OTHER_DATA, ImageRecord
-from .locating import MOVED
+from .scan_model import MOVED
 from .version_model import DeployedService, Downgrade, PlannedService, VersionVerdict, VolumeState
 
 SCRIPT = "image_record.sh"
@@ -43,7 +43,7 @@ def view_of(manager: Engine) -> SwarmView:
     return SwarmView(
         homes=in_swarm.homes(manager),
         specs=specs,
-        deployed=writers.deployed(specs),
+        deployed=downgrade_inputs.deployed(specs),
         managers=sorted(name_of(node) for node in alive if node["Spec"]["Role"] == "manager"),
         down={*map(name_of, nodes)} - {*map(name_of, alive)},
     )

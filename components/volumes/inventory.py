@@ -17,9 +17,9 @@ from components.remote.engine_api import REQUEST_TIMEOUT_SECONDS, engine
 from components.remote.parallel import map_all, query_all, query_reachable
 from components.remote.ssh import Host, PhoneError, UnreachableError
 
-from . import awaited, on_phones
+from . import offline_locations, on_phones
 from .decision import CLOCK_SKEW, DataState, VolumeVerdict, decide
-from .locating import MOVED, Awaited, Copy, Inventory, Kind, StoredHomes, VolumeScan
+from .scan_model import MOVED, Awaited, Copy, Inventory, Kind, StoredHomes, VolumeScan
 
 # `status` uses this module, and starts sooner without Pulumi.
 if TYPE_CHECKING:
@@ -88,7 +88,7 @@ def scan_lab(
     nodes = {
         phone["name"]: _with_facts(phone, scan.inventories.get(phone["name"])) for phone in phones
     }
-    return awaited.with_notes(replace(scan, nodes=nodes, replaced=replaced)), hosts
+    return offline_locations.with_notes(replace(scan, nodes=nodes, replaced=replaced)), hosts
 
 
 def renamed_phones(before: Sequence[PhoneProps], after: Sequence[PhoneProps]) -> dict[str, str]:

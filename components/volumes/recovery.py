@@ -9,9 +9,9 @@ from components.phones.copy_places import READ_SCRIPT
 from components.project.hints import hint
 from components.remote.ssh import Host, PhoneError
 
-from . import advice, inventory, on_phones, origins, replacing
+from . import advice, backup_lineage, inventory, on_phones, replacing
 from .choosing import Choice
-from .locating import Copy, HomeError, VolumeScan
+from .scan_model import Copy, HomeError, VolumeScan
 
 
 def restore(copy: Copy, choice: Choice, hosts: Mapping[str, Host]) -> Iterator[str]:
@@ -52,7 +52,7 @@ def _stage(host: Host, copy: Copy, stack: str) -> None:
     time = f"{datetime.fromtimestamp(copy.written, UTC):%Y-%m-%dT%H:%M:%S}"
     bring = (READ_SCRIPT, "bring", copy.volume, stack, copy.phone, time)
     on_phones.run(host, *bring, seconds=on_phones.FILES_SECONDS)
-    origins.begin(host, copy.volume, copy.as_of)
+    backup_lineage.begin(host, copy.volume, copy.as_of)
 
 
 def stale_data_warnings(

@@ -12,7 +12,7 @@ from components.remote.shell import parse_facts
 from components.remote.ssh import Host, PhoneError
 
 from . import in_swarm, on_phones
-from .locating import HomeError, VolumeScan
+from .scan_model import HomeError, VolumeScan
 
 SETUP = "failover_setup.sh"
 # Longer than the pauses between the phones' steps, which add up to three periods of 60 s.

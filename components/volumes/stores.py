@@ -9,7 +9,7 @@ from components.remote.ssh import Host
 
 from . import advice, on_phones
 from .decision import DataState, VolumeVerdict, decide
-from .locating import Kind, VolumeScan
+from .scan_model import Kind, VolumeScan
 
 SCRIPT = "stores.sh"
 

@@ -17,7 +17,7 @@ from components.services.settling import await_tasks
 
 from . import advice, in_swarm, inventory, on_phones, standby, stores
 from .decision import DataState, VolumeVerdict, decide
-from .locating import Kind, StoredHomes, VolumeScan
+from .scan_model import Kind, StoredHomes, VolumeScan
 from .standby import SETUP, Protected
 
 T = TypeVar("T")

@@ -20,10 +20,19 @@ from components.remote.engine_api import engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id
 
-from . import awaited, choosing, inventory, on_phones, origins, recovery, standby, stores
+from . import (
+    backup_lineage,
+    choosing,
+    inventory,
+    offline_locations,
+    on_phones,
+    recovery,
+    standby,
+    stores,
+)
 from .choosing import Choice
 from .decision import DataState, VolumeVerdict
-from .locating import MOVING, VolumeScan
+from .scan_model import MOVING, VolumeScan
 
 # The output with the stacks whose failover is being disabled. Until that has finished, the phones
 # may still change the primary phone, so the next `up` scans again.
@@ -175,7 +184,7 @@ def _assign_homes(
     """Chooses the phones of each volume, prepares them, and returns the resource's outputs."""
     groups = [VolumeGroup(**fields) for fields in props["groups"]]
     standby.check_kernels(groups, scan, hosts)
-    awaited.renew(scan, hosts)
+    offline_locations.renew(scan, hosts)
 
     volumes = inventory.volumes_of(groups)
     has_backups = props["copies"]
@@ -254,7 +263,7 @@ def _warn_of_restored_data(
 ) -> None:
     """Prints what the phones find when they compare restored volumes with their backups."""
     answering_hosts = {phone: hosts[phone] for phone in scan.inventories}
-    for copy in origins.compare_restored(answering_hosts):
+    for copy in backup_lineage.compare_restored(answering_hosts):
         homes = assignment.homes.get(copy.volume)
         # No service reads a copy that was left on a different phone.
         if homes is None or copy.phone in homes:
@@ -314,7 +323,7 @@ def _settle(
         on_phones.claim(hosts[phone], volume, generation, choice.group.volumes[volume])
         # A destination that is off, or not yet in the lab's file, may have backups of this volume.
         if verdict.outcome is DataState.NEW and volume not in scan.stored.homes:
-            origins.begin(hosts[phone], volume, 0, generation)
+            backup_lineage.begin(hosts[phone], volume, 0, generation)
     return generation
 
 

@@ -15,8 +15,8 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 from components.services.settling import await_tasks
 
-from . import holding, in_swarm
-from .locating import MOVING
+from . import downgrade_holds, in_swarm
+from .scan_model import MOVING
 
 # The output with the volumes whose node label a refresh found missing or on a wrong phone.
 MISLABELLED = "mislabelled"
@@ -91,7 +91,9 @@ def _labelled(props: _Props) -> dict[str, list[str]]:
 
 def _apply(props: _Props) -> None:
     with manager_of(props) as manager:
-        holding.before_labels(manager, host_cache.all_hosts(manager), _labelled(props), echo_once)
+        downgrade_holds.before_labels(
+            manager, host_cache.all_hosts(manager), _labelled(props), echo_once
+        )
         before = in_swarm.homes(manager)
         in_swarm.label(manager, _labelled(props))
         moved = [name for name, home in _labelled(props).items() if before.get(name) != home]

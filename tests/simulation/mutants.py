@@ -10,7 +10,7 @@ from components.failover.protocol import StateMachine
 from components.failover.state import DRAINED
 from components.remote.ssh import PhoneError
 from components.volumes import abandoned, decision, image_records, switching, version_check
-from components.volumes.locating import Kind, VolumeScan
+from components.volumes.scan_model import Kind, VolumeScan
 
 from . import rules, updates, versions
 from .disk import STACK

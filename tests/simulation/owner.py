@@ -18,7 +18,7 @@ from components.project import run_options
 from components.remote.ssh import Host, PhoneError
 from components.volumes import image_records
 from components.volumes.failover import FailoverProvider, StandbyProvider
-from components.volumes.locating import HomeError
+from components.volumes.scan_model import HomeError
 from components.volumes.volume_homes import VolumesProvider
 from components.volumes.volume_labels import VolumeLabelsProvider
 

@@ -9,7 +9,7 @@ from components.failover.interfaces import FailoverError
 from components.images.image_lock import Locked
 from components.images.update_record import Stage, Update
 from components.remote.ssh import PhoneError
-from components.volumes.locating import HomeError
+from components.volumes.scan_model import HomeError
 
 from .disk import SERVICE, STACK, VOLUME
 from .rules import RuleError

@@ -11,9 +11,9 @@ from cloudlet.operations.errors import OperationError
 from components.images.update_record import Update
 from components.services.holds import Hold
 from components.volumes import image_records
-from components.volumes.admission import DowngradeCheck, Policy
+from components.volumes.downgrade_check import DowngradeCheck, Policy
 from components.volumes.image_history import ImageOrigin
-from components.volumes.locating import HomeError
+from components.volumes.scan_model import HomeError
 from components.volumes.version_model import Downgrade, PlannedService
 
 from .disk import SERVICE, STACK, VOLUME

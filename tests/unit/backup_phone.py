@@ -14,13 +14,13 @@ from fake_phone import FakePhone
 from needed_programs import needed
 from pydantic import SecretStr
 
-from cloudlet.operations.volumes import copies, copy_restore
+from cloudlet.operations.volumes import backup_status, copy_restore
 from cloudlet.program.inputs import backup_args
 from components.config import BackupConfig
 from components.phones import copy_places
 from components.remote.ssh import Host, PhoneError
+from components.volumes import backup_lineage, on_phones
 from components.volumes import copies as installer
-from components.volumes import on_phones, origins
 from tests.unit.operations_samples import phone as configured
 
 EVERY = 3600
@@ -206,18 +206,21 @@ class BackupPhone:
     def restored(self, volume, as_of):
         """The lost volume has got its data of that time back."""
         with patch.object(on_phones, "run", self.run):
-            origins.begin(self.host, volume, as_of, self.now)
+            backup_lineage.begin(self.host, volume, as_of, self.now)
 
     def chosen(self, volume):
         with patch.object(on_phones, "run", self.run):
-            origins.accept(self.host, volume)
+            backup_lineage.accept(self.host, volume)
 
     def report(self):
-        return copies.parse(self.name, self.fake.succeeds(copy_places.READ_SCRIPT, "report"))
+        return backup_status.parse(self.name, self.fake.succeeds(copy_places.READ_SCRIPT, "report"))
 
     def problems(self):
         report = self.report()
-        return [*copies.behind(report.compared), *copies.problems(EVERY, report.copied, self.now)]
+        return [
+            *backup_status.behind(report.compared),
+            *backup_status.problems(EVERY, report.copied, self.now),
+        ]
 
     def backups(self, volume):
         printed = self.fake.succeeds(copy_places.READ_SCRIPT, "list", volume)

@@ -40,8 +40,8 @@ from components.remote import engine_api, scripts, ssh, swarm_api
 from components.remote.ssh import Host, PhoneError, UnreachableError
 from components.services import holds
 from components.services.holds import Hold
-from components.volumes import writers
-from components.volumes.admission import DowngradeCheck, downgrade_policy, new_image_policy
+from components.volumes import downgrade_inputs
+from components.volumes.downgrade_check import DowngradeCheck, downgrade_policy, new_image_policy
 from components.volumes.folder_record import FolderRecord
 from components.volumes.volume_homes import VolumesProvider
 from tests.unit.compose_app import ROLLOUT
@@ -434,7 +434,7 @@ class ImitatedLab:
         self._run = options or self.options
         is_taken_over = not self.stored
         self._assign_volumes()
-        declared = writers.declared(self.specs.values())
+        declared = downgrade_inputs.declared(self.specs.values())
         check = DowngradeCheck(self.hosts, self._manager, declared, self.labels, Registries())
         self.planned, looked_up = {}, {}
         for stack, spec in self.specs.items():
@@ -461,7 +461,7 @@ class ImitatedLab:
 
     def _assign_volumes(self):
         props = {
-            "phones": homes.doubts.phones_of(self.deployed, {}),
+            "phones": homes.conflicts.phones_of(self.deployed, {}),
             "groups": [*map(asdict, volume_groups(self.specs.values()))],
             "copies": False,
             "away": False,
@@ -475,7 +475,7 @@ class ImitatedLab:
 
     def _admits(self, check, spec):
         own = self.locks.own(spec.name)
-        planned = writers.planned(spec, self.planned, own)
+        planned = downgrade_inputs.planned(spec, self.planned, own)
         doubts = self.stored.get("doubts", {})
         pinned = (name for it in spec.services.values() for name in it.pinned_volumes)
         if reasons := [doubts[name] for name in pinned if name in doubts]:

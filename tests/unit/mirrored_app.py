@@ -21,7 +21,7 @@ from components.mounted_folders import first_copy, importer, staging
 from components.mounted_folders.mirroring import Consent
 from components.mounted_folders.receipts import Receipts
 from components.remote.ssh import connect
-from components.volumes.locating import Copy
+from components.volumes.scan_model import Copy
 from tests.unit.needed_programs import needed
 
 

@@ -38,8 +38,8 @@ from components.run import begin_run
 from components.services import holds, waiting
 from components.services.docker_spec import ServiceReferences, service_spec
 from components.services.holds import Hold
-from components.volumes import admission, volume_labels, writers
-from components.volumes.admission import Policy
+from components.volumes import downgrade_check, downgrade_inputs, volume_labels
+from components.volumes.downgrade_check import Policy
 from components.volumes.volume_homes import VolumesProvider
 from tests.advised import advised, arguments
 from tests.unit.compose_app import ROLLOUT
@@ -186,7 +186,7 @@ class ScriptedLab(ImitatedLab):
             (volume_labels, "manager_of", self._manager),
             (volume_labels, "await_tasks", _nothing),
             (volume_labels.host_cache, "all_hosts", lambda _: self.hosts),
-            (admission, "drain", lambda _, service: self.swarm.pop(service)),
+            (downgrade_check, "drain", lambda _, service: self.swarm.pop(service)),
             (age_file, "_WORK", 1),
             (backup, "FOLDER", self.folder),
             (backup, "list_nodes", lambda _: [leader]),
@@ -335,7 +335,7 @@ class ScriptedLab(ImitatedLab):
     def _assign_volumes(self):
         groups = volume_groups(self.specs.values())
         props = {
-            "phones": homes.doubts.phones_of(self.deployed, {}),
+            "phones": homes.conflicts.phones_of(self.deployed, {}),
             "groups": [*map(asdict, groups)],
             "copies": self.has_backups,
             "away": self.has_backups,
@@ -357,7 +357,7 @@ class ScriptedLab(ImitatedLab):
             print(*reasons, sep="\n")
             return False
         own = self.locks.own(spec.name)
-        planned = writers.planned(spec, self.planned, own)
+        planned = downgrade_inputs.planned(spec, self.planned, own)
         policy = Policy.FORCE if spec.name == self._forced else Policy.WARN
         ruling = check.admit(spec.name, planned, policy, own.update)
         print(*ruling.warnings, ruling.refusal, sep="\n")

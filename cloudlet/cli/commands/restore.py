@@ -101,7 +101,7 @@ def _keep_present_data(request: _Request) -> None:
 
 def _names_set_aside_copy(text: str) -> bool:
     from cloudlet.operations.volumes import set_aside_files
-    from components.volumes.locating import MOVED
+    from components.volumes.scan_model import MOVED
 
     return MOVED in text or set_aside_files.is_name(text)
 
@@ -109,7 +109,7 @@ def _names_set_aside_copy(text: str) -> bool:
 def _from_set_aside_copy(request: _Request) -> None:
     from cloudlet.operations.files import unpacking
     from cloudlet.operations.volumes import put_back
-    from components.volumes.locating import MOVED
+    from components.volumes.scan_model import MOVED
 
     if any((request.file, request.at, request.show, request.images)):
         raise OperationError(

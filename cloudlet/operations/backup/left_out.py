@@ -14,7 +14,7 @@ from components.remote.swarm_objects import MountSpec, ServiceObject, ServiceSpe
 from components.services.disk_marks import is_mark
 from components.services.docker_spec import is_remote_mount
 from components.volumes import inventory
-from components.volumes.locating import Copy
+from components.volumes.scan_model import Copy
 
 from .archive import BackupVolume
 

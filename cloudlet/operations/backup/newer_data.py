@@ -12,8 +12,8 @@ from cloudlet.operations.volumes.restore_plan import RestorePlan, pinned_volumes
 from components.project.hints import hint
 from components.remote.engine_api import engine
 from components.remote.ssh import Host
-from components.volumes import holding, image_records, in_swarm
-from components.volumes.locating import VolumeScan
+from components.volumes import downgrade_holds, image_records, in_swarm
+from components.volumes.scan_model import VolumeScan
 from components.volumes.version_messages import contrast
 from components.volumes.version_model import DeployedService, Downgrade
 
@@ -72,7 +72,7 @@ def hold(manager: Host, older: Sequence[Downgrade], echo: Callable[[str], None])
     if older:
         with engine(manager) as client:
             existing = {service["Spec"]["Name"] for service in client.get("/services")}
-            holding.hold(
+            downgrade_holds.hold(
                 client, [downgrade for downgrade in older if downgrade.service in existing], echo
             )
 

@@ -27,8 +27,8 @@ from components.remote.ssh import Session, connect
 from components.transfer import databases, on_phone
 from components.transfer.entries import FileEntry, Tree, listed, shown
 from components.volumes import on_phones, replacing
-from components.volumes.locating import Copy
 from components.volumes.replacing import SPARE_MB, STORE_SPARE_MB, VolumeReplacement
+from components.volumes.scan_model import Copy
 
 from . import on_computer, place
 from .arguments import CopyRequest

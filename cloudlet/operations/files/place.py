@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.operations.volumes import doubts, homes
+from cloudlet.operations.volumes import conflicts, homes
 from cloudlet.operations.volumes.delete import named_copies
 from components.compose.data_folders import is_release
 from components.placement.groups import VolumeGroup
@@ -19,7 +19,7 @@ from components.services.holds import Hold
 from components.transfer.entries import ROOT_USER
 from components.volumes import advice, choosing, in_swarm, inventory
 from components.volumes.decision import DataState, decide
-from components.volumes.locating import MOVED, Copy, VolumeScan
+from components.volumes.scan_model import MOVED, Copy, VolumeScan
 
 from .arguments import CopyRequest
 
@@ -46,7 +46,7 @@ def find(lab: DeployedLab, request: CopyRequest, phone: str) -> CopyTarget:
     scan, name = lab_homes.scan, request.volume
     group = inventory.volumes_of(lab_homes.groups).get(name)
     if not group and MOVED not in name:
-        scan = doubts.complete(lab, scan, lab_homes.hosts, {name: None})
+        scan = conflicts.complete(lab, scan, lab_homes.hosts, {name: None})
     copy = choose(name, scan, group, phone, writes=request.is_upload)
     specs = _services(lab_homes, name) if request.is_upload else []
     return CopyTarget(
@@ -101,7 +101,7 @@ def _serving(volume: str, scan: VolumeScan, group: VolumeGroup | None) -> list[C
         lines = choosing.explain(group, scan) if group else advice.explain(verdict, scan)
         raise OperationError("\n".join(lines))
     if verdict.outcome is DataState.WAITS:
-        raise OperationError(doubts.why_waiting(verdict, scan))
+        raise OperationError(conflicts.why_waiting(verdict, scan))
     if verdict.outcome is not DataState.SERVES or not verdict.best:
         raise OperationError(f"no phone serves {volume} yet; run `{hint('up')}` first")
     if verdict.best.stack and not verdict.best.is_open:

@@ -14,7 +14,7 @@ from components.dynamic import revisions
 from components.dynamic.props import REPLACED, UNSETTLED
 from components.images.image import RESTORED
 from components.project.identities import phone_name
-from components.volumes.locating import MOVING
+from components.volumes.scan_model import MOVING
 
 _IMAGES = ("cloudlet:Image", "cloudlet:LockedImages")
 _PHONE = "cloudlet:index:Phone"

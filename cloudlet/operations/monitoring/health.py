@@ -15,13 +15,13 @@ from cloudlet.operations.recorded import RecordedState, not_up
 from cloudlet.operations.services import failed_tasks, foreign, running
 from cloudlet.operations.services.running import SwarmSnapshot
 from cloudlet.operations.updates.problems import failed, unfinished
-from cloudlet.operations.volumes import copies, doubts, standbys
+from cloudlet.operations.volumes import backup_status, conflicts, standbys
 from components.project.hints import hint
 from components.project.identities import phone_name
 from components.project.saved_state import of_type
 from components.remote.parallel import in_background
 from components.remote.ssh import PhoneError
-from components.volumes.origins import Comparison
+from components.volumes.backup_lineage import Comparison
 from components.volumes.standby import Protected
 
 from . import (
@@ -62,7 +62,7 @@ class HealthReport:
     running: SwarmSnapshot | None
     reports: Mapping[str, TaskReport | PhoneError]
     pages: Mapping[str, str]
-    copied: Sequence[copies.LastCopy]
+    copied: Sequence[backup_status.LastCopy]
     protected: Mapping[str, Protected] = field(default_factory=dict[str, Protected])
     in_doubt: Sequence[Problem] = ()
     compared: Sequence[Comparison] = ()
@@ -99,9 +99,11 @@ def collect(lab: RecordedLab) -> HealthReport:
 def _collect(lab: RecordedLab) -> HealthReport:
     swarm = in_background(partial(_swarm, lab))
     pages = in_background(partial(page_problems.probe_pages, lab))
-    kept = in_background(lambda: copies.collect_reports(lab) if lab.configured.backup else {})
+    kept = in_background(
+        lambda: backup_status.collect_reports(lab) if lab.configured.backup else {}
+    )
     protected = in_background(partial(standbys.collect, lab))
-    in_doubt = in_background(partial(doubts.collect, lab, lab.recorded.volumes))
+    in_doubt = in_background(partial(conflicts.collect, lab, lab.recorded.volumes))
     cluster = status.collect(list(lab.hosts.values()), lab.managers)
     unknown: Mapping[str, TaskReport | PhoneError] = {}
     snapshot, reports = (None, unknown) if cluster.nodes is None else swarm()
@@ -112,11 +114,11 @@ def _collect(lab: RecordedLab) -> HealthReport:
         running=snapshot,
         reports=reports,
         pages=pages(),
-        copied=copies.newest(kept(), lab.hosts),
+        copied=backup_status.newest(kept(), lab.hosts),
         protected=protected(),
         in_doubt=in_doubt(),
-        compared=copies.comparisons(kept(), lab.recorded.volumes.get("homes") or {}),
-        unknown_copies=[*copies.unknown_on(lab, kept())],
+        compared=backup_status.comparisons(kept(), lab.recorded.volumes.get("homes") or {}),
+        unknown_copies=[*backup_status.unknown_on(lab, kept())],
         folder_notes=folder_notes.collect(lab.configured, lab.recorded, ROOT),
     )
 
@@ -214,10 +216,10 @@ def _pages(seen: HealthReport) -> Iterable[Problem]:
 
 
 def _copies(seen: HealthReport) -> Iterable[Problem]:
-    yield from copies.behind(seen.compared)
+    yield from backup_status.behind(seen.compared)
     if backup := seen.lab.configured.backup:
-        yield from copies.problems(backup.every, seen.copied, time.time())
-        yield from copies.with_old_password(seen.recorded.resources)
+        yield from backup_status.problems(backup.every, seen.copied, time.time())
+        yield from backup_status.with_old_password(seen.recorded.resources)
 
 
 def _certificate(seen: HealthReport) -> Iterator[Problem]:
@@ -285,8 +287,8 @@ def notes(seen: HealthReport) -> list[str]:
         *(comparison.message() for comparison in seen.compared if not comparison.newer),
         *foreign.old_fillers(seen.running or running.NOTHING, seen.recorded),
         *seen.folder_notes,
-        *copies.with_unknown_password(seen.recorded.resources),
-        *copies.shrink_warnings(seen.copied, time.time()),
+        *backup_status.with_unknown_password(seen.recorded.resources),
+        *backup_status.shrink_warnings(seen.copied, time.time()),
         *(
             f"{time.ctime(at)}: {phone} restarted Docker, as {why}"
             for at, phone, why in seen.repairs

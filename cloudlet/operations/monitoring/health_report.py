@@ -11,7 +11,7 @@ from typing import Any
 from cloudlet.operations.plural import count_of
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.services import ps
-from cloudlet.operations.volumes import copies, standbys
+from cloudlet.operations.volumes import backup_status, standbys
 from cloudlet.toolchain.tables import table
 from components.project.hints import hint
 from components.project.selection import is_simulated
@@ -53,7 +53,9 @@ def text(seen: HealthReport, problems: Sequence[Problem], *, wide: bool = False)
             optional=("address", "containers", "Docker", "temperature", "wifi signal"),
             wide=wide,
         ),
-        [copies.report(seen.copied, time.time(), seen.unknown_copies)] if configured.backup else [],
+        [backup_status.report(seen.copied, time.time(), seen.unknown_copies)]
+        if configured.backup
+        else [],
         standbys.report(seen.protected),
         notes,
     ]

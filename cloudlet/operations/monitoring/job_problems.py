@@ -5,8 +5,8 @@ from collections.abc import Iterator
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.services import failed_tasks
 from cloudlet.operations.services.running import SwarmSnapshot
+from components.project.durations import format_duration
 from components.project.hints import hint
-from components.project.spans import format_duration
 from components.services.jobs import JobState, obstacle
 
 # Enough for a reboot or an election, after which the leader makes up for the run.

@@ -17,7 +17,7 @@ from cloudlet.operations.services.running import ask_manager
 from cloudlet.operations.volumes import failover, mounted, standbys
 from components.compose import Placement
 from components.members.leaving import wait_drained
-from components.phones import aspects
+from components.phones import settings_text
 from components.phones.survey import survey
 from components.placement import constraints
 from components.project.errors import CloudletError
@@ -234,7 +234,7 @@ def _explain_interruption(lab: DeployedLab, node: SwarmNode, before: Mapping[str
 
 
 def _condition(lab: DeployedLab, host: Host) -> dict[str, Any]:
-    return aspects.observed(
+    return settings_text.observed(
         survey(host),
         daemon={},
         address=lab.configured.phones[host.name].address,
@@ -249,8 +249,8 @@ def _check(lab: DeployedLab, host: Host, before: Mapping[str, Any]) -> None:
         run_script(session, "preflight.sh", lab.configured.routing)
     now = _condition(lab, host)
     wrong = [
-        aspects.describe(aspect, now[aspect], before[aspect])
-        for aspect in aspects.differing(before, now)
+        settings_text.describe(aspect, now[aspect], before[aspect])
+        for aspect in settings_text.differing(before, now)
     ]
     if wrong:
         raise OperationError(

@@ -200,10 +200,10 @@ def _is_repaired(condition: PreviewStep | None) -> bool:
     if condition is None or condition.action is None:
         return False
     # Imported late, because it loads SSH, which is slow.
-    from components.phones import aspects  # noqa: PLC0415
+    from components.phones import settings_text  # noqa: PLC0415
 
     outputs = condition.outputs
-    return bool(outputs.get("logins_differ") or aspects.differing(outputs, condition.old))
+    return bool(outputs.get("logins_differ") or settings_text.differing(outputs, condition.old))
 
 
 def _effects(changes: Sequence[ValueChange], parts: Mapping[str, PreviewStep]) -> Iterator[Effect]:

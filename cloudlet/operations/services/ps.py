@@ -10,7 +10,7 @@ from cloudlet.operations.monitoring.service_problems import missing
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.toolchain.tables import table
 from components.compose.image_references import untagged
-from components.project.spans import format_duration
+from components.project.durations import format_duration
 from components.services.jobs import JobState
 
 from . import failed_tasks

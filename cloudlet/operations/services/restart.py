@@ -7,7 +7,7 @@ from cloudlet.operations.labs import RecordedLab
 from components.remote.engine_api import engine
 from components.remote.swarm_api import force_update, update_spec
 from components.services.waiting import wait_restarted
-from components.volumes import unnamed
+from components.volumes import anonymous_volumes
 
 from . import run_job, running, service_lookup
 
@@ -40,7 +40,9 @@ def restart(lab: RecordedLab, name: str, echo: Callable[[str], None]) -> None:
             if service.scheduled:
                 run_job.run_once(client, service.name, echo, replaces=True)
                 continue
-            unnamed.refuse_stop(client, lab.hosts, [service.name], lab.configured.compose_stacks)
+            anonymous_volumes.refuse_stop(
+                client, lab.hosts, [service.name], lab.configured.compose_stacks
+            )
             update_spec(client, f"/services/{service.id}", force_update)
             wait_restarted(client, service.name, lab.hosts)
         echo(f"{service.name} {'has completed' if service.job else 'runs again'}")

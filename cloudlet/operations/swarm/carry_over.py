@@ -20,16 +20,16 @@ from components.remote.swarm_api import name_of, nodes_by_id, update_spec
 from components.remote.swarm_objects import ServiceSpec
 from components.services.jobs import schedule_of
 from components.volumes import (
-    awaited,
     choosing,
-    holding,
+    downgrade_holds,
     image_records,
     in_swarm,
     inventory,
+    offline_locations,
     on_phones,
 )
 from components.volumes.image_history import is_same_image
-from components.volumes.locating import Awaited
+from components.volumes.scan_model import Awaited
 
 from .moved import QUERY_TIMEOUT_SECONDS, MovedSwarm
 
@@ -56,7 +56,7 @@ class CarryOver:
         return lines
 
     def save(self, echo: Callable[[str], None]) -> None:
-        awaited.store(self.notes, self.found.scan, self.found.hosts)
+        offline_locations.store(self.notes, self.found.scan, self.found.hosts)
         if self.locks:
             lock.save(self.lab.stack, self.lab.configured, self.locks)
             lock.name_in_lab(self.lab.stack, self.lab.configured, echo)
@@ -70,7 +70,9 @@ def collect(lab: DeployedLab, ending: MovedSwarm | None) -> CarryOver:
     asked = {host.name: host for host in managers if host.name in lab_homes.answering}
     answers = query_reachable(partial(_labels, lab_homes), asked).values()
     labels = next(iter(answers), None if ending else dict[str, list[str]]())
-    notes = awaited.missing(lab_homes.scan, labels, inventory.volumes_of(lab_homes.groups))
+    notes = offline_locations.missing(
+        lab_homes.scan, labels, inventory.volumes_of(lab_homes.groups)
+    )
     # In a swarm that stays, `up` reads the digests from its services.
     pinned = _with_running(lab, locks, ending) if ending else locks
     return CarryOver(
@@ -118,7 +120,7 @@ def after_recovery(
                 echo(
                     f"{live.service} keeps {image.partition('@')[0]}, which {host.name} had missed"
                 )
-        holding.hold_older(manager, lab_homes.answering, wanted, echo)
+        downgrade_holds.hold_older(manager, lab_homes.answering, wanted, echo)
         in_swarm.label(manager, wanted)
 
 

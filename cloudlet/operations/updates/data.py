@@ -6,7 +6,7 @@ from functools import partial
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.operations.volumes import doubts, homes, volume_files
+from cloudlet.operations.volumes import conflicts, homes, volume_files
 from cloudlet.operations.volumes.mounted import MountedVolume
 from components.compose import StackSpec, storage
 from components.images.update_record import Update
@@ -80,7 +80,7 @@ def _places(lab_homes: homes.Homes, volumes: Collection[str]) -> tuple[DataLocat
         if verdict.outcome is DataState.NEW:
             continue
         if verdict.outcome is DataState.WAITS:
-            raise OperationError(doubts.why_waiting(verdict, scan))
+            raise OperationError(conflicts.why_waiting(verdict, scan))
         if group and (lines := choosing.explain(group, scan)):
             raise OperationError("\n".join(lines))
         best = verdict.best

@@ -16,8 +16,8 @@ from components.names import proxy
 from components.project.run_options import RunOptions
 from components.remote.ssh import PhoneError
 from components.services import stack_order
-from components.volumes import image_records, writers
-from components.volumes.admission import Policy, downgrade_policy, new_image_policy, rule
+from components.volumes import downgrade_inputs, image_records
+from components.volumes.downgrade_check import Policy, downgrade_policy, new_image_policy, rule
 from components.volumes.image_history import ImageRecord, is_same_image
 from components.volumes.version_model import VersionVerdict
 
@@ -48,8 +48,8 @@ def check(app: RunningLab, images: Mapping[str, str]) -> VersionVerdict:
         records = image_records.LabRecords(
             app.lab.hosts, image_records.view_of(manager), app.registries
         )
-    planned = writers.planned(app.spec, images, app.own_lock())
-    verdict = records.check(planned, writers.declared(app.specs.values()))
+    planned = downgrade_inputs.planned(app.spec, images, app.own_lock())
+    verdict = records.check(planned, downgrade_inputs.declared(app.specs.values()))
     # A full disk must not prevent the rollback that frees space.
     with suppress(PhoneError):
         records.store(verdict.observed)
@@ -73,7 +73,7 @@ def check_needed_stacks(app: RunningLab) -> None:
     options = RunOptions(updating=app.stack, unattended=app.is_unattended)
     for name in stack_order.arrange(app.specs).with_needs(app.stack)[:-1]:
         needed = replace(app, spec=app.specs[name])
-        if name in proxy.STACKS or not writers.has_data(needed.spec):
+        if name in proxy.STACKS or not downgrade_inputs.has_data(needed.spec):
             continue
         policy, on_new_image = downgrade_policy(name, options), new_image_policy(name, options)
         pending = needed.own_lock().update

@@ -10,9 +10,9 @@ from components.compose import StackSpec, storage
 from components.images import image_facts, image_lock
 from components.images.release_order import NO_FACTS, Order, compare, is_same_application
 from components.images.update_record import Stage, Update
+from components.project.durations import format_duration
 from components.project.hints import hint
-from components.project.spans import format_duration
-from components.volumes import advice, image_records, unnamed
+from components.volumes import advice, anonymous_volumes, image_records
 from components.volumes.decision import decide
 from components.volumes.image_history import is_same_image
 from components.volumes.version_messages import contrast
@@ -72,7 +72,9 @@ def check_users(app: RunningLab, update: Update) -> None:
     downtime.refuse_unmanaged(app.lab.hosts, {key: [home] for key, home in places.homes.items()})
     others = app.other_users(update.volumes)
     with app.manager() as manager:
-        unnamed.refuse_stop(manager, app.lab.hosts, others, app.lab.configured.compose_stacks)
+        anonymous_volumes.refuse_stop(
+            manager, app.lab.hosts, others, app.lab.configured.compose_stacks
+        )
         deployed = image_records.view_of(manager).deployed
     covered = renames.origins(
         update,

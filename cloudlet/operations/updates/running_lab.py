@@ -31,8 +31,8 @@ from components.remote import host_cache
 from components.remote.engine_api import Engine
 from components.remote.swarm_api import any_manager
 from components.services.verdict import CONVERGE_TIMEOUT_SECONDS, JOB_TIMEOUT_SECONDS
-from components.volumes import in_swarm, writers
-from components.volumes.admission import DowngradeCheck, Policy
+from components.volumes import downgrade_inputs, in_swarm
+from components.volumes.downgrade_check import DowngradeCheck, Policy
 from components.volumes.image_history import is_same_image
 from components.volumes.version_messages import contrast
 
@@ -209,8 +209,8 @@ class RunningLab:
     def resume(self, update: Update) -> None:
         # `up` may have failed because the data is not that of the old version.
         images = {name: version.reference() for name, version in update.old.items()}
-        planned = writers.planned(self.spec, images, self.own_lock())
-        declared = writers.declared(self.specs.values())
+        planned = downgrade_inputs.planned(self.spec, images, self.own_lock())
+        declared = downgrade_inputs.declared(self.specs.values())
         admission = DowngradeCheck(self.lab.hosts, self.manager, declared, {}, self.registries)
         if refusal := admission.admit(self.stack, planned, Policy.WARN, update).refusal:
             raise OperationError(refusal)
@@ -222,7 +222,7 @@ class RunningLab:
     def mismatch(self, update: Update) -> str:
         with self.manager() as manager:
             running = services.read(manager)
-        declared = writers.declared([self.spec])
+        declared = downgrade_inputs.declared([self.spec])
         # After a rename without the state, the former service stays. It matters if it may write.
         images = {
             name: service.image

@@ -23,7 +23,7 @@ from cloudlet.operations.errors import OperationError
 from components.images.update_record import Stage, Update
 from components.project.errors import CloudletError
 from components.volumes import stores
-from components.volumes.locating import MOVED
+from components.volumes.scan_model import MOVED
 
 
 class UpdateOutcome(Enum):

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 
-from components.project.spans import format_duration
+from components.project.durations import format_duration
 from components.services.convergence import Progress
 
 # A wifi drop ends a task, too, and a service may fail while its database migrates.

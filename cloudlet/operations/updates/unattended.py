@@ -15,7 +15,7 @@ from components.project.hints import hint
 from components.remote.swarm_api import any_manager
 from components.services import stack_order
 from components.stacks.loading import variables_without_value
-from components.volumes import writers
+from components.volumes import downgrade_inputs
 
 from . import services, update, versions
 from .running_lab import RunningLab
@@ -43,7 +43,7 @@ def install_edited_tags(
         )
         if name in failed and _is_superseded(stack_lock, asked):
             del failed[name]
-        if any(asked.values()) and (writers.has_data(specs[name]) or stack_lock.failed):
+        if any(asked.values()) and (downgrade_inputs.has_data(specs[name]) or stack_lock.failed):
             edited.append(name)
         elif stack_lock.is_held_back and not lab.configured.stacks[name].auto_update:
             # The files no longer ask for the version that has failed.

@@ -19,7 +19,7 @@ from components.names import proxy
 from components.project.hints import hint
 from components.remote.swarm_api import any_manager
 from components.services import updating
-from components.volumes import stores, unnamed, writers
+from components.volumes import anonymous_volumes, downgrade_inputs, stores
 
 from . import data, installed, outages, rebuilding, rollback, services, steps, versions, watching
 from .running_lab import RunningLab
@@ -377,7 +377,9 @@ def _health_checked(
 def _check_unnamed_data(app: RunningLab) -> None:
     if any(service.as_compose for service in app.spec.services.values()):
         with app.manager() as manager:
-            unnamed.refuse_stop(manager, app.lab.hosts, writers.declared([app.spec]), [app.stack])
+            anonymous_volumes.refuse_stop(
+                manager, app.lab.hosts, downgrade_inputs.declared([app.spec]), [app.stack]
+            )
 
 
 def _services(app: RunningLab) -> dict[str, RunningService]:

@@ -11,7 +11,7 @@ from typing import NamedTuple
 from cloudlet.operations.errors import OperationError
 from components.project.hints import hint, option_hint
 from components.volumes.decision import CLOCK_SKEW, decide
-from components.volumes.locating import Kind, VolumeScan
+from components.volumes.scan_model import Kind, VolumeScan
 
 from . import mounted
 

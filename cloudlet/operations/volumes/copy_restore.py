@@ -15,11 +15,11 @@ from components.phones.copy_places import Snapshot, age, format_time, parse_time
 from components.project.hints import hint
 from components.project.program_terms import setting_name
 from components.project.sizes import format_size
-from components.volumes import origins
+from components.volumes import backup_lineage
 from components.volumes.on_phones import FILES_SECONDS
 from components.volumes.replacing import VolumeReplacement
 
-from . import copies, doubts, homes, in_place, mounted, volume_restore
+from . import backup_status, conflicts, homes, in_place, mounted, volume_restore
 from .mounted import PhoneVolume, VolumeInventory
 from .transfer import Move
 
@@ -166,9 +166,9 @@ def restore(
         host, volume = lab.hosts[target.phone], target.volume.name
         if wants_newest and listings[target].unread:
             # An unread destination may have a newer backup, which must still count.
-            origins.begin(host, volume, backup.as_of)
+            backup_lineage.begin(host, volume, backup.as_of)
         else:
-            origins.accept(host, volume)
+            backup_lineage.accept(host, volume)
         echo(f"restored {volume} on {target.phone}")
 
 
@@ -218,7 +218,7 @@ def keep(
         yes=yes,
     )
     for copy in held:
-        origins.accept(lab.hosts[copy.phone], copy.volume.name)
+        backup_lineage.accept(lab.hosts[copy.phone], copy.volume.name)
         echo(f"{copy.volume.name} on {copy.phone} keeps its data")
 
 
@@ -242,7 +242,7 @@ def _replacements(
 
 def _stage(lab: DeployedLab, chosen: Mapping[PhoneVolume, Snapshot]) -> None:
     for held, copy in chosen.items():
-        copies.run(
+        backup_status.run(
             lab.hosts[held.phone],
             *("bring", _repository_name(held), held.volume.stack, copy.maker, copy.time),
             seconds=FILES_SECONDS,
@@ -253,13 +253,13 @@ def _stage_lost(lab: DeployedLab, chosen: Mapping[PhoneVolume, Snapshot]) -> Non
     """Records the origins at once, so that a newer backup counts even if the restore fails."""
     _stage(lab, chosen)
     for held, copy in chosen.items():
-        origins.begin(lab.hosts[held.phone], held.volume.name, copy.as_of)
+        backup_lineage.begin(lab.hosts[held.phone], held.volume.name, copy.as_of)
 
 
 def _find(lab: DeployedLab, wanted: str) -> tuple[VolumeInventory, set[str]]:
     volumes = mounted.find(lab)
     # A new stack has no services while the user must still choose a copy of its data.
-    groups = doubts.groups_of(homes.stored_outputs(lab.stack.read_state()))
+    groups = conflicts.groups_of(homes.stored_outputs(lab.stack.read_state()))
     known = {name: group.stack_of(name) for group in groups for name in group.volumes}
     known |= {name: volume.stack for name, volume in volumes.used.items()}
     return volumes, mounted.select_volumes(wanted, known)
@@ -267,7 +267,7 @@ def _find(lab: DeployedLab, wanted: str) -> tuple[VolumeInventory, set[str]]:
 
 def _listing(lab: DeployedLab, phone: str, name: str, maker: str) -> Listing:
     """Lists a volume's scheduled backups, using the backup settings that the last `up` deployed."""
-    printed = copies.run(lab.hosts[phone], "list", name, maker, seconds=FILES_SECONDS)
+    printed = backup_status.run(lab.hosts[phone], "list", name, maker, seconds=FILES_SECONDS)
     if not printed.strip() and lab.configured.backup is None:
         raise OperationError(
             f"{phone} finds no scheduled backup of {name}, and {setting_name('cloudlet:backup')} "

@@ -13,9 +13,9 @@ from components.project.sizes import format_size
 from components.remote.swarm_api import NoManagerError
 from components.volumes import advice, in_swarm, inventory, on_phones, stores
 from components.volumes.decision import DataState, VolumeVerdict, decide
-from components.volumes.locating import MOVED, Copy, Kind, VolumeScan
+from components.volumes.scan_model import MOVED, Copy, Kind, VolumeScan
 
-from . import doubts, homes, incomplete, set_aside_files
+from . import conflicts, homes, incomplete, set_aside_files
 from .mounted import mounted_volumes
 
 
@@ -94,7 +94,7 @@ def refuse_needed(
             users = ", ".join(sorted(copy.users))
             raise OperationError(f"{users} still runs with {volume} on {copy.phone}; stop it first")
     if is_whole and verdict.outcome is DataState.WAITS:
-        raise OperationError(doubts.why_waiting(verdict, scan))
+        raise OperationError(conflicts.why_waiting(verdict, scan))
     if not is_whole and not is_mounted and all(_follows_home(copy, scan) for copy in targets):
         raise OperationError(
             f"the snapshot on {targets[0].phone} follows its primary phone; "

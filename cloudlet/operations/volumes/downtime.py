@@ -15,7 +15,7 @@ from components.services import holds, job_runs, jobs, missed_stops, stopping
 from components.services.health_checks import checked_tasks
 from components.services.holds import Hold
 from components.services.task_records import is_given_up, is_wanted, last_of_replicas, may_restart
-from components.volumes import in_swarm, on_phones, unnamed
+from components.volumes import anonymous_volumes, in_swarm, on_phones
 from components.volumes.in_swarm import services_of
 
 from .homes import Homes
@@ -42,7 +42,9 @@ def refuse_unnamed_data(
     """Raises PhoneError if stopping the volumes' services in ``stacks`` would delete other data."""
     if lab_homes.swarm_id and stacks:
         with lab_homes.manager() as manager:
-            unnamed.refuse_stop(manager, lab_homes.answering, services_of(manager, volumes), stacks)
+            anonymous_volumes.refuse_stop(
+                manager, lab_homes.answering, services_of(manager, volumes), stacks
+            )
 
 
 def stop(lab_homes: Homes, holders: Holders, echo: Callable[[str], None]) -> None:

@@ -19,7 +19,7 @@ from components.remote.swarm_api import any_manager, name_of, nodes_by_id
 from components.services.waiting import wait_restarted
 from components.volumes import advice, in_swarm, inventory, on_phones, standby
 from components.volumes.decision import DataState, VolumeVerdict, decide, successor
-from components.volumes.locating import Copy, Kind, VolumeScan
+from components.volumes.scan_model import Copy, Kind, VolumeScan
 from components.volumes.standby import Protected
 
 from . import homes

@@ -23,9 +23,9 @@ from components.remote.ssh import Host
 from components.remote.swarm_api import any_manager
 from components.volumes import choosing, inventory
 from components.volumes.decision import DataState
-from components.volumes.locating import VolumeScan
+from components.volumes.scan_model import VolumeScan
 
-from . import doubts
+from . import conflicts
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -82,13 +82,13 @@ def find_deployed_homes(lab: DeployedLab, blank: str = "") -> Homes:
 
 def warnings(lab: DeployedLab, blank: str = "") -> list[str]:
     """Returns warnings about volumes whose current data is unreachable or cannot be identified."""
-    if not doubts.groups_of(stored_outputs(lab.stack.read_state())):
+    if not conflicts.groups_of(stored_outputs(lab.stack.read_state())):
         return []
     lab_homes = find_deployed_homes(lab, blank)
     explanations = (choosing.explain(group, lab_homes.scan) for group in lab_homes.groups)
     next_steps = f"`{hint('up')}` shows the copies and the next steps."
     return [
-        *doubts.unreachable_homes(lab_homes.groups, lab_homes.scan),
+        *conflicts.unreachable_homes(lab_homes.groups, lab_homes.scan),
         *(f"{lines[0]} {next_steps}" for lines in explanations if lines),
     ]
 
@@ -96,7 +96,7 @@ def warnings(lab: DeployedLab, blank: str = "") -> list[str]:
 def unreadable(lab: DeployedLab) -> dict[str, str]:
     """Returns the volumes whose newest data Docker cannot read now, each with the reason. The
     reason is empty if the primary phone is unreachable."""
-    if not doubts.groups_of(stored_outputs(lab.stack.read_state())):
+    if not conflicts.groups_of(stored_outputs(lab.stack.read_state())):
         return {}
     lab_homes = find_deployed_homes(lab)
     reasons: dict[str, str] = {}
@@ -120,7 +120,7 @@ def _find(
 ) -> Homes:
     state = lab.stack.read_state()
     stored = stored_outputs(state)
-    deployed = doubts.groups_of(stored)
+    deployed = conflicts.groups_of(stored)
     in_code, declared = (
         lab.configured.program_stacks,
         {group.stack for group in lab.declared_groups},
@@ -138,12 +138,12 @@ def _find(
     # Only a command that changes volumes needs Docker. The list of all copies must also work after
     # `down`, when no Docker runs.
     acts = measured != inventory.ALL
-    scan, hosts = inventory.scan_lab(doubts.phones_of(lab, keys), stored, needs_docker=acts)
+    scan, hosts = inventory.scan_lab(conflicts.phones_of(lab, keys), stored, needs_docker=acts)
     if blank in scan.silent:
         scan = inventory.with_blank_phones(scan, [blank])
     if measured:
         scan = inventory.with_ages(scan, hosts, measured)
-    scan = doubts.complete(lab, scan, hosts, inventory.volumes_of(groups))
+    scan = conflicts.complete(lab, scan, hosts, inventory.volumes_of(groups))
     swarm_id = state_edits.swarm_id(state)
     return Homes(groups=groups, scan=scan, hosts=hosts, swarm_id=swarm_id, mounted=mounted)
 
@@ -154,4 +154,4 @@ def stored_outputs(state: Mapping[str, Any]) -> inventory.StoredProps:
     resources = [
         resource for noun in nouns for resource in state_edits.resources_of_type(state, noun)
     ]
-    return doubts.readable(resources[0].get("outputs", {}) if resources else {})
+    return conflicts.readable(resources[0].get("outputs", {}) if resources else {})

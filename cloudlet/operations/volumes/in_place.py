@@ -14,7 +14,7 @@ from components.volumes import image_records, in_swarm, inventory, on_phones, re
 from components.volumes.decision import DataState, decide
 from components.volumes.replacing import NoRoomError, VolumeReplacement
 
-from . import doubts, downtime, homes, running_images
+from . import conflicts, downtime, homes, running_images
 
 
 def replace_contents(
@@ -140,8 +140,8 @@ def _refuse_unreachable_home(lab_homes: homes.Homes, replacement: VolumeReplacem
     verdict = decide(replacement.volume, lab_homes.scan, stack=replacement.stack)
     if verdict.outcome is DataState.WAITS:
         raise OperationError(
-            f"{doubts.why_waiting(verdict, lab_homes.scan)}. If it is permanently lost, remove it "
-            f"from {lab_source()}"
+            f"{conflicts.why_waiting(verdict, lab_homes.scan)}. If it is permanently lost, "
+            f"remove it from {lab_source()}"
         )
 
 

@@ -7,7 +7,7 @@ from cloudlet.operations.prompts import confirm
 from components.project.sizes import format_size
 from components.remote.ssh import Host
 from components.volumes import advice, on_phones, replacing
-from components.volumes.locating import MOVED
+from components.volumes.scan_model import MOVED
 
 KIND = "incomplete copy"
 SUFFIX = ".incomplete"

@@ -10,9 +10,9 @@ from cloudlet.toolchain.tables import table
 from components.project.program_terms import by_form
 from components.project.sizes import format_size
 from components.volumes import advice, choosing, inventory, standby, stores
-from components.volumes.locating import Copy, HomeError, Kind, VolumeScan
+from components.volumes.scan_model import Copy, HomeError, Kind, VolumeScan
 
-from . import copies, incomplete, set_aside_files, standbys
+from . import backup_status, incomplete, set_aside_files, standbys
 from .homes import Homes, find_homes
 
 COLUMNS = ("volume", "phone", "size", "services", "copies", "kept as", "last write")
@@ -37,7 +37,11 @@ class _Row(NamedTuple):
 def listing(lab: DeployedLab) -> str:
     """Returns the output of `cloudlet volumes`."""
     homes = find_homes(lab, measured=inventory.ALL)
-    copied = copies.newest(copies.collect_reports(lab), lab.hosts) if lab.configured.backup else []
+    copied = (
+        backup_status.newest(backup_status.collect_reports(lab), lab.hosts)
+        if lab.configured.backup
+        else []
+    )
     archives = set_aside_files.find(homes.answering)
     text = report(homes, copied, incomplete.find(homes.answering), archives)
     if not lab.configured.backup and homes.groups:
@@ -54,7 +58,7 @@ def listing(lab: DeployedLab) -> str:
 
 def report(
     homes: Homes,
-    copied: Iterable[copies.LastCopy],
+    copied: Iterable[backup_status.LastCopy],
     unfinished: Iterable[incomplete.IncompleteCopy] = (),
     archives: Iterable[set_aside_files.Archive] = (),
 ) -> str:
@@ -90,8 +94,8 @@ def _services_by_place(homes: Homes) -> _ServicesByPlace:
     return services
 
 
-def _describe_backup(backup: copies.LastCopy) -> str:
-    return f"{copies.ago(backup.made, time.time())} on {', '.join(backup.places) or '-'}"
+def _describe_backup(backup: backup_status.LastCopy) -> str:
+    return f"{backup_status.ago(backup.made, time.time())} on {', '.join(backup.places) or '-'}"
 
 
 def _backup_of(volume: str, phone: str, backups: Mapping[str, str]) -> str:
@@ -142,7 +146,7 @@ def _leftover_row(leftover: incomplete.IncompleteCopy | set_aside_files.Archive)
         phone=leftover.phone,
         size=format_size(leftover.size),
         kept_as=leftover.kind,
-        last_write=copies.ago(leftover.written, time.time()),
+        last_write=backup_status.ago(leftover.written, time.time()),
     )
 
 

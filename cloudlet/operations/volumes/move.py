@@ -12,7 +12,7 @@ from components.project.hints import hint
 from components.project.program_terms import lab_source, phone_setting
 from components.volumes import advice, choosing, inventory
 from components.volumes.decision import DataState, VolumeVerdict, successor
-from components.volumes.locating import MOVED, Copy, VolumeScan
+from components.volumes.scan_model import MOVED, Copy, VolumeScan
 
 from . import downtime, homes, running_images
 from .failover import move_home

@@ -11,8 +11,8 @@ from components.project.sizes import format_size
 from components.remote.ssh import Host
 from components.volumes import advice, inventory, on_phones, replacing
 from components.volumes.decision import decide
-from components.volumes.locating import MOVED, Copy, VolumeScan
 from components.volumes.replacing import NoRoomError, VolumeReplacement
+from components.volumes.scan_model import MOVED, Copy, VolumeScan
 
 from . import homes, in_place, volume_files, volume_restore
 from .delete import named_copies

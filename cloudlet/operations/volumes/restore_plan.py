@@ -16,9 +16,9 @@ from components.project.sizes import format_size
 from components.remote.ssh import Host, PhoneError
 from components.volumes import advice, copies, inventory
 from components.volumes.decision import DataState, decide
-from components.volumes.locating import Copy, Kind, VolumeScan
+from components.volumes.scan_model import Copy, Kind, VolumeScan
 
-from . import backup_dates, doubts, homes, mounted
+from . import backup_dates, conflicts, homes, mounted
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -76,7 +76,7 @@ def scan_phones(
     )
     volumes = dict.fromkeys(volume.name for volume in backup.volumes)
     # Blank phones cannot read the scheduled backups. The volumes' origins keep that question open.
-    return replace(doubts.complete(lab, scan, hosts, volumes), unreadable={})
+    return replace(conflicts.complete(lab, scan, hosts, volumes), unreadable={})
 
 
 def with_external_backups(
@@ -104,7 +104,7 @@ def with_external_backups(
 
 def with_defining_stacks(backup: Backup) -> Backup:
     """Corrects the stack of each shared volume. Older releases saved any stack that mounts it."""
-    groups = doubts.groups_of(doubts.readable(homes.stored_outputs(backup.state)))
+    groups = conflicts.groups_of(conflicts.readable(homes.stored_outputs(backup.state)))
     labels = {
         name: volume_labels for group in groups for name, volume_labels in group.volumes.items()
     }
@@ -182,7 +182,7 @@ def _labelled_without_data(backup: Backup, scan: VolumeScan) -> Iterator[tuple[s
 
 def pinned_volumes(backup: Backup, scan: VolumeScan) -> Iterator[tuple[str, str, str]]:
     """Yields (volume, stack, phone) wherever the backed-up lab assigned a volume to a phone."""
-    for group in doubts.groups_of(homes.stored_outputs(backup.state)):
+    for group in conflicts.groups_of(homes.stored_outputs(backup.state)):
         for volume in group.volumes:
             for phone in scan.stored.homes.get(volume, ()):
                 yield volume, group.stack, phone

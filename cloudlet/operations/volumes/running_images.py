@@ -9,8 +9,8 @@ from components.project.hints import hint, option_hint
 from components.project.own_program import is_in_code
 from components.volumes import image_history, image_records, replacing
 from components.volumes.image_history import History, ImageOrigin, ImageRecord, ImageRun
-from components.volumes.locating import Copy
 from components.volumes.replacing import VolumeReplacement
+from components.volumes.scan_model import Copy
 from components.volumes.version_check import users
 from components.volumes.version_messages import describe_held_service
 from components.volumes.version_model import DeployedService

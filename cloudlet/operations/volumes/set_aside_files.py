@@ -11,7 +11,7 @@ from components.project.sizes import format_size
 from components.remote.ssh import Host
 from components.transfer.set_aside import INFIX, SCRIPT
 from components.volumes import advice, on_phones
-from components.volumes.locating import MOVED
+from components.volumes.scan_model import MOVED
 
 FOLDER = ".cloudlet-set-aside"
 _TIME = "[0-9]{8}-[0-9]{6}"

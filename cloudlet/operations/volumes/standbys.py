@@ -7,8 +7,8 @@ from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.problems import Problem
 from cloudlet.toolchain.tables import table
 from components.failover.record import NOBODY
+from components.project.durations import format_duration
 from components.project.hints import hint
-from components.project.spans import format_duration
 from components.volumes import standby
 from components.volumes.standby import Protected
 

@@ -19,9 +19,9 @@ from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service, name_of, nodes_by_id
 from components.services.waiting import ServiceFailedError, wait_restarted
-from components.volumes import choosing, in_swarm, on_phones, origins, replacing, stores
-from components.volumes.locating import Copy, Kind
+from components.volumes import backup_lineage, choosing, in_swarm, on_phones, replacing, stores
 from components.volumes.replacing import NoRoomError, VolumeReplacement
+from components.volumes.scan_model import Copy, Kind
 
 from . import downtime, homes, volume_files
 from .mounted import MountedVolume, PhoneVolume
@@ -75,7 +75,7 @@ class Move:
             for replacement in outgoing:
                 source = hosts[chosen[replacement.volume].phone]
                 volume_files.stage_from(source, replacement.volume, replacement, self.echo)
-                origins.carry(source, replacement.host, replacement.volume)
+                backup_lineage.carry(source, replacement.host, replacement.volume)
             stage()
             if replacements:
                 handover.check_stopped(stopped)
@@ -131,7 +131,7 @@ class _Handover(Move):
         for volume, copy in self.chosen.items():
             # The user has picked a copy that was not the current one.
             if copy.name or copy.phone not in verdicts[volume].homes:
-                origins.accept(self.found.hosts[self.target], volume)
+                backup_lineage.accept(self.found.hosts[self.target], volume)
         started = self._resume()
         self._retire(
             {

@@ -15,12 +15,12 @@ from components.project.hints import hint
 from components.project.program_terms import lab_source
 from components.project.sizes import format_size
 from components.remote.ssh import Host, connect
-from components.volumes import advice, choosing, on_phones, origins, replacing
+from components.volumes import advice, backup_lineage, choosing, on_phones, replacing
 from components.volumes.decision import DataState
-from components.volumes.locating import Copy
 from components.volumes.replacing import VolumeReplacement
+from components.volumes.scan_model import Copy
 
-from . import doubts, homes, in_place, mounted, running_images, volume_files
+from . import conflicts, homes, in_place, mounted, running_images, volume_files
 from .mounted import VolumeInventory
 from .move import choice_of
 from .restore_plan import RestorePlan, target_phone
@@ -83,7 +83,7 @@ def plan_moves(
         for volume, verdict in verdicts.items():
             if verdict.outcome is DataState.WAITS:
                 raise OperationError(
-                    f"{doubts.why_waiting(verdict, lab_homes.scan)}. If it is permanently lost, "
+                    f"{conflicts.why_waiting(verdict, lab_homes.scan)}. If it is permanently lost, "
                     f"remove it from {lab_source()}, and run `{hint('up')}`"
                 )
             if verdict.homes and verdict.best and verdict.best.stack and not verdict.best.is_open:
@@ -237,7 +237,7 @@ def _stage_lost(
     _stage(hosts, file, secret, places)
     branch = on_phones.next_generation()
     for volume, phone in places:
-        origins.begin(hosts[phone], volume.name, made.timestamp(), branch)
+        backup_lineage.begin(hosts[phone], volume.name, made.timestamp(), branch)
 
 
 def _stage(hosts: Mapping[str, Host], file: Path, secret: str, places: Iterable[_Place]) -> None:

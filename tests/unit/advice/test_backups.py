@@ -11,12 +11,12 @@ from file_trees import write
 from cloudlet.operations import labs
 from cloudlet.operations.monitoring.service_problems import TaskFailure, of_services
 from cloudlet.operations.recorded import RecordedState
-from cloudlet.operations.volumes import copies
+from cloudlet.operations.volumes import backup_status
 from components.mounted_folders import deployed_folders
 from components.mounted_folders.receipts import Receipts
 from components.project import run_options
 from components.services import volume_data
-from components.volumes import origins
+from components.volumes import backup_lineage
 from tests.advised import advised, arguments
 from tests.unit.scripted_lab import IMAGE, rows_in
 from tests.unit.swarm_answers import service, swarm, task
@@ -103,7 +103,7 @@ def test_a_volume_that_has_shrunk_gets_the_backup_before_the_loss(lab):
     back_up(lab)
     for row in [*lab.files().iterdir()][1:]:
         row.unlink()
-    (warning,) = copies.shrink_warnings(back_up(lab).report().copied, time.time())
+    (warning,) = backup_status.shrink_warnings(back_up(lab).report().copied, time.time())
     printed = lab.follow(warning, "`` restores the last backup before the loss")
     assert len(re.findall(r"(?m)^\d{4}-", lab.follow(printed, "`` shows all backups"))) == 2
     assert (lab.serves(), lab.all_rows()) == (("b", 5), [1, 5])
@@ -132,7 +132,7 @@ def run_everywhere(lab):
 
 
 def fall_behind(lab, phone):
-    origins.begin(lab.hosts[phone], "app_logs", as_of=1)
+    backup_lineage.begin(lab.hosts[phone], "app_logs", as_of=1)
     (problem,) = back_up(lab, phone).problems()
     return problem.message
 
@@ -148,7 +148,7 @@ def test_one_phones_volume_of_a_global_service_is_restored_alone(lab, fault):
     for row in lab.files("app_logs", "b").glob("row-[123]"):
         row.unlink()
     if fault == "shrunk":
-        (message,) = copies.shrink_warnings(back_up(lab, "b").report().copied, time.time())
+        (message,) = backup_status.shrink_warnings(back_up(lab, "b").report().copied, time.time())
     else:
         message = fall_behind(lab, "b")
     lab.follow(message, "`` restores")

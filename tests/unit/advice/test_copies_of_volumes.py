@@ -11,7 +11,7 @@ from cloudlet.operations.configuration.remove import remove
 from components.placement import diagnostics
 from components.placement.constraints import Node
 from components.placement.pipeline import Ingress
-from components.volumes import unnamed
+from components.volumes import anonymous_volumes
 from components.volumes.replacing import VolumeReplacement
 from tests.advised import advised
 from tests.unit.scripted_lab import IMAGE, rows_in
@@ -222,7 +222,7 @@ def test_unnamed_data_replaces_a_volume_that_had_files(lab):
         volume="app_data.moved-20260101-000000", stack="app", host=host, size=1
     )
     data = SimpleNamespace(service="app_web", path="/data", volume="anonymous")
-    unnamed._copy(host, data, aside, said.append)
+    anonymous_volumes._copy(host, data, aside, said.append)
     lab.follow(said[-1], "`` uses that data")
     assert (lab.serves(), lab.all_rows()[-1]) == (("b", 2), 5)
 

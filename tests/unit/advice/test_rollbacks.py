@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from components.volumes import origins
+from components.volumes import backup_lineage
 from tests.unit.advice.test_backups import back_up
 from tests.unit.scripted_lab import IMAGE
 
@@ -33,7 +33,7 @@ def test_rejected_data_does_not_return_if_the_phone_dies_soon_after_a_rollback(l
 
 def test_an_undo_does_not_hide_that_the_data_is_behind_its_scheduled_backup(lab):
     back_up(lab)
-    origins.begin(lab.hosts["b"], "app_data", 1000, int(time.time()) + 30)
+    backup_lineage.begin(lab.hosts["b"], "app_data", 1000, int(time.time()) + 30)
     lab.releases.publish(IMAGE)
     lab.type("make update APP=app")
     lab.type("make update APP=app UNDO=1")

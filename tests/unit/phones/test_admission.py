@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from components.phones import admission, aspects, condition
+from components.phones import admission, condition, settings_text
 from components.phones.admission import Admission
 from components.phones.condition import ConditionProvider
 from components.remote.ssh import AuthenticationError, Host, PhoneError, UnreachableError
@@ -21,7 +21,7 @@ AFTER = Admission(cable_only=True, admins={"ada": "key a", "cy": "key d", "di": 
 
 def props(wanted: Admission) -> dict[str, Any]:
     return {
-        **aspects.wanted(ssid=None, daemon={}),
+        **settings_text.wanted(ssid=None, daemon={}),
         **wanted.to_inputs(),
         "phone": HOST.to_inputs(),
         "daemon_keys": {},

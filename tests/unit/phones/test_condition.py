@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from components.phones import aspects, condition
+from components.phones import condition, settings_text
 from components.phones.condition import ConditionProvider
 from components.phones.survey import FirewallStatus, Survey, WifiStatus, parse
 from components.project import run_options
@@ -16,7 +16,7 @@ from components.remote.ssh import Host, PhoneError, UnreachableError
 
 HOST = Host(name="phone-7", host="h", port=22, user="cloudlet", key_file="k")
 OURS = {"log-driver": "local", "registry-mirrors": ["http://m:5000"]}
-WANTED = aspects.wanted(ssid="cloudlet", daemon=OURS)
+WANTED = settings_text.wanted(ssid="cloudlet", daemon=OURS)
 RULES = "3 192.168.8.12 4789"
 SOUND = replace(
     parse(
@@ -45,7 +45,7 @@ PROPS: dict[str, Any] = {
 
 
 def seen(survey: Survey) -> dict[str, Any]:
-    return aspects.observed(survey, daemon=OURS, address="192.168.8.12", data_path_port=4789)
+    return settings_text.observed(survey, daemon=OURS, address="192.168.8.12", data_path_port=4789)
 
 
 def docker(**changes: Any) -> Survey:
@@ -182,7 +182,7 @@ def test_a_change_of_the_configuration_is_not_reported_as_drift(
     other = {"log-driver": "local"}
     news = {
         **PROPS,
-        **aspects.wanted(ssid="attic", daemon=other),
+        **settings_text.wanted(ssid="attic", daemon=other),
         "daemon_keys": other,
         "wifi_settings": {**PROPS["wifi_settings"], "ssid": "attic"},
     }
@@ -360,7 +360,7 @@ def test_up_repairs_just_what_differs_and_root_first(
 ) -> None:
     phone = Mending(monkeypatch, *faults)
     ConditionProvider().update("phone-7", PROPS, PROPS)
-    assert phone.done == sorted(faults, key=aspects.ASPECTS.index)
+    assert phone.done == sorted(faults, key=settings_text.ASPECTS.index)
 
 
 def test_a_repair_that_does_not_help_is_an_error_that_says_what_is_left(

@@ -9,7 +9,7 @@ import pytest
 from cloudlet.cli.root import run
 from components.images.image_lock import LockError
 from components.project.user_files import YamlError
-from components.volumes.locating import HomeError
+from components.volumes.scan_model import HomeError
 
 ROOT = Path(__file__).parents[3]
 # These run without the package `components.project`, or imitate another program.

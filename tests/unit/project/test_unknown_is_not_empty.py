@@ -34,13 +34,13 @@ IN_PYTHON = {
         sections._output_of cabled_phone.probe recover._refuse_with_quorum""",
     "only a registry's answer that the tag is missing is empty": "image_tags.digest",
     "the caller learns which phones have failed": """
-        claiming.claim_reachable copies.collect_reports inventory.with_ages standby.ask
+        claiming.claim_reachable backup_status.collect_reports inventory.with_ages standby.ask
         image_records._read_phones carry_over.collect health._ask_swarm lab_lock._hold_lock
         moved.find copy_passwords._apply""",
     "it asks only the phones that have just answered": "on_phones.list_all",
     "a loop asks again": """
         reboot._knows_all_nodes status.await_new_leader upgrade._members nftables._namespace_of
-        origins.compare_restored switching.rescue""",
+        backup_lineage.compare_restored switching.rescue""",
     "a later step needs the same phone or program, and reports its error": """
         start_order._has_started settling.await_tasks leftovers._refuse_replacement
         importer._swarm reboot.drill volume_homes._removed_members

@@ -9,11 +9,11 @@ from unittest.mock import Mock
 import pytest
 from backup_phone import EVERY, NAS, PLACE, BackupPhone
 
-from cloudlet.operations.volumes import copies, copy_restore, volume_restore
+from cloudlet.operations.volumes import backup_status, copy_restore, volume_restore
 from cloudlet.operations.volumes.mounted import MountedVolume, PhoneVolume
 from components.phones.copy_places import READ_SCRIPT
 from components.remote.ssh import PhoneError
-from components.volumes import inventory, on_phones, origins, recovery
+from components.volumes import backup_lineage, inventory, on_phones, recovery
 
 DATA = "app_data"
 
@@ -99,7 +99,7 @@ class TestDataThatIsBehind:
     def test_is_unknown_until_the_nas_answers(self, new_phone):
         phone = from_old_file(new_phone, to=("phone-2", NAS))
         phone.off("nas")
-        (unknown,) = origins.compare_restored({phone.name: phone.host})
+        (unknown,) = backup_lineage.compare_restored({phone.name: phone.host})
         assert "may be on nas: it does not answer" in unknown.message()
         back_up(phone, 101, 102, 103)
         phone.off()
@@ -121,7 +121,7 @@ class TestDataThatIsBehind:
         phones = {"phone-1": from_old_file(new_phone), "phone-2": new_phone(name="phone-2")}
         monkeypatch.setattr(on_phones, "run", lambda it, *words: phones[it.name].run(it, *words))
         write(phones["phone-2"], 100)
-        origins.carry(*(it.host for it in phones.values()), DATA)
+        backup_lineage.carry(*(it.host for it in phones.values()), DATA)
         assert kinds(back_up(phones["phone-2"], 101)) == ["data-behind"]
 
     def test_stays_behind_across_down_and_after_a_failover(self, new_phone):
@@ -140,7 +140,7 @@ class TestDataThatIsBehind:
         former.runs()
         former.round()
         assert all_rows(successor) == [500, 100]
-        assert not copies.comparisons({"phone-1": former.report()}, {DATA: ["phone-2"]})
+        assert not backup_status.comparisons({"phone-1": former.report()}, {DATA: ["phone-2"]})
         former.runs(DATA)
         assert kinds(back_up(former, 101)) == ["data-behind"]
         assert rows(successor) == 500
@@ -279,13 +279,15 @@ class TestReadingABackup:
         assert not any(" dump " in it for it in phone.fake.asked())
 
     def test_for_a_test_names_a_nas_that_is_off_or_has_missed_the_backup(self, phone, monkeypatch):
-        monkeypatch.setattr(copies, "collect_reports", lambda _: {phone.name: phone.report()})
         monkeypatch.setattr(
-            copies, "run", lambda host, *words, **_: phone.run(host, READ_SCRIPT, *words)
+            backup_status, "collect_reports", lambda _: {phone.name: phone.report()}
+        )
+        monkeypatch.setattr(
+            backup_status, "run", lambda host, *words, **_: phone.run(host, READ_SCRIPT, *words)
         )
 
         def warnings():
-            copies.check(Mock(hosts={phone.name: phone.host}), (told := []).append)
+            backup_status.check(Mock(hosts={phone.name: phone.host}), (told := []).append)
             assert "is complete" in told[0]
             return told[1:]
 
@@ -329,7 +331,9 @@ def test_a_lost_volume_is_behind_the_nas_even_if_its_restore_is_interrupted(new_
         (volume_restore.running_images, "admit_staged", {}),
     ]:
         monkeypatch.setattr(module, name, Mock(return_value=answer))
-    monkeypatch.setattr(copies, "run", lambda it, *words, **_: phone.run(it, READ_SCRIPT, *words))
+    monkeypatch.setattr(
+        backup_status, "run", lambda it, *words, **_: phone.run(it, READ_SCRIPT, *words)
+    )
     with pytest.raises(KeyboardInterrupt):
         copy_restore.restore(Mock(hosts={phone.name: phone.host}), DATA, "", print, yes=True)
     back_up(phone, 101).off()
@@ -351,21 +355,24 @@ def test_an_interrupted_first_backup_is_late_only_while_the_lab_has_the_volume(
     (phone.fake.root / PLACE.lstrip("/") / "status" / DATA).unlink()
 
     def reports(*_):
-        return {phone.name: phone.report(), "keeper": copies.parse("keeper", f"kept\t{DATA}\t1")}
+        return {
+            phone.name: phone.report(),
+            "keeper": backup_status.parse("keeper", f"kept\t{DATA}\t1"),
+        }
 
     lab = Mock(hosts=dict.fromkeys(reports(), phone.host))
 
     def problems():
-        found = copies.newest(reports(), lab.hosts)
-        return [it.kind for it in copies.problems(EVERY, found, phone.now)]
+        found = backup_status.newest(reports(), lab.hosts)
+        return [it.kind for it in backup_status.problems(EVERY, found, phone.now)]
 
     assert problems() == ["copy-late"]
     phone.fake.write(f"{PLACE}/declared", "")
     phone.runs()
     phone.round()
     assert problems() == []
-    monkeypatch.setattr(copies, "collect_reports", reports)
-    copies.check(lab, (told := []).append)
+    monkeypatch.setattr(backup_status, "collect_reports", reports)
+    backup_status.check(lab, (told := []).append)
     assert "the lab no longer uses this volume" in told[0]
 
 

@@ -19,7 +19,7 @@ from cloudlet.cli import prepare, questions
 from cloudlet.cli.commands import down
 from cloudlet.operations.configuration import backup_passwords, lab_secrets
 from cloudlet.operations.lifecycle import protection, real_phones, unfinished_down
-from cloudlet.operations.volumes import copies
+from cloudlet.operations.volumes import backup_status
 from cloudlet.program.inputs import backup_args
 from components.phones import installed
 from components.remote.ssh import PhoneError, UnreachableError
@@ -116,7 +116,9 @@ class Owner:
         return changed
 
     def status(self):
-        return [problem.message for problem in copies.with_old_password(self.laptop.resources())]
+        return [
+            problem.message for problem in backup_status.with_old_password(self.laptop.resources())
+        ]
 
     def passwords(self, volume):
         keys = self.phone.servers.glob(f"*/{volume}/keys/*")
@@ -283,12 +285,12 @@ def test_the_owner_can_enter_a_password_that_nothing_has_kept(owner):
     assert "the password is wrong" in owner.phone.backups(PHOTOS).unread[0]
     owner.sets("a wrong guess", "previousSecrets.backupPassword")
     owner.up()
-    warnings = [*copies.with_unknown_password(owner.laptop.resources())]
+    warnings = [*backup_status.with_unknown_password(owner.laptop.resources())]
     assert f"no known password opens the backups of {PHOTOS} on nas" in warnings[0]
     assert (owner.status(), owner.up()) == ([], [])
     owner.sets("first", "previousSecrets.backupPassword")
     owner.assert_recovers("second")
-    assert not [*copies.with_unknown_password(owner.laptop.resources())]
+    assert not [*backup_status.with_unknown_password(owner.laptop.resources())]
 
 
 def test_a_locked_repository_is_named_and_restored_with_its_old_password(owner):

@@ -8,7 +8,7 @@ from fake_phone import FakePhone, calling
 from components.failover.record import Record
 from components.remote import shell
 from components.volumes import inventory
-from components.volumes.locating import Awaited, Kind
+from components.volumes.scan_model import Awaited, Kind
 
 VOLUMES, STORE = "var/lib/docker/volumes", "run/cloudlet-failover/s/store"
 NOW = 2_000_000_000

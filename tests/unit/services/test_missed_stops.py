@@ -12,7 +12,7 @@ from components.remote.ssh import PhoneError
 from components.services import holds, jobs, missed_stops, one_time, stopping
 from components.services.holds import Hold
 from components.stacks import rollout_wait
-from components.volumes import holding
+from components.volumes import downgrade_holds
 
 pytestmark = pytest.mark.usefixtures("clock")
 
@@ -52,7 +52,7 @@ def stop_for_a_move(swarm):
 
 
 def stop_for_newer_data(swarm):
-    holding.hold(swarm, [SimpleNamespace(service="app_web")], print)
+    downgrade_holds.hold(swarm, [SimpleNamespace(service="app_web")], print)
 
 
 def stop_after_its_only_run(swarm):
@@ -86,7 +86,7 @@ STOPS = [
 @pytest.mark.parametrize("misses", [0, 1, 2])
 @pytest.mark.parametrize("stop", STOPS)
 def test_a_stop_is_sent_until_swarm_has_followed_it_and_no_more_often(stop, misses, monkeypatch):
-    monkeypatch.setattr(holding, "describe_held_service", repr)
+    monkeypatch.setattr(downgrade_holds, "describe_held_service", repr)
     monkeypatch.setattr(rollout_wait, "wait_converged", lambda *_, **__: None)
     swarm = Swarm(misses)
     stop(swarm)

@@ -16,8 +16,8 @@ from components.services.activity import busy
 from components.services.failure_record import HEALTH_POLL_SECONDS
 from components.services.health_checks import FailedCheck, seconds_to_install_check
 from components.services.listening import ListeningSocket, SocketReport, parse_reports
-from components.services.needs import later_names
 from components.services.ports import ContainerPort, ServerPorts, server_ports
+from components.services.startup_dependencies import later_names
 from components.stacks import rollout, rollout_wait
 
 NEVER = float("inf")

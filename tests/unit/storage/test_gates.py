@@ -22,7 +22,7 @@ from components.project import run_options
 from components.services.stack_order import arrange
 from components.storage.swarm_storage import StorageArgs
 from components.swarm import Member, Swarm, SwarmArgs
-from components.volumes.admission import DowngradeCheck, Policy, Ruling
+from components.volumes.downgrade_check import DowngradeCheck, Policy, Ruling
 
 pytestmark = pytest.mark.integration
 

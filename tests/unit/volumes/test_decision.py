@@ -10,7 +10,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.volumes import delete, failover, homes, listing, move
 from components.volumes import choosing, inventory, stores
 from components.volumes.decision import DataState, decide
-from components.volumes.locating import Copy, Inventory, Kind
+from components.volumes.scan_model import Copy, Inventory, Kind
 
 SERVING = {"is_open": True, "users": IN_USE}
 AT_A = ("a", 1)

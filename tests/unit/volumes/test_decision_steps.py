@@ -6,7 +6,7 @@ from volume_scans import GROUP, IN_USE, VOLUME, live, plain, scan, scheduled, se
 
 from components.failover.record import Record
 from components.volumes.decision import CLOCK_SKEW, DataState, VolumeVerdict, decide, successor
-from components.volumes.locating import Copy, Inventory, Kind
+from components.volumes.scan_model import Copy, Inventory, Kind
 
 AT_A, PAIR = ("a", 1), "2 a b -"
 REPLICAS = replace(GROUP, has_replicas=True)

@@ -14,7 +14,7 @@ from components.failover.record import NOBODY, OFF, Record
 from components.placement.constraints import Node
 from components.volumes import advice, choosing, stores
 from components.volumes.decision import DataState, decide
-from components.volumes.locating import Copy, Inventory, Kind, StoredHomes, VolumeScan
+from components.volumes.scan_model import Copy, Inventory, Kind, StoredHomes, VolumeScan
 
 pytestmark = pytest.mark.integration
 

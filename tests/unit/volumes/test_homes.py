@@ -15,7 +15,7 @@ from components.phones import copy_places
 from components.placement.groups import VolumeGroup
 from components.remote.ssh import Host, PhoneError, UnreachableError
 from components.volumes import advice, choosing, inventory, on_phones
-from components.volumes.locating import Copy, HomeError, Inventory, Kind
+from components.volumes.scan_model import Copy, HomeError, Inventory, Kind
 from components.volumes.volume_homes import VolumesProvider
 
 DATA = "shop_data"

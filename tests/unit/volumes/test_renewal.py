@@ -17,7 +17,7 @@ from components.remote.ssh import PhoneError
 from components.services.sending import wants_tasks
 from components.stacks import rollout
 from components.volumes import renewal
-from components.volumes.admission import DowngradeCheck
+from components.volumes.downgrade_check import DowngradeCheck
 from components.volumes.version_model import PlannedService
 from tests.unit.home_lab import read, spec_of
 

@@ -19,7 +19,7 @@ from components.placement.groups import VolumeGroup, volume_groups
 from components.remote.ssh import PhoneError
 from components.volumes import in_swarm, standby
 from components.volumes.failover import FailoverProvider
-from components.volumes.locating import Copy, HomeError, Kind
+from components.volumes.scan_model import Copy, HomeError, Kind
 
 DATA = "volumes: ['one:/d']"
 GROUP = VolumeGroup(stack="s", volumes={"s_one": {}}, services={"s_db": []}, failover=True)

@@ -21,7 +21,7 @@ from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.volumes.mounted import MountedVolume, PhoneVolume, VolumeInventory
 from components.remote.ssh import Host
 from components.volumes import inventory
-from components.volumes.locating import Copy, Inventory, Kind
+from components.volumes.scan_model import Copy, Inventory, Kind
 from tests.unit.operations_samples import lab, manager, node
 
 THREE = [manager("phone-1"), manager("phone-2"), manager("phone-3", leader=True), node("phone-4")]

@@ -12,7 +12,7 @@ from cloudlet.operations.volumes.restore_plan import RestorePlan
 from components.images.image_lock import Locked
 from components.volumes import image_records
 from components.volumes.image_history import History, ImageOrigin, ImageRun
-from components.volumes.locating import Copy, Inventory, StoredHomes, VolumeScan
+from components.volumes.scan_model import Copy, Inventory, StoredHomes, VolumeScan
 from components.volumes.version_model import VolumeState
 
 GROUP = {"stack": "x", "volumes": {"x_data": {}}, "services": {"x_db": []}}

@@ -21,7 +21,7 @@ from components.remote.ssh import PhoneError, connect
 from components.remote.swarm_api import NoManagerError
 from components.transfer import on_phone
 from components.volumes import replacing
-from components.volumes.locating import Copy, VolumeScan
+from components.volumes.scan_model import Copy, VolumeScan
 from tests.unit.scripts.test_fill_volume import fill
 
 ME = f"{os.getuid()}:{os.getgid()}"

@@ -76,7 +76,7 @@ def test_copies_are_read_after_backup_has_left_the_labs_file(monkeypatch, tmp_pa
     found = VolumeInventory(held=(), used=used, unreachable={})
     answers = ["2026-12-01T08:00:00Z phone-2 0:0 755 abc sftp://x 2000 3 0 - 0 - 0 - 0\n", ""]
     monkeypatch.setattr(copy_restore.mounted, "find", lambda _: found)
-    monkeypatch.setattr(copy_restore.copies, "run", lambda *_, **__: answers.pop(0))
+    monkeypatch.setattr(copy_restore.backup_status, "run", lambda *_, **__: answers.pop(0))
     monkeypatch.setattr(type(made.stack), "read_state", lambda _: {"deployment": {}})
     copy_restore.show(made, "shop", "", said.append)
     assert "phone-2" in said[0]

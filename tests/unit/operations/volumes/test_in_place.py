@@ -29,8 +29,8 @@ from components.volumes import (
 )
 from components.volumes.decision import DataState, decide
 from components.volumes.image_history import History, ImageOrigin, ImageRun
-from components.volumes.locating import MOVING, Inventory, VolumeScan
 from components.volumes.replacing import VolumeReplacement
+from components.volumes.scan_model import MOVING, Inventory, VolumeScan
 
 pytestmark = pytest.mark.integration
 

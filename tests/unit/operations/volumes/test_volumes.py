@@ -18,7 +18,7 @@ from cloudlet.operations.volumes.restore_plan import RestorePlan, plan, target_p
 from components.compose.storage import home_constraint
 from components.project.sizes import format_size
 from components.volumes import inventory
-from components.volumes.locating import Copy, Kind, StoredHomes
+from components.volumes.scan_model import Copy, Kind, StoredHomes
 from tests.unit.operations_samples import a_backup, lab
 
 PHONES = {"phone-1": "manager", "phone-2": "worker", "phone-3": "worker"}
@@ -318,7 +318,7 @@ def test_the_scan_tells_blank_replaced_and_silent_phones_apart(
         return replace(scan(phones=hosts), stored=stored)
 
     monkeypatch.setattr(inventory, "scan_hosts", scan_hosts)
-    monkeypatch.setattr(restore_plan.doubts, "complete", lambda _lab, found, *_: found)
+    monkeypatch.setattr(restore_plan.conflicts, "complete", lambda _lab, found, *_: found)
     own = lab(tmp_path, PHONES)
     own = replace(own, hosts={name: it.with_host_key("old") for name, it in own.hosts.items()})
     resource = {"type": "x/cloudlet:Volumes", "outputs": {"homes": before}}

@@ -13,7 +13,7 @@ from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, connect
 
 from . import on_phones
-from .locating import Awaited, Copy, VolumeScan
+from .scan_model import Awaited, Copy, VolumeScan
 
 # In messages, for a note that names no phone.
 _SOME_PHONE = "another phone"

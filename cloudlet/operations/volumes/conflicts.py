@@ -10,7 +10,7 @@ from components.remote.parallel import gather
 from components.remote.ssh import Host, PhoneError
 from components.volumes import choosing, inventory
 from components.volumes.decision import DataState, VolumeVerdict
-from components.volumes.locating import VolumeScan
+from components.volumes.scan_model import VolumeScan
 
 if TYPE_CHECKING:
     from components.dynamic.props import HostProps

@@ -9,16 +9,16 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.problems import Problem
 from cloudlet.toolchain.tables import table
 from components.phones.copy_places import READ_SCRIPT, age, format_time, parse_time
+from components.project.durations import format_duration
 from components.project.hints import hint
 from components.project.program_terms import setting_name
 from components.project.saved_state import SavedResource, of_type
 from components.project.sizes import format_size
-from components.project.spans import format_duration
 from components.remote.logins import connect
 from components.remote.parallel import query_reachable
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
-from components.volumes import old_passwords, origins
+from components.volumes import backup_lineage, old_passwords
 from components.volumes.decision import CLOCK_SKEW
 from components.volumes.on_phones import FILES_SECONDS
 
@@ -56,7 +56,7 @@ class CopyReport:
 
     copied: Sequence[LastCopy]
     kept: Mapping[str, int]
-    compared: Sequence[origins.Comparison] = ()
+    compared: Sequence[backup_lineage.Comparison] = ()
     needed: Sequence[str] = ()
 
 
@@ -108,7 +108,7 @@ def parse(phone: str, text: str) -> CopyReport:
                 )
             )
     return CopyReport(
-        copied=copied, kept=kept, compared=[*origins.parse(phone, text)], needed=needed
+        copied=copied, kept=kept, compared=[*backup_lineage.parse(phone, text)], needed=needed
     )
 
 
@@ -205,7 +205,7 @@ def with_unknown_password(saved: Sequence[SavedResource]) -> Iterator[str]:
 
 def comparisons(
     reports: Mapping[str, CopyReport], homes: Mapping[str, Sequence[str]]
-) -> list[origins.Comparison]:
+) -> list[backup_lineage.Comparison]:
     """Returns the volumes that are behind their backups, or may be. Skips an unused copy that is
     not on the volume's primary phone, which ``homes`` has."""
     return [
@@ -217,7 +217,7 @@ def comparisons(
     ]
 
 
-def behind(compared: Iterable[origins.Comparison]) -> Iterator[Problem]:
+def behind(compared: Iterable[backup_lineage.Comparison]) -> Iterator[Problem]:
     """Yields a problem for each volume that lacks the data of a scheduled backup."""
     for comparison in compared:
         if comparison.newer:

@@ -14,8 +14,15 @@ from components.images.update_record import Stage, Update
 from components.placement.pipeline import Ingress, place
 from components.remote.ssh import PhoneError
 from components.services.holds import Hold
-from components.volumes import admission, holding, image_history, image_records, in_swarm, writers
-from components.volumes.admission import DowngradeCheck, Policy, Ruling
+from components.volumes import (
+    downgrade_check,
+    downgrade_holds,
+    downgrade_inputs,
+    image_history,
+    image_records,
+    in_swarm,
+)
+from components.volumes.downgrade_check import DowngradeCheck, Policy, Ruling
 from components.volumes.image_records import SwarmView
 from components.volumes.version_model import PlannedService, VolumeState
 
@@ -51,7 +58,9 @@ class Lab:
             self.disks[host][name] = replace(volume, record=image_history.parse(text))
 
     def up(self, version, policy=Policy.WARN, mount="data:/data", **lock):
-        planned = writers.planned(stack(mount), {"x_web": version.reference()}, StackLock(**lock))
+        planned = downgrade_inputs.planned(
+            stack(mount), {"x_web": version.reference()}, StackLock(**lock)
+        )
         run = DowngradeCheck({"a": "a", "b": "b"}, nullcontext, (), {"x_data": ["b"]})
         return run.admit("x", planned, policy, lock.get("update"))
 
@@ -66,17 +75,17 @@ class Lab:
                 "Placement": {"Constraints": [*constraints]},
             },
         }
-        self.view = replace(self.view, specs=[spec], deployed=writers.deployed([spec]))
+        self.view = replace(self.view, specs=[spec], deployed=downgrade_inputs.deployed([spec]))
         return spec
 
     def update_spec(self, _manager, _path, change):
         (spec,) = self.view.specs
         change(spec)
-        self.view = replace(self.view, deployed=writers.deployed([spec]))
+        self.view = replace(self.view, deployed=downgrade_inputs.deployed([spec]))
 
     def prepare_start(self, version):
         spec, run = stack("data:/data"), DowngradeCheck({}, nullcontext, ["x_web"], {})
-        planned = writers.planned(spec, {"x_web": version.reference()}, StackLock())
+        planned = downgrade_inputs.planned(spec, {"x_web": version.reference()}, StackLock())
         return run.prepare_start(spec, planned)
 
 
@@ -89,12 +98,12 @@ def lab(monkeypatch):
     made = Lab()
     monkeypatch.setattr(image_records, "read", made.read)
     monkeypatch.setattr(image_records, "write", made.write)
-    for module in (admission, image_records):
+    for module in (downgrade_check, image_records):
         monkeypatch.setattr(module, "view_of", lambda _: made.view)
     monkeypatch.setattr(image_records.image_facts, "look_up", lambda *_: {})
-    monkeypatch.setattr(holding, "update_spec", made.update_spec)
-    monkeypatch.setattr(holding.missed_stops, "repeat", lambda *_: None)
-    monkeypatch.setattr(holding, "inspect_service", lambda *_: {"Spec": made.view.specs[0]})
+    monkeypatch.setattr(downgrade_holds, "update_spec", made.update_spec)
+    monkeypatch.setattr(downgrade_holds.missed_stops, "repeat", lambda *_: None)
+    monkeypatch.setattr(downgrade_holds, "inspect_service", lambda *_: {"Spec": made.view.specs[0]})
     monkeypatch.setattr(in_swarm, "homes", lambda _: made.view.homes)
     return made
 
@@ -160,7 +169,7 @@ def test_a_new_home_starts_no_deployed_service_on_newer_data_until_up_admits_it(
     lab.up(NEW, last_update=UPDATE)
     spec, said = lab.runs(OLD), []
     lab.view = replace(lab.view, homes={"x_data": ["lost"]})
-    holding.before_labels(None, {"b": "b"}, {"x_data": ["b"]}, said.append)
+    downgrade_holds.before_labels(None, {"b": "b"}, {"x_data": ["b"]}, said.append)
     assert spec["Mode"] == {"Replicated": {"Replicas": 0}}
     assert "x_web has app:1, but app:2 may have migrated" in said[0]
 
@@ -174,7 +183,7 @@ def test_a_new_home_starts_no_deployed_service_on_newer_data_until_up_admits_it(
 
 def test_a_home_that_keeps_its_label_is_not_asked(lab):
     lab.runs(OLD)
-    holding.before_labels(None, {"b": "b"}, {"x_data": ["b"]}, pytest.fail)
+    downgrade_holds.before_labels(None, {"b": "b"}, {"x_data": ["b"]}, pytest.fail)
     assert not lab.asked
 
 
@@ -186,7 +195,7 @@ def test_only_the_former_self_of_a_renamed_service_stops_first(
     lab, monkeypatch, name, is_ours, stops
 ):
     drained = []
-    monkeypatch.setattr(admission, "drain", lambda _, service: drained.append(service))
+    monkeypatch.setattr(downgrade_check, "drain", lambda _, service: drained.append(service))
     lab.runs(OLD, name, [home_constraint("x_data")] * is_ours)
     lab.up(OLD)
     assert not drained
@@ -227,13 +236,15 @@ def test_a_home_that_is_down_is_not_asked_and_stops_only_a_new_image(lab):
 
 def test_a_new_image_waits_until_the_home_has_opened_its_store(lab, monkeypatch):
     closed = lab.disks["b"].pop("x_data")
-    monkeypatch.setattr(admission.clock, "sleep", lambda _: lab.disks["b"].update(x_data=closed))
+    monkeypatch.setattr(
+        downgrade_check.clock, "sleep", lambda _: lab.disks["b"].update(x_data=closed)
+    )
     assert lab.up(NEW) == Ruling()
 
 
 def test_without_a_manager_the_record_still_counts_and_silence_stops_nothing(lab, monkeypatch):
     lab.up(NEW, last_update=UPDATE)
-    monkeypatch.setattr(admission, "view_of", fail)
+    monkeypatch.setattr(downgrade_check, "view_of", fail)
     assert lab.up(OLD).refusal
     lab.disks.clear()
     assert lab.up(NEW) == Ruling()
@@ -247,4 +258,4 @@ def test_a_full_disk_is_only_a_warning(lab, monkeypatch):
 
 @pytest.mark.parametrize("mount", ["data:/data:ro", "/var/run/docker.sock:/docker.sock", "/cache"])
 def test_a_stack_that_writes_no_data_is_not_checked(mount):
-    assert not writers.has_data(stack(mount))
+    assert not downgrade_inputs.has_data(stack(mount))

@@ -21,7 +21,7 @@ from components.services.stopping import drain
 from components.services.unnamed_data import UnnamedData, advice, can_be_kept, parse
 
 from . import image_records, in_swarm, on_phones, replacing
-from .locating import MOVED
+from .scan_model import MOVED
 
 # The label of a service that is stopped while its data moves. It names the data's phone.
 _MOVING_FROM = "cloudlet.unnamed-data-on"

@@ -47,7 +47,7 @@ class Copy:
     (bytes) are set only after a measurement. ``users`` are the services that run on the copy. For a
     snapshot on a phone that never became the standby, ``seeded_by`` is its sender. A
     scheduled backup ``is_orphan`` if the phone that now has its maker's name is another machine.
-    Its ``as_of`` is for :func:`origins.begin`.
+    Its ``as_of`` is for :func:`backup_lineage.begin`.
     """
 
     volume: str

@@ -12,7 +12,7 @@ from wired_phone import WiredPhone
 from components.remote import shell
 from components.remote.ssh import connect
 from components.services.unnamed_data import UnnamedData
-from components.volumes import unnamed
+from components.volumes import anonymous_volumes
 from components.volumes.replacing import VolumeReplacement
 
 pytestmark = pytest.mark.integration
@@ -20,14 +20,16 @@ pytestmark = pytest.mark.integration
 
 def test_the_files_reach_a_volume_on_another_phone(phone, tmp_path, monkeypatch):
     with_volumes(phone, monkeypatch)
-    monkeypatch.setattr(unnamed, "connect", lambda host: connect(host, ssh_server.PASSWORD))
+    monkeypatch.setattr(
+        anonymous_volumes, "connect", lambda host: connect(host, ssh_server.PASSWORD)
+    )
     streamed = SimpleNamespace(**vars(shell) | {"script": lambda it: phone.text(shell.script(it))})
-    monkeypatch.setattr(unnamed, "shell", streamed)
+    monkeypatch.setattr(anonymous_volumes, "shell", streamed)
     with WiredPhone(phone).served(tmp_path) as wired:
         source = wired.volume.parents[1] / "anonymous/_data"
         write(source, {"base/rows": b"ada"})
         data = UnnamedData(service="app_db", image="", volume="anonymous", path="/data")
         target = VolumeReplacement(volume="music", stack="app", host=wired.host)
-        unnamed._copy(replace(wired.host, name="phone-8"), data, target, str)
+        anonymous_volumes._copy(replace(wired.host, name="phone-8"), data, target, str)
     assert facts(wired.volume) == facts(source)
     assert wired.moved

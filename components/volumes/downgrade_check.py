@@ -18,7 +18,7 @@ from components.remote.engine_api import Engine
 from components.remote.ssh import Host, PhoneError
 from components.services.stopping import drain
 
-from . import holding, version_messages, writers
+from . import downgrade_holds, downgrade_inputs, version_messages
 from .image_records import LabRecords, SwarmView, view_of
 from .version_model import Overtaken, PlannedService, Unverified, VersionVerdict
 
@@ -121,13 +121,13 @@ class DowngradeCheck:
         rollout, and only if :meth:`admit` accepted the stack. Raises PhoneError."""
         with self._mutex:
             specs = self._read().view.specs
-        removed = writers.predecessors(spec, specs, {*self._declared, *handed_over})
+        removed = downgrade_inputs.predecessors(spec, specs, {*self._declared, *handed_over})
         for service in removed:
             with self._manager() as manager:
                 drain(manager, service)
-        for service in holding.admitted(planned, specs):
+        for service in downgrade_holds.admitted(planned, specs):
             with self._manager() as manager:
-                holding.release(manager, service)
+                downgrade_holds.release(manager, service)
         return removed
 
     def _check(self, planned: Sequence[PlannedService]) -> tuple[LabRecords, VersionVerdict]:

@@ -7,8 +7,14 @@ from types import SimpleNamespace
 import pytest
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.volumes import copies
-from cloudlet.operations.volumes.copies import newest, parse, problems, report, shrink_warnings
+from cloudlet.operations.volumes import backup_status
+from cloudlet.operations.volumes.backup_status import (
+    newest,
+    parse,
+    problems,
+    report,
+    shrink_warnings,
+)
 
 HOUR = 3600
 NOW = 100 * HOUR
@@ -89,7 +95,7 @@ def test_a_volume_that_shrank_is_named_for_a_week_with_the_copy_to_restore() -> 
 
 def test_the_backups_of_a_phone_that_does_not_answer_are_unknown_and_not_missing(monkeypatch):
     lab = SimpleNamespace(hosts=["phone-1"], configured=SimpleNamespace(backup=True))
-    monkeypatch.setattr(copies, "collect_reports", lambda _: {})
+    monkeypatch.setattr(backup_status, "collect_reports", lambda _: {})
     with pytest.raises(OperationError, match="on phone-1 are unknown"):
-        copies.check(lab, print)
-    assert "on phone-1 are unknown" in report([], NOW, copies.unknown_on(lab, {}))
+        backup_status.check(lab, print)
+    assert "on phone-1 are unknown" in report([], NOW, backup_status.unknown_on(lab, {}))
