@@ -10,6 +10,7 @@ import pulumi
 from pulumi_command import remote
 
 from .compose import StackSpec
+from .config import ranges
 from .config.model import Cleanup, Routing
 from .images.registry_place import RegistryPlace
 from .phones import battery, wifi
@@ -109,13 +110,15 @@ class PhoneArgs:
         check_choice("PhoneArgs.routing", self.routing, Routing)
         for choice in self.cleanup:
             check_choice("PhoneArgs.cleanup", choice, Cleanup)
-        check_range("PhoneArgs.data_path_port", self.data_path_port, 1024, 49151)
-        check_range("PhoneArgs.dns_port", self.dns_port, 0, 65535)
+        check_range(
+            "PhoneArgs.data_path_port", self.data_path_port, *ranges.DATA_PATH_PORT.in_program
+        )
+        check_range("PhoneArgs.dns_port", self.dns_port, 0, ranges.PORT.in_program.highest)
         for address in self.closed_to_tunnels:
             IPv4Address(address)
-        check_range("PhoneArgs.ceiling", self.ceiling, 1, battery.FULL)
-        check_range("PhoneArgs.drain_below", self.drain_below, 0, battery.FULL)
-        check_range("PhoneArgs.drain_above", self.drain_above, 1, battery.HOTTEST)
+        check_range("PhoneArgs.ceiling", self.ceiling, *ranges.CEILING.in_program)
+        check_range("PhoneArgs.drain_below", self.drain_below, *ranges.DRAIN_BELOW.in_program)
+        check_range("PhoneArgs.drain_above", self.drain_above, *ranges.DRAIN_ABOVE.in_program)
 
     @property
     def programs(self) -> Programs:

@@ -5,6 +5,7 @@ from typing import Annotated
 
 from pydantic import AfterValidator, Field, JsonValue, WithJsonSchema
 
+from . import ranges
 from .fields import matching, quoted, text_like
 
 _HOST = r"^[A-Za-z0-9]([A-Za-z0-9.:_-]{0,251}[A-Za-z0-9])?$"
@@ -78,12 +79,11 @@ Address = Annotated[str, AfterValidator(_address), _IPV4]
 PhoneAddress = Annotated[str, AfterValidator(_phone_address), _IPV4]
 Network = Annotated[str, AfterValidator(_network), text_like(r"^[0-9]+(\.[0-9]+){3}/[0-9]+$")]
 Host = Annotated[str, _host, text_like(_HOST)]
-PortNumber = Annotated[int, Field(ge=1, le=65535)]
-# The registry uses this port and the next two.
-RegistryPort = Annotated[int, Field(ge=1024, le=65533)]
-# Docker's own limits.
+PortNumber = Annotated[int, ranges.PORT.constraint()]
+RegistryPort = Annotated[int, ranges.REGISTRY_PORT.constraint()]
 DataPathPort = Annotated[
     int,
-    Field(ge=1024, le=49151, json_schema_extra={"not": {"enum": _SWARM_NUMBERS}}),
+    ranges.DATA_PATH_PORT.constraint(),
+    Field(json_schema_extra={"not": {"enum": _SWARM_NUMBERS}}),
     AfterValidator(_data_path_port),
 ]

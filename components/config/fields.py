@@ -19,6 +19,8 @@ from components.compose.timezones import timezone_mistake
 from components.compose.units import parse_cpus
 from components.compose.usual_files import usual_files
 
+from . import ranges
+
 _PHONE_NAME = r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"
 _STACK_NAME = r"^[A-Za-z0-9][A-Za-z0-9_-]{0,60}$"
 _VARIABLE = r"^[A-Za-z_][A-Za-z0-9_]*$"
@@ -409,8 +411,14 @@ HostKey = Annotated[str, AfterValidator(_host_key), text_like("^ssh-ed25519 AAAA
 Mirror = Annotated[str, AfterValidator(_mirror), text_like(_URL)]
 CopyPeriod = Annotated[str, AfterValidator(_copy_period), text_like(_DURATION)]
 CopyPlace = Annotated[str, AfterValidator(_copy_place)]
-Heartbeat = Annotated[str, AfterValidator(partial(_duration, "1s", "1h")), text_like(_DURATION)]
-Expiry = Annotated[str, AfterValidator(partial(_duration, "1h", "876000h")), text_like(_DURATION)]
+Heartbeat = Annotated[
+    str, AfterValidator(partial(_duration, *ranges.HEARTBEAT.durations())), text_like(_DURATION)
+]
+Expiry = Annotated[
+    str,
+    AfterValidator(partial(_duration, *ranges.CERTIFICATE_EXPIRY.durations())),
+    text_like(_DURATION),
+]
 LogSize = Annotated[str, _log_size, AfterValidator(_short_size), text_like(_SIZE)]
 CacheSize = Annotated[str, _cache_size, AfterValidator(_short_size), text_like(_CACHE_SIZE)]
 StoreSize = Annotated[CacheSize, AfterValidator(partial(_at_least, _SMALLEST_STORE_MB, "btrfs"))]

@@ -11,6 +11,7 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
+from components.config import ranges
 from components.dynamic import Provider, echo, echo_once, repair_hint
 from components.dynamic.props import HostProps
 from components.project.arguments import check_plain, check_range
@@ -140,7 +141,7 @@ class RegistryArgs:
 
     def __post_init__(self) -> None:
         check_plain("RegistryArgs", vars(self), "phone", "login", "upstream")
-        check_range("RegistryArgs.place.port", self.place.port, 1024, 65533)
+        check_range("RegistryArgs.place.port", self.place.port, *ranges.REGISTRY_PORT.in_program)
 
 
 class Registry(Resource, module="cloudlet", name="Registry"):

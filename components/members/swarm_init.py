@@ -12,6 +12,7 @@ from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, Updat
 from pulumi.output import contains_unknowns
 
 from components.compose.units import SECOND
+from components.config import ranges
 from components.dial import ELECTION_SECONDS, QUORUM_NEXT_STEPS
 from components.dynamic import Provider, echo, plan_words, reporting_phone_errors
 from components.dynamic.props import ManagerProps
@@ -73,11 +74,20 @@ class SwarmSettings:
 
     def __post_init__(self) -> None:
         check_plain("SwarmSettings", vars(self), "token_epoch")
-        shortest = IPv4Network(self.address_pool).prefixlen
-        check_range("SwarmSettings.address_pool_mask", self.address_pool_mask, shortest, 29)
-        check_range("SwarmSettings.certificate_expiry", self.certificate_expiry, _HOUR, 2**63 - 1)
-        check_range("SwarmSettings.heartbeat", self.heartbeat, SECOND, _HOUR)
-        check_range("SwarmSettings.data_path_port", self.data_path_port, 1024, 49151)
+        masks = ranges.ADDRESS_POOL_MASK.in_program
+        shortest = max(masks.lowest, IPv4Network(self.address_pool).prefixlen)
+        check_range(
+            "SwarmSettings.address_pool_mask", self.address_pool_mask, shortest, masks.highest
+        )
+        check_range(
+            "SwarmSettings.certificate_expiry",
+            self.certificate_expiry,
+            *ranges.CERTIFICATE_EXPIRY.in_program,
+        )
+        check_range("SwarmSettings.heartbeat", self.heartbeat, *ranges.HEARTBEAT.in_program)
+        check_range(
+            "SwarmSettings.data_path_port", self.data_path_port, *ranges.DATA_PATH_PORT.in_program
+        )
 
     def to_inputs(self) -> _SettingsProps:
         return {

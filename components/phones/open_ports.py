@@ -9,6 +9,7 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import Resource
 
+from components.config import ranges
 from components.dynamic import echo, echo_once, plan_words
 from components.project.arguments import check_range
 from components.remote import shell
@@ -36,7 +37,7 @@ class FirewallPorts:
             if not _PORT.fullmatch(port):
                 raise ValueError(f"FirewallPorts.ports: {port!r} is no port; write 8123/tcp")
         for number in self.proxied:
-            check_range("FirewallPorts.proxied", number, 1, 65535)
+            check_range("FirewallPorts.proxied", number, *ranges.PORT.in_program)
         for address in self.proxies:
             IPv4Address(address)
 

@@ -6,7 +6,7 @@ from typing import Annotated, Literal, cast
 
 from pydantic import BeforeValidator, Field, WithJsonSchema
 
-from components.config import addresses, fields
+from components.config import addresses, fields, ranges
 from components.config.admins import AdminName, PublicKey
 
 from .base import Written
@@ -192,7 +192,7 @@ class WrittenEngine(Written):
 class Battery(Written):
     """The setting ``battery``: the charge limit, and thresholds for draining a phone's node."""
 
-    ceiling: Annotated[int, Field(ge=50, le=100)] = Field(
+    ceiling: Annotated[int, ranges.CEILING.constraint()] = Field(
         default=100,
         description="the percentage at which phones stop charging, if their kernel can do that; "
         "with 80, batteries on the charger age more slowly",
@@ -202,12 +202,12 @@ class Battery(Written):
         description="whether the ceiling may also use the charger's switch of a Nexus 5, or of a "
         "phone with a Snapdragon 845 or 670; nobody has tried these switches on a real phone",
     )
-    drain_below: Annotated[int, Field(ge=0, le=30)] = Field(
+    drain_below: Annotated[int, ranges.DRAIN_BELOW.constraint()] = Field(
         default=10,
         description="the percentage below which a phone's services move to other phones, until "
         "the phone has charged 20 % more; 0 switches this off",
     )
-    drain_above: Annotated[int, Field(ge=40, le=100)] = Field(
+    drain_above: Annotated[int, ranges.DRAIN_ABOVE.constraint()] = Field(
         default=55,
         description="the temperature in °C above which a phone's services move to other phones, "
         "until the battery is 10 °C cooler; 100 switches this off",
