@@ -135,6 +135,20 @@ def plan(saved: Saved, wanted: Mapping[str, Claims]) -> ServicePlan:
     )
 
 
+def converted(saved: Saved, is_compose: Mapping[str, bool]) -> set[str]:
+    """Returns the services whose stack has changed between ``file:`` and ``compose:``. Their
+    digests ignore what cloudlet adds for Compose, so that an upgrade restarts nothing."""
+    names: set[str] = set()
+    for name, record in _records(saved).items():
+        # Older releases did not give each service under `compose:` the input `storage`.
+        is_recorded = record.drain is not None and CLAIMS in record.drain["inputs"]
+        if record.rollout and is_recorded and name in is_compose:
+            was_compose = "storage" in record.rollout["inputs"]
+            if was_compose != is_compose[name]:
+                names.add(name)
+    return names
+
+
 def _records(saved: Saved) -> dict[str, _Record]:
     rollouts = {rollout["inputs"]["service"]: rollout for rollout in of_type(saved, "Rollout")}
     drains = {drain["inputs"]["service"]: drain for drain in of_type(saved, "Drain")}

@@ -54,7 +54,9 @@ def needs_login(props: RolloutInputs, running: ServiceObject) -> bool:
 def is_new_version(olds: RolloutOutputs, news: RolloutInputs) -> bool:
     """Returns whether there is something to roll back. A new ``depends_on`` alone changes the
     digest, but not the spec."""
-    return olds["spec_digest"] != news["spec_digest"] and olds.get("spec") != news["spec"]
+    is_forced = news.get(HANDOVER, {}).get("is_forced", False)
+    is_due = is_forced or olds["spec_digest"] != news["spec_digest"]
+    return is_due and olds.get("spec") != news["spec"]
 
 
 def applies_spec(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObject) -> bool:

@@ -219,10 +219,9 @@ class Succession:
 
 
 def _plans_for(saved: Saved, specs: Mapping[str, StackSpec], gone: Collection[str]) -> _Plans:
-    wanted = {
-        name: Claims.of_service(service, spec)
-        for name, (spec, service) in services_by_name(specs).items()
-    }
+    declared = services_by_name(specs)
+    wanted = {name: Claims.of_service(service, spec) for name, (spec, service) in declared.items()}
+    is_compose = {name: service.as_compose for name, (_, service) in declared.items()}
     services = service_plan.plan(saved, wanted)
     of_networks = network_plan.plan(saved, specs.values(), gone)
     every = (network for spec in specs.values() for network in spec.networks.values())
@@ -237,6 +236,7 @@ def _plans_for(saved: Saved, specs: Mapping[str, StackSpec], gone: Collection[st
         holders=name_plan.holders(saved),
         forced={
             *services.may_be_stopped,
+            *service_plan.converted(saved, is_compose),
             *network_plan.users(saved, [*of_networks.removed, *emptied]),
             *network_plan.reattached(saved, specs),
         },

@@ -109,7 +109,7 @@ def _service(rollout: PreviewStep, item: Item, phones: int) -> Item | None:
     if handover.get("pauses"):
         remarks.append("stops for a handover")
     elif handover.get("is_forced") and not changes:
-        remarks.append("restarts if a handover has stopped it, or its network is a new one")
+        remarks.append("restarts if its stack's new form, a new network or a handover needs that")
     if not changes and not remarks:
         if edited:
             remarks.append(f"cloudlet's own part of {', '.join(sorted(edited))} changes")

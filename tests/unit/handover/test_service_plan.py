@@ -144,3 +144,11 @@ def test_a_service_that_may_stop_for_room_is_rolled_out_even_if_it_is_unchanged(
 def test_a_failed_successor_is_rolled_out_even_if_only_its_own_edit_is_taken_back():
     saved = deployed("old", MEMORY) + deployed("web", MEMORY, predecessors={"old": ""})
     assert "web" in service_plan.plan(saved, {"web": MEMORY}).may_be_stopped
+
+
+@pytest.mark.parametrize(("was_compose", "is_compose"), [*product([False, True], repeat=2)])
+def test_a_switch_between_file_and_compose_is_rolled_out_but_no_upgrade(was_compose, is_compose):
+    rollout = resource("Rollout", "web", **({"storage": {}} if was_compose else {}))
+    converted = service_plan.converted([*attempted("web", Claims()), rollout], {"web": is_compose})
+    assert converted == ({"web"} if was_compose != is_compose else set())
+    assert not service_plan.converted([resource("Drain", "web"), rollout], {"web": is_compose})
