@@ -228,7 +228,7 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
     ),
     "variable that is not under variables": (
         {"stacks/web/REPLICAS": 2},
-        "stacks.web.REPLICAS: unknown key; the keys here are allow, compose, failover, "
+        "stacks.web.REPLICAS: unknown key; the keys here are allow, autoUpdate, compose, failover, "
         "failoverSize, file, files, hold, imports, labSecrets, limits, sandbox, stopped, "
         "variables; for a name of your own, write variables: {REPLICAS: …}",
     ),
