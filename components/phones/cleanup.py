@@ -12,6 +12,7 @@ from components.config.namespaces import namespace
 from components.project import stack_settings
 from components.project.folder import PROJECT_FILE, lab_folder
 from components.project.own_program import is_own_program
+from components.project.program_terms import setting_name
 
 
 def in_force(recorded: Iterable[str], lab: str) -> list[str]:
@@ -29,7 +30,7 @@ def describe_kept(words: Iterable[str], lab: str) -> str:
     file = stack_settings.file_of(lab_folder(), lab)
     return (
         f"The phones keep their {' and '.join(words)}, because {file.name} does not list them "
-        "under cloudlet:cleanup"
+        f"under {setting_name('cloudlet:cleanup')}"
     )
 
 

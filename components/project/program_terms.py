@@ -19,6 +19,7 @@ Component = Literal["Phone", "Stack"]
 _OF_PHONE: Final = {
     "cloudlet:battery.ceiling": "Phone(ceiling=…)",
     "cloudlet:battery.untriedSwitches": "Phone.untried_switches",
+    "cloudlet:cleanup": "Phone(cleanup=…)",
     "cloudlet:engine.registryMirror": "Phone.registry_mirror",
     "cloudlet:password": "Phone(password=…)",
     "cloudlet:routing: host": 'Phone(routing="host")',

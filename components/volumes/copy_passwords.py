@@ -21,6 +21,7 @@ from components.phones import installed
 from components.phones.copy_places import are_external
 from components.project import saved_state
 from components.project.hints import hint
+from components.project.program_terms import lab_source
 from components.remote.parallel import map_all, query_reachable
 from components.remote.ssh import Host, PhoneError, UnreachableError
 
@@ -136,7 +137,7 @@ def _apply(olds: _Props, news: _Props) -> _Props:
     if outputs.get("left") and {*previous} - {*old_passwords.of(news)}:
         echo_once(
             "Only Pulumi's state and the phones have an earlier backupPassword; "
-            f"`{hint('up')}` also writes it into the lab's file"
+            f"`{hint('up')}` also writes it into {lab_source()}"
         )
     # A phone that is off may lack an earlier password, or be the only one that has it.
     if len(ready) < len(hosts) or outputs.get("left"):

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Any, TypedDict
 
 from components.project.hints import hint
+from components.project.program_terms import lab_source
 
 # The reason that the phones' scripts give if no password opens a repository.
 WRONG_PASSWORD = "the password is wrong"
@@ -104,5 +105,5 @@ def step_to_add() -> str:
     """Returns the advice for backups that have a password which cloudlet does not know."""
     return (
         f"enter their backupPassword with `{hint('secret', set='previousSecrets.backupPassword')}`"
-        f", and run `{hint('up')}`; an older version of the lab's file may have it"
+        f", and run `{hint('up')}`; an older version of {lab_source()} may have it"
     )
