@@ -43,6 +43,11 @@ class SavedNetwork:
     def resource(self) -> str:
         return self.urn.split("::", 3)[-1]
 
+    @property
+    def settings_hash(self) -> str:
+        """The end of the resource's name; empty for the default settings."""
+        return suffix[0] if (suffix := _SUFFIX.search(self.urn)) else ""
+
 
 @dataclass(frozen=True, kw_only=True)
 class NetworkPlan:
@@ -177,7 +182,7 @@ def _is_same(old: SavedNetwork, stack: str, key: str, network: Network) -> bool:
         return old.stack == stack and old.urn.endswith(suffix)
     # A key may itself end like a hash.
     is_key = old.urn.endswith(f"-{key}")
-    return old.stack == stack and (is_key or not _SUFFIX.search(old.urn))
+    return old.stack == stack and (is_key or not old.settings_hash)
 
 
 def saved_networks(saved: Saved) -> Iterator[SavedNetwork]:

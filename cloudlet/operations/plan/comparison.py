@@ -12,7 +12,7 @@ from components.project.plan_data import SERVICE_PLAN
 from components.project.redaction import SECRET
 from components.services.drift import moved_proxy
 from components.services.spec_changes import KNOWN_SECRETS, NEW_SECRET, NOT_KNOWN_YET
-from components.stacks import rollout_plan
+from components.stacks import rollout_plan, rollout_restarts
 from components.stacks.rollout_props import HANDOVER, has_spec, image_of, with_stand_ins
 
 from . import handovers, preview, refusals, renames
@@ -76,11 +76,34 @@ def events(base: Creation, head: Creation) -> Iterator[Event]:
     yield from (Diagnostic(text=line) for line in planned.notes)
     for gone in (olds[urn] for urn in olds.keys() - kept.values()):
         yield replace(gone, op="delete", old={**gone.new, "outputs": gone.inputs}, new={})
+    changes: list[Event] = []
     for urn, step in news.items():
-        if urn in kept:
-            yield from _change(olds[kept[urn]], step, base, head, planned.paused)
+        changes += _change(olds[kept[urn]], step, base, head) if urn in kept else [step]
+    redefined = {
+        step.inputs["service"]
+        for step in begun(changes)
+        if step.op != "create" and SERVICE_PLAN in step.inputs
+    }
+    for event in changes:
+        if isinstance(event, EngineStep) and event.kind == "Rollout" and event.op != "create":
+            yield _with_restarts(event, redefined, planned.paused)
         else:
-            yield step
+            yield event
+
+
+def _with_restarts(step: EngineStep, redefined: set[str], paused: Collection[str]) -> EngineStep:
+    """Adds to a rollout the restarts that other services cause: a handover, or a dependency with
+    ``restart: true``."""
+    added: dict[str, Any] = {}
+    causes = sorted(redefined.intersection(step.inputs.get(rollout_restarts.DIGESTS, ())))
+    if causes and step.inputs["replicas"]:
+        added[SERVICE_PLAN] = rollout_restarts.with_restart(step.inputs.get(SERVICE_PLAN), causes)
+    if step.inputs["service"] in paused:
+        added[HANDOVER] = HandoverProps(pauses=True)
+    if not added:
+        return step
+    op = "update" if step.op == "same" else step.op
+    return replace(step, op=op, new={**step.new, "inputs": {**step.inputs, **added}})
 
 
 def _refusals(base: Creation, head: Creation) -> Iterator[str]:
@@ -95,9 +118,7 @@ def _refusals(base: Creation, head: Creation) -> Iterator[str]:
             yield from refusals.of_successor(*sides)
 
 
-def _change(
-    was: EngineStep, step: EngineStep, base: Creation, head: Creation, paused: Collection[str]
-) -> Iterator[Event]:
+def _change(was: EngineStep, step: EngineStep, base: Creation, head: Creation) -> Iterator[Event]:
     old, new = base.inputs.get(was.urn, {}), head.inputs.get(step.urn, {})
     is_service = all("legend" in side and has_spec(side) for side in (old, new))
     if is_service:
@@ -114,9 +135,6 @@ def _change(
         inputs[SERVICE_PLAN] = rollout_plan.describe(old, new)
         replaces |= old["spec"]["Mode"].keys() != new["spec"]["Mode"].keys()
         yield from (Diagnostic(text=message) for message in rollout_plan.data_messages(old, new))
-    if is_service and new["service"] in paused:
-        inputs[HANDOVER] = HandoverProps(pauses=True)
-        keys.add(HANDOVER)
     op = "replace" if replaces else "update" if keys else "same"
     state = {**was.new, "outputs": was.inputs}
     step = replace(step, new={**step.new, "inputs": inputs})

@@ -7,8 +7,9 @@ from cloudlet.pulumi_run.events import EngineStep, Props
 from components.compose import Network
 from components.handover import network_plan, service_plan
 from components.handover.claims import Claims
+from components.handover.network_plan import SavedNetwork
 from components.handover.service_plan import CLAIMS
-from components.project.identities import Saved
+from components.project.identities import Saved, docker_stacks
 from components.project.saved_state import of_type
 
 
@@ -36,13 +37,12 @@ def between(base: Saved, head: Saved) -> Handovers:
     notes = [handover.in_words() for handover in services.handovers]
     paused = {name for name in wanted if services.stops_first(name)}
 
-    before, after = _network_inputs(base), _network_inputs(head)
-    olds = network_plan.saved_networks(base)
+    unchanged = renamed_networks(base, head).values()
     plan = network_plan.NetworkPlan(
-        removed=[old for old in olds if before[old.name] != after.get(old.name)]
+        removed=[old for old in _networks(base) if old.urn not in unchanged]
     )
     deleted: set[str] = set()
-    for new in network_plan.saved_networks(head):
+    for new in _networks(head):
         network = Network(name=new.name, subnets=new.subnets)
         notes += plan.in_words(network)
         deleted.update(old.name for old in plan.predecessors(network))
@@ -54,12 +54,31 @@ def between(base: Saved, head: Saved) -> Handovers:
 
 def renamed_networks(base: Saved, head: Saved) -> dict[str, str]:
     """Returns the old URN of each unchanged network, which may have a new key, by its new URN."""
-    before, after = _network_inputs(base), _network_inputs(head)
-    olds = {old.name: old.urn for old in network_plan.saved_networks(base)}
-    news = network_plan.saved_networks(head)
-    return {new.urn: olds[new.name] for new in news if after[new.name] == before.get(new.name)}
+    olds = {_identity(old): old.urn for old in _networks(base)}
+    return {new.urn: olds[_identity(new)] for new in _networks(head) if _identity(new) in olds}
 
 
-def _network_inputs(saved: Saved) -> dict[str, Props]:
-    networks = (resource for resource in saved if resource["type"] == network_plan.NETWORK_TYPE)
-    return {str(network["inputs"].get("name")): network["inputs"] for network in networks}
+def _identity(network: SavedNetwork) -> tuple[str, str, str]:
+    return network.stack, network.name, network.settings_hash
+
+
+def _networks(saved: Saved) -> list[SavedNetwork]:
+    """Returns the stacks' networks. In the preview of a new lab, a network's labels and subnets are
+    unknown, but the rollouts of its services have the subnets."""
+    stacks = docker_stacks(saved)
+    used: dict[str, Sequence[str]] = {}
+    for inputs in (rollout["inputs"] for rollout in of_type(saved, "Rollout")):
+        for name in inputs.get("legend", {}).get("networks", ()):
+            used[name] = inputs.get("subnets", {}).get(name, ())
+    return [
+        SavedNetwork(
+            name=name,
+            docker_id="",
+            urn=resource["urn"],
+            stack=stacks[resource["parent"]],
+            subnets=tuple(used[name]) if resource["inputs"].get("driver") == "overlay" else (),
+        )
+        for resource in saved
+        if resource["type"] == network_plan.NETWORK_TYPE and resource["parent"] in stacks
+        if (name := resource["inputs"].get("name")) in used
+    ]

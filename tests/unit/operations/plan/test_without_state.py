@@ -15,7 +15,6 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.program.sandbox import SandboxFolder
 from cloudlet.pulumi_run.events import parse
 from components import compose, config
-from components.compose.identifiers import NAMESPACE_LABEL
 from components.project import run_options
 from tests.lab.support.git_commits import commit
 from tests.unit.config_samples import changed, handed
@@ -44,6 +43,21 @@ def test_a_commit_gives_the_same_plan_as_its_state(line):
     )
     assert edited.of_kind(ItemKind.SERVICE) == [service_of(old, new)]
     assert (same.items, same.steps) == ((), 0)
+
+
+@pytest.mark.parametrize(("value", "services"), [("two", ["front", "web"]), ("one", [])])
+def test_a_commit_shows_the_restart_after_a_dependencys_change(value, services):
+    def with_front(lines):
+        made = creation(lines)
+        front = {**creation("").inputs.popitem()[1], "service": "shop_front"}
+        front["restarts_with"] = {"shop_web": UNKNOWN}
+        kind = "pulumi-python:dynamic/cloudlet:Rollout", "shop-front-rollout", "create"
+        event = parse(step(*kind, {}, front, made.events[0].urn))
+        return comparison.Creation([*made.events, event], {**made.inputs, event.urn: front})
+
+    sides = (with_front(f"environment: {{A: {text}}}") for text in ("one", value))
+    plan = preview.from_events("school", [*comparison.events(*sides)])
+    assert [item.name for item in plan.of_kind(ItemKind.SERVICE) if item.effects] == services
 
 
 @pytest.mark.integration
@@ -122,7 +136,7 @@ def test_the_commit_is_the_old_side_and_both_see_the_folders_around_them(against
 def test_a_changed_network_is_named_as_it_is_with_a_state(against_head):
     def preview_of(file):
         made = creation("")
-        own = {"name": "shop_default", "labels": [NAMESPACE_LABEL, file.read_text()]}
+        own = {"name": "shop_default", "labels": UNKNOWN, "ipamConfigs": UNKNOWN}
         kind = "docker:index/network:Network", file.read_text(), "create"
         network = parse(step(*kind, {}, own, made.events[0].urn))
         kind = "pulumi-python:dynamic/cloudlet:Compatibility", "shop-compatibility", "create"
