@@ -165,14 +165,20 @@ def _refuse_partial_removal(target: str, make: MakeCall) -> None:
 
 
 def _refuse_ignored_narrowing(target: str, make: MakeCall) -> None:
-    """Refuses `make down app=notes`, which would remove more than the user means."""
+    """Refuses `make down app=notes`, `LAB=school` and `DRY_RUN=1`, which would remove something
+    that the user does not mean."""
     used = {name for goal in (target, *make.goals) for name in _variables_of(goal)}
     for name in make.typed:
-        if name not in used and intended_name(name, _NARROWING):
-            raise UsageError(
-                f"`make {target}` {REMOVING[target]}, and has no {name}; "
-                f"{_narrowing_advice(target)}"
-            )
+        if name in used:
+            continue
+        has_no = f"`make {target}` {REMOVING[target]}, and has no {name}"
+        if intended_name(name, _NARROWING):
+            raise UsageError(f"{has_no}; {_narrowing_advice(target)}")
+        letters = re.sub("[^A-Z]", "", name.upper())
+        if re.fullmatch("(LAB|NAME|LABNAME)S?", letters):
+            raise UsageError(f"{has_no}; {_lab_advice(target, make.value(name))}")
+        if letters == "DRY" or "DRYRUN" in letters or intended_name(letters, ["DRYRUN"]):
+            raise UsageError(f"{has_no} or anything like it; nothing was done")
 
 
 def _narrowing_advice(target: str) -> str:
@@ -195,7 +201,13 @@ def _refuse_lab_names(target: str, words: Sequence[str]) -> None:
     files = {file.name for file in Path().glob("Pulumi.*.yaml")}
     for word in words:
         if f"Pulumi.{word}.yaml" in files:
-            raise UsageError(f"to choose the lab, write `make {target} STACK={word}`")
+            raise UsageError(_lab_advice(target, word))
+
+
+def _lab_advice(target: str, lab: str) -> str:
+    # `clean` always removes the lab dev.
+    goal = "down" if target == "clean" else target
+    return f"to choose the lab, write `make {goal} STACK={lab}`"
 
 
 def _check_names(target: str, make: MakeCall) -> None:

@@ -70,6 +70,22 @@ def test_a_target_that_removes_refuses_every_near_miss_of_a_variable_that_would_
     assert [typo for typo in typos - own if not refusal(f"{target} {complete} {typo}=a")] == []
 
 
+@pytest.mark.parametrize("target", REMOVING)
+@pytest.mark.parametrize(
+    ("names", "advice"),
+    [
+        ("LAB NAME lab Name LABS LAB_NAME", "STACK=school"),
+        ("DRY_RUN DRYRUN dry-run DryRun DRY dry DRY_RNU IS_DRY_RUN", "or anything like it"),
+    ],
+)
+def test_a_target_that_removes_refuses_a_guess_for_the_lab_or_a_dry_run(target, names, advice):
+    complete = " ".join(f"{variable.name}=1" for variable in TARGETS[target])
+    for name in names.split():
+        line = f"{target} {complete} {name}=school"
+        assert advice in refusal(line)
+        assert not refusal(f"{line} STACK=school", level="2")
+
+
 def test_the_help_shows_which_targets_remove():
     assert {"down", "clean", "remove", "delete-volume", "restore"} <= {*REMOVING}
 
