@@ -98,7 +98,8 @@ def describe(error: ValidationError, model: type[BaseModel]) -> list[ConfigProbl
         text = _text(detail["type"], path, detail.get("ctx", {}), detail["input"], model)
         if detail["type"].endswith("_than_equal") or isinstance(detail["input"], float):
             text += _meaning(_field(path, model))
-        meant = detail["type"] == "extra_forbidden" and _suggest_key(path, model)
+        is_unknown = detail["type"] == "extra_forbidden"
+        meant = is_unknown and not _is_variable(path, detail["input"]) and _suggest_key(path, model)
         problems.append(
             ConfigProblem(
                 path=path,
@@ -182,6 +183,11 @@ def _unknown_key_advice(path: Path, value: object, model: type[BaseModel]) -> st
         return "in YAML, a space must follow the colon after a key"
     if len(path) == 1 and (advice := _advice_for_unindented_entry(value)):
         return advice
+    if _is_variable(path, value):
+        return (
+            "for a secret of an application, remove it from the lab's file, and run "
+            f"{set_secret(key)}"
+        )
     if meant := _suggest_key(path, model):
         return f"did you mean {meant}?"
     if place := _suggest_path(path, model):
@@ -194,6 +200,11 @@ def _unknown_key_advice(path: Path, value: object, model: type[BaseModel]) -> st
     if map_name := _map_that_accepts(key, owner):
         return f"{valid_keys}; for a name of your own, write {map_name}: {{{key}: …}}"
     return valid_keys
+
+
+def _is_variable(path: Path, value: object) -> bool:
+    """Returns whether a top-level key looks like a compose file's variable, such as DB_PASSWORD."""
+    return len(path) == 1 and str(path[0]).isupper() and not isinstance(value, dict | list)
 
 
 def _advice_for_unindented_entry(value: object) -> str | None:

@@ -92,3 +92,10 @@ def test_the_command_secret_knows_a_phones_password():
 def test_a_password_in_a_phones_line_leads_to_its_own_secret(own, root):
     (line,) = problems({"phones/pi": PI | own}, root)
     assert "SET=phonePasswords.pi" in line
+
+
+@pytest.mark.parametrize("key", ["DB_PASSWORD", "PASSWORD", "S3_KEY"])
+def test_a_variable_among_the_settings_is_not_taken_for_the_phones_password(key, root):
+    (line,) = problems({key: "x"}, root)
+    assert line.startswith(f"{key}: unknown key; for a secret of an application, remove it")
+    assert f"SET={key}" in line
