@@ -22,6 +22,7 @@ def run(update: bool, retry: bool, seconds: float | None, stack: str) -> int:
     It does one round, and exits. $CLOUDLET_REPORT_URL gets the result.
     """
     from cloudlet.operations.following import report
+    from cloudlet.operations.following.clone import CloneError
     from cloudlet.operations.following.rounds import Follower, RoundResult
 
     url = report.address()
@@ -38,7 +39,8 @@ def run(update: bool, retry: bool, seconds: float | None, stack: str) -> int:
         result = follower.run(update=update, retry=retry)
     except CloudletError as error:
         say(error, file=sys.stderr)
-        result = RoundResult(status=1, summary=f"{stack}: the clone is not in step with its branch")
+        summary = error.summary if isinstance(error, CloneError) else "the round has failed"
+        result = RoundResult(status=1, summary=f"{stack}: {summary}")
     echo(result.summary)
     if url:
         report.send(url, result, echo)

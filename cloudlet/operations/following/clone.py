@@ -18,6 +18,16 @@ GIT_TIMEOUT_SECONDS: Final = 600
 _IDENTITY: Final = ("-c", "user.name=cloudlet", "-c", "user.email=cloudlet@localhost")
 # Some of git's errors quote a URL with its token, which may stand in place of the user name.
 _LOGIN_IN_URL: Final = re.compile(r"(?<=://)[^/\s]+@")
+_GIT_FAILED: Final = "a git command has failed in the clone"
+
+
+class CloneError(OperationError):
+    """A step in the clone has failed. ``summary`` goes to the monitoring service, so it has no
+    path, URL or output of git."""
+
+    def __init__(self, message: str, *, summary: str) -> None:
+        super().__init__(message)
+        self.summary = summary
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -31,15 +41,24 @@ class Clone:
     @classmethod
     def around(cls, folder: Path) -> Self:
         """Raises OperationError if ``folder`` is in no clone, or its branch follows none."""
-        head = _git(folder, "rev-parse", "--symbolic-full-name", "HEAD")
+        remotes = _git(folder, "remote", summary="git finds no usable repository in the folder")
+        # A branch without a commit has no name yet.
+        head = _git(folder, "rev-parse", "--revs-only", "--symbolic-full-name", "HEAD") or "HEAD"
         fields = "--format=%(upstream:remotename) %(upstream:remoteref)"
         match _git(folder, "for-each-ref", fields, head).split():
             case [remote, branch]:
                 return cls(folder=folder, remote=remote, branch=branch)
+            case _ if not remotes:
+                raise CloneError(
+                    f"the repository of {folder} has no remote; run `git remote add origin URL` "
+                    "there, and `git push --set-upstream origin BRANCH`",
+                    summary="the repository has no remote",
+                )
             case _:
-                raise OperationError(
+                raise CloneError(
                     f"{folder} is on no branch that has a remote branch; run `git switch BRANCH` "
-                    "there, or `git push --set-upstream origin BRANCH` for a new one"
+                    "there, or `git push --set-upstream origin BRANCH` for a new one",
+                    summary="the clone follows no remote branch",
                 )
 
     def head(self) -> str:
@@ -66,15 +85,17 @@ class Clone:
         """Merges the remote branch. Raises OperationError if the result would differ from that
         branch in more than the commits of `follow`."""
         self._refuse_edits("--ignore-submodules=all")
-        self._git("fetch", "--quiet", "--prune", "--no-recurse-submodules", self.remote)
+        fetch = ("fetch", "--quiet", "--prune", "--no-recurse-submodules", self.remote)
+        self._git(*fetch, summary="git cannot fetch from the remote")
         commits = self._git("log", "--format=%h %s", "@{upstream}..HEAD").splitlines()
         if foreign := [
             line for line in commits if not line.partition(" ")[2].startswith(OWN_SUBJECT)
         ]:
-            raise OperationError(
+            raise CloneError(
                 f"{self.remote} lacks the commit {foreign[0]!r} of {self.folder}, so nothing was "
                 "deployed. If somebody made it there, push it. If the history was rewritten, "
-                f"{self._how_to_reset(lock)}"
+                f"{self._how_to_reset(lock)}",
+                summary="the clone has a commit that its remote branch lacks",
             )
         try:
             # Unlike a rebase, a merge never checks out an older lock file on its way.
@@ -85,14 +106,16 @@ class Clone:
         except OperationError as error:
             with suppress(OperationError):
                 self._git("merge", "--abort")
-            raise OperationError(
+            raise CloneError(
                 f"{error}\nNothing was deployed. Run `git pull --no-rebase` in {self.folder}, "
-                "resolve what it reports, and push the result"
+                "resolve what it reports, and push the result",
+                summary="git cannot merge the remote branch",
             ) from None
 
     def check_out_submodules(self) -> None:
         self._git("submodule", "--quiet", "sync", "--recursive")
-        self._git("submodule", "--quiet", "update", "--init", "--recursive", "--checkout")
+        update = ("submodule", "--quiet", "update", "--init", "--recursive", "--checkout")
+        self._git(*update, summary="git cannot check out the submodules")
         self._refuse_edits("--ignore-submodules=untracked")
 
     def push(self) -> None:
@@ -101,9 +124,10 @@ class Clone:
             try:
                 self._git("push", "--quiet", self.remote, f"HEAD:{self.branch}")
             except OperationError as error:
-                raise OperationError(
+                raise CloneError(
                     f"{error}\nThe lock file is committed in {self.folder}, and the next round "
-                    "pushes it again. If this repeats, allow that computer to push to the branch"
+                    "pushes it again. If this repeats, allow that computer to push to the branch",
+                    summary="git cannot push the lock file",
                 ) from None
 
     def _how_to_reset(self, lock: Path) -> str:
@@ -117,9 +141,10 @@ class Clone:
 
     def _refuse_edits(self, submodules: str) -> None:
         if edited := [path for _, path in self._status("--untracked-files=no", submodules)]:
-            raise OperationError(
+            raise CloneError(
                 f"{self.folder} has uncommitted edits in {', '.join(edited)}, so nothing was "
-                "deployed; commit and push them, or discard them with `git restore`"
+                "deployed; commit and push them, or discard them with `git restore`",
+                summary="the clone has uncommitted edits",
             )
 
     def _status(self, *options: str) -> list[tuple[str, str]]:
@@ -130,11 +155,11 @@ class Clone:
         has_identity = self._git("config", "--default=", "user.email")
         self._git(*(() if has_identity else _IDENTITY), *words)
 
-    def _git(self, *words: str) -> str:
-        return _git(self.folder, *words)
+    def _git(self, *words: str, summary: str = _GIT_FAILED) -> str:
+        return _git(self.folder, *words, summary=summary)
 
 
-def _git(folder: Path, *words: str) -> str:
+def _git(folder: Path, *words: str, summary: str = _GIT_FAILED) -> str:
     try:
         done = subprocess.run(
             ["git", "-C", str(folder), *words],
@@ -145,10 +170,14 @@ def _git(folder: Path, *words: str) -> str:
             check=False,
         )
     except FileNotFoundError:
-        raise OperationError("cloudlet needs git to follow a branch; install it") from None
+        raise CloneError(
+            "cloudlet needs git to follow a branch; install it", summary="git is not installed"
+        ) from None
     except subprocess.TimeoutExpired:
-        raise OperationError(f"git has not ended within {GIT_TIMEOUT_SECONDS} s") from None
+        raise CloneError(
+            f"git has not ended within {GIT_TIMEOUT_SECONDS} s", summary=summary
+        ) from None
     if done.returncode:
         reason = os.fsdecode(done.stderr or done.stdout).strip().removeprefix("fatal: ")
-        raise OperationError(f"git: {_LOGIN_IN_URL.sub('', reason)}")
+        raise CloneError(f"git: {_LOGIN_IN_URL.sub('', reason)}", summary=summary)
     return os.fsdecode(done.stdout).removesuffix("\n")

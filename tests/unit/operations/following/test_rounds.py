@@ -253,17 +253,21 @@ def test_new_requirements_are_installed_before_the_deployment(site):
 
 
 @pytest.mark.parametrize(
-    ("fault", "message"),
+    ("fault", "message", "summary"),
     [
-        ("git checkout -q --detach", "is on no branch"),
-        ("git switch -qc other", "is on no branch"),
-        ("mv ../remote ../gone", "does not appear to be a git repository"),
-        ("mv .git ../git", "not a git repository"),
+        ("git checkout -q --detach", "is on no branch", "follows no remote branch"),
+        ("git switch -qc other", "is on no branch", "follows no remote branch"),
+        ("git remote remove origin", "git remote add", "has no remote"),
+        ("mv .git ../git; git init -q", "git remote add", "has no remote"),
+        ("mv ../remote ../gone", "does not appear to be a git repository", "cannot fetch"),
+        ("mv .git ../git", "not a git repository", "no usable repository"),
+        ("echo >>Pulumi.yaml", "edits in Pulumi.yaml", "has uncommitted edits"),
     ],
 )
-def test_a_clone_that_cannot_pull_says_why(site, fault, message):
+def test_a_clone_that_cannot_pull_says_why(site, fault, message, summary):
     shell(site.clone, fault)
     assert (site.round(), message in site.printed) == ((1, []), True), site.printed
+    assert re.search(f"^school: .*{summary}", site.printed, re.MULTILINE), site.printed
 
 
 def test_each_result_is_reported_without_output_and_the_url_is_never_shown(site, monkeypatch):
