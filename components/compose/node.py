@@ -26,6 +26,7 @@ _MAX_SHOWN_LENGTH = 80
 _ONE_LETTER = 0.88
 # This word looks like a typo of `ulimits`, but it is the key deploy.resources.limits.
 _NOT_A_TYPO = "limits"
+AUTO_UPDATE_PLACE = "autoUpdate: true at the stack in the lab's file, under cloudlet:stacks"
 
 _Word = TypeVar("_Word", bound=str)
 _T = TypeVar("_T")
@@ -278,11 +279,18 @@ class Fields(dict[str, YamlNode]):
         return self[key].choice(*options) if key in self else default
 
 
+def is_auto_update(key: str) -> bool:
+    """Returns whether a key spells autoUpdate, which is a setting of the lab."""
+    return bool(re.fullmatch("(x-cloudlet-)?auto[-_]?update", key, re.IGNORECASE))
+
+
 def unknown_key(entry: YamlNode, key: str, known: Collection[str]) -> str:
     """Returns the error message for a key that is not in ``known``, with a suggested fix."""
     sure = nearest(key, known, alike=_ONE_LETTER)
     if sure and key != _NOT_A_TYPO:
         hint = f"write {sure}"
+    elif is_auto_update(key):
+        hint = f"write {AUTO_UPDATE_PLACE}"
     elif entry.path == key and entry.is_mapping and {"image", "build"} & entry.entries().keys():
         hint = "services belong under services:"
     elif key in ("timeout", "timezone") and re.fullmatch(r"services\.[^.]+\.\w+", entry.path):

@@ -9,7 +9,7 @@ from .data_folders import ROLE
 from .files import FROM_VARIABLE
 from .formats import FORMAT
 from .keys import SERVICE_IGNORED, SERVICE_KEYS, SERVICE_REFUSED
-from .node import YamlNode
+from .node import AUTO_UPDATE_PLACE, YamlNode, is_auto_update
 from .phones_needed import PHONES_NEEDED, SAME_WORD_SIZE
 from .prefixes import BEGINS_WITH
 from .schedules import SCHEDULE
@@ -102,6 +102,8 @@ def _warn_of_ignored_extensions(root: YamlNode, sections: Part) -> None:
             keys[key].value for keys in entries if key in keys
         ]:
             node.warn("cloudlet ignores this key here; indent it under the entry that it is for")
+        elif key.startswith("x-") and is_auto_update(key):
+            _warn_of_key(key, node, root.path)
     for section in sections.values():
         _warn_in_section(section)
 
@@ -214,6 +216,8 @@ def check_versions(parts: Sequence[Part]) -> None:
 def _meant_by(extension: str) -> str | None:
     if extension == "x-cloudlet-sticky":
         return f"sticky: true at the hostname, under {setting_name('cloudlet:names')}"
+    if is_auto_update(extension):
+        return AUTO_UPDATE_PLACE
     if extension in _GUESSES:
         return _GUESSES[extension]
     return nearest(extension, (*_EXTENSIONS, ROLE), alike=_NEARLY_THE_SAME)

@@ -180,3 +180,15 @@ def test_a_misspelt_required_variable_gets_the_name_of_the_defined_one() -> None
 def test_a_related_variable_is_not_taken_for_a_typo(used: str, defined: str) -> None:
     (warning,) = with_variables(f"${{{used}}}", defined).warnings
     assert "did you mean" not in warning
+
+
+@pytest.mark.parametrize("key", ["autoUpdate", "auto_update"])
+def test_auto_update_in_a_compose_file_points_to_the_labs_file(key):
+    with pytest.raises(ComposeError, match="autoUpdate: true at the stack in the lab's file"):
+        stack(f"{key}: true")
+    extension = f"x-cloudlet-{key}: true"
+    top = f"{{services: {{web: {{image: shop}}}}, {extension}}}"
+    at_top = load(top, source="shop.yml", stack="shop", variables={}, read=lambda _: b"")
+    for spec in (stack(extension), at_top):
+        (warning,) = spec.warnings
+        assert "autoUpdate: true at the stack in the lab's file" in warning
