@@ -56,6 +56,20 @@ def translate(words: Sequence[str]) -> Sequence[str]:
         raise MakeFormError(_for_cloudlet(str(error))) from None
 
 
+def explain_extra_variable(error: click.UsageError) -> click.ClickException:
+    """Returns a better error for `preview --stack school BASE=HEAD`, and any other unchanged."""
+    target = error.ctx.command.name if error.ctx else None
+    is_variable = re.match(r"Got unexpected extra arguments? \([A-Z_]+=", error.message)
+    return MakeFormError(_one_form_advice(target)) if target and is_variable else error
+
+
+def _one_form_advice(target: str) -> str:
+    return (
+        f"`cloudlet {target}` takes either variables, such as STACK=school, or options, such "
+        "as --stack school; write the whole command in one form"
+    )
+
+
 def _begins_with_variable(words: Sequence[str], goals: Sequence[str]) -> bool:
     """Returns whether a variable comes before any argument or option. After one of those, a word
     with ``=`` is the option's value, or belongs to a command for a phone."""
@@ -74,10 +88,7 @@ def _translate(
 ) -> list[str]:
     target = goals[-1]
     if any(word.startswith("-") for word in bare_words):
-        raise UsageError(
-            f"`cloudlet {target}` takes either variables, such as STACK=school, or options, such "
-            "as --stack school; write the whole command in one form"
-        )
+        raise UsageError(_one_form_advice(target))
     os.environ.update(variables)
     make = _call(goals, bare_words, variables)
     # The checks look for the labs' files in the current folder, where make always has them.

@@ -183,7 +183,7 @@ def run(group: click.Command, words: Sequence[str]) -> int:
         return end.exit_code
     except click.ClickException as error:
         _name_variable_of_make(error)
-        error.show()
+        _with_better_advice(error).show()
         return error.exit_code
     except BrokenPipeError:
         if not _is_stdout_closed():
@@ -200,6 +200,17 @@ def run(group: click.Command, words: Sequence[str]) -> int:
         error.add_note(run_log.crash(name, error))
         raise
     return 1
+
+
+def _with_better_advice(error: click.ClickException) -> click.ClickException:
+    if isinstance(error, click.NoSuchOption) and error.option_name == "--unattended":
+        # Click would suggest --update, which installs new releases.
+        return click.NoSuchOption(error.option_name, ctx=error.ctx)
+    if isinstance(error, click.UsageError) and "=" in error.message:
+        from .make_form import explain_extra_variable
+
+        return explain_extra_variable(error)
+    return error
 
 
 def _name_variable_of_make(error: click.ClickException) -> None:

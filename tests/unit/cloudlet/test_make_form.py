@@ -221,3 +221,17 @@ def test_a_line_without_variables_does_not_load_the_translation():
     loaded = subprocess.check_output([sys.executable, "-c", code], cwd=ROOT, text=True).split()
     assert "cloudlet.cli.commands.use" in loaded
     assert "cloudlet.make" not in loaded
+
+
+def test_a_variable_after_an_option_gets_the_same_explanation_as_before_it(capsys):
+    assert result("preview", "BASE=HEAD", "--stack", "school") == REFUSED
+    explanation = capsys.readouterr().err
+    assert result("preview", "--stack", "school", "BASE=HEAD") == REFUSED
+    assert capsys.readouterr().err == explanation
+
+
+def test_unattended_is_not_taken_for_a_typo_of_update(capsys):
+    assert result("follow", "--unattended") == REFUSED
+    assert "--update" not in capsys.readouterr().err
+    assert result("follow", "--updat") == REFUSED
+    assert "--update" in capsys.readouterr().err
