@@ -70,7 +70,7 @@ def seen(monkeypatch):
         found.policies[stack] = policy
         return found.rulings.get(stack, Ruling())
 
-    def prepare_start(_self, spec, _planned):
+    def prepare_start(_self, spec, _planned, _handed_over):
         found.prepared.append(spec.name)
         return []
 
