@@ -10,7 +10,6 @@ import pulumi
 from pulumi_command import remote
 
 from .compose import StackSpec
-from .config import ranges
 from .config.model import Cleanup, Routing
 from .images.registry_place import RegistryPlace
 from .phones import battery, wifi
@@ -29,6 +28,7 @@ from .phones.step import Step
 from .phones.wifi import Wifi, WifiJoined
 from .placement import host_network
 from .placement.constraints import Node
+from .project import ranges
 from .project.arguments import check_choice, check_one_form, check_plain, check_range, check_type
 from .project.own_program import Form, record_form
 from .pulumi_compat import begin_program, is_mocked, pass_on_aliases

@@ -1,5 +1,7 @@
 """Reads and checks a lab's configuration, and returns it as typed values."""
 
+from components.project.stack_settings import namespace
+
 from .lab import (
     BackupConfig,
     LabConfig,
@@ -11,7 +13,7 @@ from .lab import (
 )
 from .loading import load
 from .model import WrittenEngine, WrittenSwarm
-from .namespaces import namespace, stray_keys
+from .namespaces import stray_keys
 from .problems import ConfigError
 
 __all__ = [

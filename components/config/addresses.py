@@ -5,8 +5,9 @@ from typing import Annotated
 
 from pydantic import AfterValidator, Field, JsonValue, WithJsonSchema
 
-from . import ranges
-from .fields import matching, quoted, text_like
+from components.project import ranges
+
+from .fields import matching, quoted, text_like, within
 
 _HOST = r"^[A-Za-z0-9]([A-Za-z0-9.:_-]{0,251}[A-Za-z0-9])?$"
 # Unspecified, loopback, multicast and reserved addresses.
@@ -79,11 +80,11 @@ Address = Annotated[str, AfterValidator(_address), _IPV4]
 PhoneAddress = Annotated[str, AfterValidator(_phone_address), _IPV4]
 Network = Annotated[str, AfterValidator(_network), text_like(r"^[0-9]+(\.[0-9]+){3}/[0-9]+$")]
 Host = Annotated[str, _host, text_like(_HOST)]
-PortNumber = Annotated[int, ranges.PORT.constraint()]
-RegistryPort = Annotated[int, ranges.REGISTRY_PORT.constraint()]
+PortNumber = Annotated[int, within(ranges.PORT)]
+RegistryPort = Annotated[int, within(ranges.REGISTRY_PORT)]
 DataPathPort = Annotated[
     int,
-    ranges.DATA_PATH_PORT.constraint(),
+    within(ranges.DATA_PATH_PORT),
     Field(json_schema_extra={"not": {"enum": _SWARM_NUMBERS}}),
     AfterValidator(_data_path_port),
 ]

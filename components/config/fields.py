@@ -10,16 +10,15 @@ import re
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import Annotated, cast
+from typing import Annotated, Any, cast
 from urllib.parse import urlsplit
 
-from pydantic import AfterValidator, BeforeValidator, SecretStr, WithJsonSchema
+from pydantic import AfterValidator, BeforeValidator, Field, SecretStr, WithJsonSchema
 
 from components.compose.timezones import timezone_mistake
 from components.compose.units import parse_cpus
 from components.compose.usual_files import usual_files
-
-from . import ranges
+from components.project import ranges
 
 _PHONE_NAME = r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"
 _STACK_NAME = r"^[A-Za-z0-9][A-Za-z0-9_-]{0,60}$"
@@ -49,6 +48,11 @@ _SMALLEST_STORE_MB = 100
 _LEAST_MEMORY_MB = 6
 _LEAST_NANO_CPUS = 10_000_000
 _TIMEZONE = r"^[A-Za-z][A-Za-z0-9_+-]*(/[A-Za-z0-9_+-]+){0,2}$"
+
+
+def within(allowed: ranges.Range) -> Any:
+    """Returns the annotation for an integer that has this range in a lab's file."""
+    return Field(ge=allowed.in_file.lowest, le=allowed.in_file.highest)
 
 
 def quoted(text: str) -> str:

@@ -10,11 +10,6 @@ from .keys import KEYS
 _READ = frozenset({"command", "docker", "pulumi"})
 
 
-def namespace(keys: Iterable[str], project: str) -> str:
-    """Returns the Pulumi config namespace: ``cloudlet``, or the project's name in older labs."""
-    return project if f"{project}:phones" in keys else "cloudlet"
-
-
 def stray_keys(keys: Iterable[str], project: str) -> list[str]:
     """Returns an error for each Pulumi config key that lacks the prefix ``<project>:`` but seems
     meant for cloudlet: it has the name of a cloudlet setting, or its prefix looks misspelt."""

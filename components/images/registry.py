@@ -11,9 +11,9 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
-from components.config import ranges
 from components.dynamic import Provider, echo, echo_once, repair_hint
 from components.dynamic.props import HostProps
+from components.project import ranges
 from components.project.arguments import check_plain, check_range
 from components.project.hints import hint
 from components.project.polling import poll

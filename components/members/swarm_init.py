@@ -12,10 +12,10 @@ from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, Updat
 from pulumi.output import contains_unknowns
 
 from components.compose.units import SECOND
-from components.config import ranges
 from components.dial import ELECTION_SECONDS, QUORUM_NEXT_STEPS
 from components.dynamic import Provider, echo, plan_words, reporting_phone_errors
 from components.dynamic.props import ManagerProps
+from components.project import ranges
 from components.project.arguments import check_plain, check_range
 from components.project.hints import hint
 from components.project.polling import poll, wait_until

@@ -8,7 +8,6 @@ import json
 from collections.abc import Iterable
 from contextlib import suppress
 
-from components.config.namespaces import namespace
 from components.project import stack_settings
 from components.project.folder import PROJECT_FILE, lab_folder
 from components.project.own_program import is_own_program
@@ -39,7 +38,7 @@ def _written(lab: str) -> list[object]:
     settings = stack_settings.read(stack_settings.file_of(folder, lab))
     match stack_settings.yaml_or_none(folder / PROJECT_FILE):
         case {"name": str(project)}:
-            value = settings.get(f"{namespace(settings, project)}:cleanup")
+            value = settings.get(f"{stack_settings.namespace(settings, project)}:cleanup")
         case _:
             return []
     # `pulumi config set` without `--path` writes the list as a text.

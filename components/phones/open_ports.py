@@ -9,8 +9,8 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import Resource
 
-from components.config import ranges
 from components.dynamic import echo, echo_once, plan_words
+from components.project import ranges
 from components.project.arguments import check_range
 from components.remote import shell
 from components.remote.ssh import COMMAND_TIMEOUT_SECONDS, PhoneError

@@ -5,6 +5,7 @@ Nothing here reports a mistake in a file. The command or the program that uses t
 
 import os
 import re
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, Final, cast
 
@@ -15,6 +16,11 @@ from . import user_files
 LAB: Final = "CLOUDLET_LAB"
 CONFIG_FILE: Final = "PULUMI_OPTION_CONFIG_FILE"
 _SSH_SETTING: Final = re.compile(r"^[ \t]+[\"']?cloudlet:ssh[\"']? *:", re.MULTILINE)
+
+
+def namespace(keys: Iterable[str], project: str) -> str:
+    """Returns the Pulumi config namespace: ``cloudlet``, or the project's name in older labs."""
+    return project if f"{project}:phones" in keys else "cloudlet"
 
 
 def files_in(folder: Path) -> list[Path]:

@@ -6,8 +6,9 @@ from typing import Annotated, Literal, cast
 
 from pydantic import BeforeValidator, Field, WithJsonSchema
 
-from components.config import addresses, fields, ranges
+from components.config import addresses, fields
 from components.config.admins import AdminName, PublicKey
+from components.project import ranges
 
 from .base import Written
 
@@ -192,7 +193,7 @@ class WrittenEngine(Written):
 class Battery(Written):
     """The setting ``battery``: the charge limit, and thresholds for draining a phone's node."""
 
-    ceiling: Annotated[int, ranges.CEILING.constraint()] = Field(
+    ceiling: Annotated[int, fields.within(ranges.CEILING)] = Field(
         default=100,
         description="the percentage at which phones stop charging, if their kernel can do that; "
         "with 80, batteries on the charger age more slowly",
@@ -202,12 +203,12 @@ class Battery(Written):
         description="whether the ceiling may also use the charger's switch of a Nexus 5, or of a "
         "phone with a Snapdragon 845 or 670; nobody has tried these switches on a real phone",
     )
-    drain_below: Annotated[int, ranges.DRAIN_BELOW.constraint()] = Field(
+    drain_below: Annotated[int, fields.within(ranges.DRAIN_BELOW)] = Field(
         default=10,
         description="the percentage below which a phone's services move to other phones, until "
         "the phone has charged 20 % more; 0 switches this off",
     )
-    drain_above: Annotated[int, ranges.DRAIN_ABOVE.constraint()] = Field(
+    drain_above: Annotated[int, fields.within(ranges.DRAIN_ABOVE)] = Field(
         default=55,
         description="the temperature in °C above which a phone's services move to other phones, "
         "until the battery is 10 °C cooler; 100 switches this off",

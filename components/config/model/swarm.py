@@ -6,7 +6,8 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from components.config import addresses, fields, ranges
+from components.config import addresses, fields
+from components.project import ranges
 
 from .base import Written
 
@@ -19,7 +20,7 @@ class WrittenSwarm(Written):
     address_pool: addresses.Network = Field(
         default="10.20.0.0/16", description="the range of addresses for overlay networks"
     )
-    address_pool_mask: Annotated[int, ranges.ADDRESS_POOL_MASK.constraint()] = Field(
+    address_pool_mask: Annotated[int, fields.within(ranges.ADDRESS_POOL_MASK)] = Field(
         default=24,
         description=(
             "the prefix length of each overlay network. With 24, a network has 254 addresses"

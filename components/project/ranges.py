@@ -5,13 +5,10 @@ refuses values that work, but are most likely mistakes. Durations are in nanosec
 """
 
 from dataclasses import dataclass
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
-from pydantic import Field
-
-from components.compose.units import SECOND
-
-_HOUR: Final = 3600 * SECOND
+_SECOND: Final = 10**9
+_HOUR: Final = 3600 * _SECOND
 
 
 class Bounds(NamedTuple):
@@ -33,17 +30,13 @@ class Range:
         """The bounds of a component's argument."""
         return self.wider or self.in_file
 
-    def constraint(self) -> Any:
-        """Returns the annotation for an integer in the config's model."""
-        return Field(ge=self.in_file.lowest, le=self.in_file.highest)
-
     def durations(self) -> tuple[str, str]:
         """Returns the bounds of a duration as a lab's file spells them, such as ``1s``."""
         return _spell(self.in_file.lowest), _spell(self.in_file.highest)
 
 
 def _spell(duration: int) -> str:
-    return f"{duration // SECOND}s" if duration % _HOUR else f"{duration // _HOUR}h"
+    return f"{duration // _SECOND}s" if duration % _HOUR else f"{duration // _HOUR}h"
 
 
 CEILING: Final = Range(Bounds(50, 100), wider=Bounds(1, 100))
@@ -56,5 +49,5 @@ REGISTRY_PORT: Final = Range(Bounds(1024, 65533))
 DATA_PATH_PORT: Final = Range(Bounds(1024, 49151))
 # The mask must also be at least as long as the pool's prefix.
 ADDRESS_POOL_MASK: Final = Range(Bounds(8, 29), wider=Bounds(0, 29))
-HEARTBEAT: Final = Range(Bounds(SECOND, _HOUR))
+HEARTBEAT: Final = Range(Bounds(_SECOND, _HOUR))
 CERTIFICATE_EXPIRY: Final = Range(Bounds(_HOUR, 876_000 * _HOUR), wider=Bounds(_HOUR, 2**63 - 1))
