@@ -97,8 +97,8 @@ def renamed_phones(before: Sequence[PhoneProps], after: Sequence[PhoneProps]) ->
         {
             phone["name"]: phone["host"]["host_key"]
             for phone in side
-            if isinstance(phone["host"], dict)
-        }  # pyright: ignore[reportUnnecessaryIsInstance]  a preview may not know it
+            if isinstance(phone["host"], dict)  # pyright: ignore[reportUnnecessaryIsInstance]  unknown in a preview
+        }
         for side in (before, after)
     )
     added = {key: name for name, key in new.items() if name not in old}
