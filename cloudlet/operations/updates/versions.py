@@ -21,7 +21,7 @@ from components.volumes.version_messages import contrast
 
 from .services import RunningService
 
-# Publishers withdraw or mend most broken releases within this time.
+# Publishers withdraw or fix most broken releases within this time.
 MIN_IMAGE_AGE = timedelta(days=3)
 
 
