@@ -244,6 +244,8 @@ class RolloutProvider(Provider):
                 if applies_spec and (is_forced or changed_keys(spec, running["Spec"])):
                     rolls_back &= _send(manager, _news, spec, running, handover, restarts=restarts)
                 else:
+                    # Unless the file has changed, Swarm's previous spec is from an older update.
+                    rolls_back &= _olds["spec_digest"] != _news["spec_digest"]
                     rollout_wait.resume_update(manager, running, rolls_back=rolls_back)
 
             keeps_legacy_tasks = spec["TaskTemplate"] is running["Spec"]["TaskTemplate"]

@@ -53,10 +53,13 @@ def needs_login(props: RolloutInputs, running: ServiceObject) -> bool:
 
 def is_new_version(olds: RolloutOutputs, news: RolloutInputs) -> bool:
     """Returns whether there is something to roll back. A new ``depends_on`` alone changes the
-    digest, but not the spec."""
-    is_forced = news.get(HANDOVER, {}).get("is_forced", False)
-    is_due = is_forced or olds["spec_digest"] != news["spec_digest"]
-    return is_due and olds.get("spec") != news["spec"]
+    digest, but not the spec. A switch between ``file:`` and ``compose:`` changes only the tasks,
+    and is forced. Swarm cannot roll back a new number of replicas."""
+    if olds["spec_digest"] != news["spec_digest"]:
+        return olds.get("spec") != news["spec"]
+    if "spec" not in olds or not news.get(HANDOVER, {}).get("is_forced"):
+        return False
+    return olds["spec"]["TaskTemplate"] != news["spec"]["TaskTemplate"]
 
 
 def applies_spec(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObject) -> bool:
