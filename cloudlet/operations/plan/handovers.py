@@ -69,7 +69,8 @@ def _networks(saved: Saved) -> list[SavedNetwork]:
     used: dict[str, Sequence[str]] = {}
     for inputs in (rollout["inputs"] for rollout in of_type(saved, "Rollout")):
         for name in inputs.get("legend", {}).get("networks", ()):
-            used[name] = inputs.get("subnets", {}).get(name, ())
+            # A service that uses the network as external does not know its subnets.
+            used[name] = used.get(name) or inputs.get("subnets", {}).get(name, ())
     return [
         SavedNetwork(
             name=name,
