@@ -158,8 +158,8 @@ def test_no_message_spells_a_variable_of_make_by_itself():
     # The simulator's Dockerfiles have a build argument with the name of one such variable.
     texts = {file: file.read_text().replace('[f"BASE={base}"', "") for file in SOURCES}
     found = {file.name for file, text in texts.items() if spelled.search(text)}
-    # dial.py runs alone, and has both spellings. cloudlet.make's errors are about make's form.
-    assert found == {"hints.py", "dial.py", "checks.py", "targets.py"}
+    # dial.py runs alone, and has both spellings. The last three report errors in make's form.
+    assert found == {"hints.py", "dial.py", "checks.py", "targets.py", "make_form.py"}
 
 
 def advised_by(page):
