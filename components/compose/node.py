@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 from typing import TypeVar
 
+from components.project.program_terms import lab_source
 from components.project.yaml_mistakes import glued_key
 
 from .misplaced_keys import suggested_paths
@@ -26,7 +27,6 @@ _MAX_SHOWN_LENGTH = 80
 _ONE_LETTER = 0.88
 # This word looks like a typo of `ulimits`, but it is the key deploy.resources.limits.
 _NOT_A_TYPO = "limits"
-AUTO_UPDATE_PLACE = "autoUpdate: true at the stack in the lab's file, under cloudlet:stacks"
 
 _Word = TypeVar("_Word", bound=str)
 _T = TypeVar("_T")
@@ -279,6 +279,11 @@ class Fields(dict[str, YamlNode]):
         return self[key].choice(*options) if key in self else default
 
 
+def auto_update_place() -> str:
+    """Returns where the user writes autoUpdate instead of in a compose file."""
+    return f"autoUpdate: true at the stack in {lab_source()}"
+
+
 def is_auto_update(key: str) -> bool:
     """Returns whether a key spells autoUpdate, which is a setting of the lab."""
     return bool(re.fullmatch("(x-cloudlet-)?auto[-_]?update", key, re.IGNORECASE))
@@ -290,7 +295,7 @@ def unknown_key(entry: YamlNode, key: str, known: Collection[str]) -> str:
     if sure and key != _NOT_A_TYPO:
         hint = f"write {sure}"
     elif is_auto_update(key):
-        hint = f"write {AUTO_UPDATE_PLACE}"
+        hint = f"write {auto_update_place()}"
     elif entry.path == key and entry.is_mapping and {"image", "build"} & entry.entries().keys():
         hint = "services belong under services:"
     elif key in ("timeout", "timezone") and re.fullmatch(r"services\.[^.]+\.\w+", entry.path):

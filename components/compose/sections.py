@@ -9,7 +9,7 @@ from .data_folders import ROLE
 from .files import FROM_VARIABLE
 from .formats import FORMAT
 from .keys import SERVICE_IGNORED, SERVICE_KEYS, SERVICE_REFUSED
-from .node import AUTO_UPDATE_PLACE, YamlNode, is_auto_update
+from .node import YamlNode, auto_update_place, is_auto_update
 from .phones_needed import PHONES_NEEDED, SAME_WORD_SIZE
 from .prefixes import BEGINS_WITH
 from .schedules import SCHEDULE
@@ -217,7 +217,7 @@ def _meant_by(extension: str) -> str | None:
     if extension == "x-cloudlet-sticky":
         return f"sticky: true at the hostname, under {setting_name('cloudlet:names')}"
     if is_auto_update(extension):
-        return AUTO_UPDATE_PLACE
+        return auto_update_place()
     if extension in _GUESSES:
         return _GUESSES[extension]
     return nearest(extension, (*_EXTENSIONS, ROLE), alike=_NEARLY_THE_SAME)
