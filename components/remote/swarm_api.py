@@ -39,6 +39,9 @@ AVOID_SECONDS = 30.0
 # Retries of an update that conflicts with a concurrent one.
 CONFLICT_PAUSES = (0, 0, 0, 0)
 
+# By the name of a phone: why it cannot serve as a manager, if that is known.
+_Failures = Mapping[str, PhoneError | None]
+
 
 class NoManagerError(PhoneError):
     """No manager of the swarm is reachable, or the reachable ones have no quorum."""
@@ -126,16 +129,10 @@ def _repeating(find: Callable[[], AbstractContextManager[Engine]]) -> Generator[
 
 @contextmanager
 def _find_manager(hosts: Sequence[Host], swarm_id: str, ask_last: str) -> Generator[Engine]:
-    cache = shared(_ManagerCache)
-    last = cache.last_used.get(swarm_id)
-    # A swarm that has answered in this run probably comes back.
-    awaits_return = pace.allows_stalls() and last is not None
-    seconds = OUTAGE_TIMEOUT_SECONDS if awaits_return else ELECTION_SECONDS
-    deadline = Deadline(0.0 if clock.now() < cache.lost_until.get(swarm_id, 0.0) else seconds)
-    is_first_round, awaited = True, None
+    search = _Search(swarm_id, ask_last)
     while True:
         failures = {host.name: _recent_failure(host) for host in hosts}
-        for host in _candidates(hosts, failures, awaited, first=last, ask_last=ask_last):
+        for host in search.candidates(hosts, failures):
             with ExitStack() as opened:
                 try:
                     client = opened.enter_context(engine(host))
@@ -144,40 +141,59 @@ def _find_manager(hosts: Sequence[Host], swarm_id: str, ask_last: str) -> Genera
                     failures[host.name] = error
                     _avoid_if_unreachable(host, error)
                     continue
-                cache.last_used[swarm_id] = host.name
+                shared(_ManagerCache).last_used[swarm_id] = host.name
                 yield client
                 return
-        if is_first_round and pace.allows_stalls():
-            # A stalled leader may have taken all the time, and the election only begins now.
-            deadline.restart()
-        is_first_round = False
+        search.await_next_round(failures)
+
+
+class _Search:
+    """Decides which phones one search for a manager asks in each round, and when it gives up."""
+
+    def __init__(self, swarm_id: str, ask_last: str) -> None:
+        cache = shared(_ManagerCache)
+        self._swarm_id, self._ask_last = swarm_id, ask_last
+        self._last_used = cache.last_used.get(swarm_id, "")
+        # A swarm that has answered in this run probably comes back.
+        self._awaits_return = pace.allows_stalls() and bool(self._last_used)
+        seconds = OUTAGE_TIMEOUT_SECONDS if self._awaits_return else ELECTION_SECONDS
+        is_lost = clock.now() < cache.lost_until.get(swarm_id, 0.0)
+        self._deadline = Deadline(0.0 if is_lost else seconds)
+        self._is_first_round = True
+        self._awaited = ""
+
+    def candidates(self, hosts: Sequence[Host], failures: _Failures) -> list[Host]:
+        """Returns the phones to ask, in order. It leaves out those with a failure, unless all have
+        one or the search waits for that phone."""
+        usable = [host for host in hosts if not failures[host.name] or host.name == self._awaited]
+        return sorted(
+            usable or hosts,
+            key=lambda host: (host.name == self._ask_last, host.name != self._last_used),
+        )
+
+    def await_next_round(self, failures: _Failures) -> None:
+        """Pauses after a round without a manager. Raises NoManagerError if waiting is useless."""
         reasons = [str(error) for error in failures.values() if error]
         leaderless = any(reason.endswith(LEADERLESS) for reason in reasons)
-        is_silent = awaits_return and isinstance(
-            failures.get(last or ""), UnreachableError | NoAnswerError
-        )
-        # It may be the only manager.
-        awaited = last if is_silent and not leaderless else None
-        may_answer_later = leaderless or is_silent
-        if deadline.expired or not may_answer_later:
-            if may_answer_later:
-                cache.lost_until[swarm_id] = clock.now() + AVOID_SECONDS
+        if not (leaderless or self._is_last_used_silent(failures)):
+            raise NoManagerError(no_answer(reasons, leaderless=False))
+        if self._is_out_of_time():
+            shared(_ManagerCache).lost_until[self._swarm_id] = clock.now() + AVOID_SECONDS
             raise NoManagerError(no_answer(reasons, leaderless=leaderless))
+        # The silent phone may be the only manager.
+        self._awaited = "" if leaderless else self._last_used
         clock.sleep(ELECTION_POLL_SECONDS if leaderless else SILENT_POLL_SECONDS)
 
+    def _is_last_used_silent(self, failures: _Failures) -> bool:
+        error = failures.get(self._last_used)
+        return self._awaits_return and isinstance(error, UnreachableError | NoAnswerError)
 
-def _candidates(
-    hosts: Sequence[Host],
-    failures: Mapping[str, PhoneError | None],
-    awaited: str | None,
-    *,
-    first: str | None,
-    ask_last: str,
-) -> list[Host]:
-    """Returns the phones to ask, in order. It leaves out those with a failure, unless all have one
-    or the phone is ``awaited``."""
-    usable = [host for host in hosts if not failures[host.name] or host.name == awaited]
-    return sorted(usable or hosts, key=lambda host: (host.name == ask_last, host.name != first))
+    def _is_out_of_time(self) -> bool:
+        if self._is_first_round and pace.allows_stalls():
+            # A stalled leader may have taken all the time, and the election only begins now.
+            self._deadline.restart()
+        self._is_first_round = False
+        return self._deadline.expired
 
 
 def _avoid_if_unreachable(host: Host, error: PhoneError) -> None:
