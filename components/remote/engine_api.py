@@ -147,6 +147,10 @@ class Engine:
         filled = {key: _parameter(value) for key, value in query.items() if value is not None}
         if filled:
             target += "?" + urlencode(filled)
+        if asks_registry(path):
+            # A timeout may be the registry's, and so must not cost the phone its allowance.
+            with self._without_stall():
+                return self._send(method, target, None, headers or {})[1]
         if body is None:
             return self._send(method, target, None, headers or {})[1]
         headers = {**(headers or {}), "Content-Type": "application/json"}
@@ -209,10 +213,15 @@ class Engine:
 
     def ping(self) -> None:
         """Raises PhoneError unless Docker responds within a few seconds."""
-        previous = cast(float, self._http.timeout)
-        self._http.allow(logins.PING_TIMEOUT_SECONDS, awaits_stall=False)
-        try:
+        with self._without_stall(logins.PING_TIMEOUT_SECONDS):
             self._version = self._negotiate()
+
+    @contextmanager
+    def _without_stall(self, seconds: float | None = None) -> Generator[None]:
+        previous = cast(float, self._http.timeout)
+        self._http.allow(seconds or previous, awaits_stall=False)
+        try:
+            yield
         finally:
             self.allow(previous)
 
@@ -222,6 +231,11 @@ class Engine:
 
     def close(self) -> None:
         self._http.close()
+
+
+def asks_registry(path: str) -> bool:
+    """Returns whether Docker answers this request only after a registry has answered."""
+    return path.startswith("/distribution/")
 
 
 @contextmanager

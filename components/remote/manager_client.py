@@ -9,14 +9,15 @@ version conflict, which the caller resolves by reading the object again.
 import json
 import re
 from collections.abc import Callable, Mapping
-from contextlib import AbstractContextManager, ExitStack
+from contextlib import AbstractContextManager, ExitStack, suppress
 from functools import partial
 from http import HTTPStatus
 from typing import Any, TypeVar
 
 from components.project.retries import while_failing
 
-from .engine_api import NAME_TAKEN, NOT_FOUND, TEMPORARY_ERRORS, Engine, EngineError
+from .engine_api import NAME_TAKEN, NOT_FOUND, TEMPORARY_ERRORS, Engine, EngineError, asks_registry
+from .errors import NoAnswerError
 
 T = TypeVar("T")
 
@@ -67,6 +68,11 @@ class ManagerClient(Engine):
                 self.close()
                 raise
 
+        if asks_registry(path):
+            # The second attempt first waits for a manager. If it fails, too, the registry hangs.
+            with suppress(NoAnswerError):
+                return attempt()
+            return attempt()
         # A log comes from the task's phone, which may be off. No run depends on it.
         return attempt() if path.endswith("/logs") else until_answered(attempt)
 

@@ -46,6 +46,8 @@ def answering(status: int, message: str, monkeypatch: pytest.MonkeyPatch) -> Eng
         request=lambda _, target, **__: asked.append(target),
         getresponse=answer,
         close=lambda: None,
+        allow=lambda *_, **__: None,
+        timeout=30.0,
     )
     monkeypatch.setattr(client, "_http", http)
     return client

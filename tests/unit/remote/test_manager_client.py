@@ -8,6 +8,7 @@ from components.members import swarm_init
 from components.remote import host_cache
 from components.remote.engine_api import EngineError, NoLeaderError
 from components.remote.manager_client import OUTAGE_TIMEOUT_SECONDS
+from components.remote.ssh import NoAnswerError
 from components.remote.swarm_api import (
     NoManagerError,
     delete_node,
@@ -178,6 +179,30 @@ def test_a_request_that_always_times_out_ends_with_that_error(swarm, clock, monk
     with manager_of(ACCESS) as manager, pytest.raises(NoLeaderError, match="The phone is slow"):
         delete_node(manager, key)
     assert clock.now < 2 * OUTAGE_TIMEOUT_SECONDS
+
+
+@pytest.mark.parametrize("fault", ["timeout", "lost reply", "dead manager"])
+def test_a_question_to_a_registry_survives_a_fault_of_the_manager(swarm, fault):
+    swarm.objects["distribution"] = {"busybox": {"Descriptor": {}}}
+    with manager_of(ACCESS) as manager:
+        swarm.fail(fault)
+        assert manager.get("/distribution/busybox/json") == {"Descriptor": {}}
+
+
+def test_a_registry_that_hangs_is_asked_only_twice(swarm, clock, monkeypatch):
+    serve, asked = swarm._serve, []
+
+    def hang(phone, method, path, *request):
+        if path.startswith("/distribution/"):
+            asked.append(path)
+            clock.now += 30
+            raise NoAnswerError(f"{phone}: Docker did not answer")
+        return serve(phone, method, path, *request)
+
+    monkeypatch.setattr(swarm, "_serve", hang)
+    with manager_of(ACCESS) as manager, pytest.raises(NoAnswerError):
+        manager.get("/distribution/busybox/json")
+    assert len(asked) == 2
 
 
 def test_the_only_manager_may_drop_off_the_wifi_for_a_while(swarm, clock):

@@ -95,6 +95,17 @@ def test_a_phone_that_stays_silent_delays_the_run_once(slow, monkeypatch):
     assert (pace.for_answer("phone-1"), pace.for_answer("phone-2")) == (0, LIMIT)
 
 
+def test_a_registry_that_hangs_neither_gets_nor_ends_the_allowance_for_a_stall(slow, monkeypatch):
+    shared(pace._ExtraSeconds).clear()
+    monkeypatch.setattr(pace, "MAX_EXTRA_SECONDS", 0.0)
+    pace.allow_stalls()
+    client = Engine(slow, LIMIT)
+    client._version = "1.44"
+    with pytest.raises(NoAnswerError):
+        client.get("/distribution/busybox/json")
+    assert client._negotiate() == "1.44"
+
+
 def test_a_script_that_hangs_delays_the_run_once(slow, monkeypatch):
     shared(pace._ExtraSeconds).clear()
     monkeypatch.setattr(pace, "MAX_EXTRA_SECONDS", 0.0)
