@@ -113,7 +113,7 @@ class Launch:
 
     def _recover(self, turn: ExitStack) -> None:
         about, state = self.about, self.cli.state_folder
-        half_changed: list[str] = []
+        refresh_reasons: list[str] = []
         if about.words[:2] == ("stack", "import"):
             recovery.unlock(self.cli)
         elif about.command in CHANGING:
@@ -122,17 +122,17 @@ class Launch:
                 # that gap would find no lock, and Pulumi would refuse it with an unhelpful error.
                 gate = state / f"{about.project}-{about.stack}.start"
                 turn.enter_context(file_lock.exclusive(gate))
-            half_changed = recovery.prepare(self.cli)
+            refresh_reasons = recovery.prepare(self.cli)
             if not state:
                 current_layout().cache.mkdir(parents=True, exist_ok=True)
                 recovery.run_marker(self.cli).touch()
-        if half_changed or _FROM_STATE.intersection(word.split("=")[0] for word in self.arguments):
+        words = (word.split("=")[0] for word in self.arguments)
+        if refresh_reasons or _FROM_STATE.intersection(words):
             recorded = recovery.latest(self.cli).get("resources") or []
             environment = docker_variables.filter_environment(self.cli.environment, recorded)
             self.cli = replace(self.cli, environment=environment)
-        if half_changed and about.command == "up":
-            names = ", ".join(half_changed)
-            print(f"The last run was interrupted in {names}: reading the phones again.", flush=True)
+        if refresh_reasons and about.command == "up":
+            print(f"{'. '.join(refresh_reasons)}: reading the phones again.", flush=True)
             if "--refresh" not in self.arguments and not recovery.refresh(self.cli):
                 self.arguments.append("--refresh")
 

@@ -40,9 +40,9 @@ def repair_file(cli: PulumiCli) -> None:
 
 
 def prepare(cli: PulumiCli) -> list[str]:
-    """Removes a killed run's lock and pending operations. Returns the names of the resources that
-    this run was updating or deleting, or that the docker provider could not read back. Pulumi's
-    state has outdated values for them, so only a refresh finds the difference."""
+    """Removes a killed run's lock and pending operations. Returns a sentence for each reason why
+    Pulumi's state is outdated: that run was updating or deleting resources, or the docker provider
+    could not read new ones back. Only a refresh finds the difference."""
     if cli.backend.startswith("http"):
         # Pulumi Cloud does not tell whether the run with the pending operations has ended.
         return []
@@ -56,7 +56,11 @@ def prepare(cli: PulumiCli) -> list[str]:
         for resource in deployment.get("resources") or []
         if resource.get("initErrors") and resource["type"].startswith("docker:")
     ]
-    return [*_unfinished(deployment, _CHANGING), *unread]
+    reasons = {
+        "The last run was interrupted in": _unfinished(deployment, _CHANGING),
+        "Pulumi's state still has an error from the creation of": unread,
+    }
+    return [f"{reason} {', '.join(names)}" for reason, names in reasons.items() if names]
 
 
 def run_marker(cli: PulumiCli) -> Path:

@@ -59,7 +59,7 @@ def test_a_service_that_the_provider_could_not_read_back_is_refreshed(tmp_path: 
         for name, errors in {"web": ["timeout"], "db": None}.items()
     ]
     path.write_text(json.dumps({"checkpoint": {"latest": {"resources": resources}}}))
-    assert prepare(cli(tmp_path)) == ["web"]
+    assert prepare(cli(tmp_path)) == ["Pulumi's state still has an error from the creation of web"]
 
 
 def test_a_stack_whose_file_is_gone_is_reported_before_pulumi_misses_its_keys(
