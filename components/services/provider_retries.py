@@ -39,7 +39,12 @@ _NO_ANSWER = re.compile(
     # The provider takes any error for a missing object when it reads a new one back.
     r"(nil state|non-empty ID for new state) during Create"
 )
-_LOGIN_REFUSED = re.compile(r"Permission denied|Host key verification failed")
+# The provider's words for no answer also precede these errors, which no wait ends: a refused login
+# or Docker socket, a missing ssh, Python or Docker, and an ssh that is too old.
+_CANNOT_CONNECT = re.compile(
+    r"[Pp]ermission denied|Host key verification failed|(:|command|executable file) not found|"
+    r"cannot (run|start) ssh|Bad configuration option"
+)
 
 
 def retry_hooks(name: str, access: Access) -> pulumi.ResourceHookBinding:
@@ -97,8 +102,8 @@ def prepare_retry(
         return True
     if operation == "delete" and NOT_FOUND.search(errors[0]):
         raise PhoneError(
-            f"{props['name']} is deleted, but the manager's reply was lost. Run "
-            f"`{hint('refresh')}`, so that Pulumi's state knows it, and then `{hint('up')}`"
+            f"{props['name']} is deleted, but the manager's reply was lost. If the run ends here, "
+            f"run `{hint('refresh')}`, so that Pulumi's state knows it, and then `{hint('up')}`"
         )
     return False
 
@@ -120,6 +125,7 @@ def refuse_reset(urn: str, saved: Saved) -> None:
 
 
 def _is_temporary(error: str) -> bool:
-    if _LOGIN_REFUSED.search(error):
+    # That message has each manager's error, and the others may still elect a leader.
+    if _CANNOT_CONNECT.search(error) and dial.MAJORITY_LOST not in error:
         return False
     return bool(NO_LEADER.search(error) or NOT_MANAGER in error or _NO_ANSWER.search(error))

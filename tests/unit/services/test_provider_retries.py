@@ -22,6 +22,7 @@ TEMPORARY = [
     f"{DAEMON}rpc error: code = Canceled desc = grpc: the client connection is closing",
     f"{DAEMON}This node is not a swarm manager.",
     f"{SSH}has exited with exit status 255, stderr=Timeout, server 10.0.0.1 not responding.",
+    f"{SSH}stderr={dial.no_answer(['a: Permission denied', 'b: has no leader'], leaderless=True)}",
     "expected non-nil error with nil state during Create of urn:pulumi:dev::cloudlet::x::y",
     f"creating urn:pulumi:dev::x: Error fetching service information from Docker: {TIMEOUT}",
 ]
@@ -30,6 +31,11 @@ REAL = [
     TAKEN,
     f"{DAEMON}invalid pool request: Pool overlaps with other one on this address space",
     f"{SSH}has exited with exit status 255, stderr=user@phone: Permission denied (publickey).",
+    f"{SSH}has exited with exit status 127, stderr=sh: docker: not found",
+    f"{SSH}has exited with exit status 127, stderr=bash: line 1: docker: command not found",
+    f"{SSH}has exited with exit status 1, stderr=dial unix docker.sock: connect: permission denied",
+    f"{SSH}has exited with exit status 255, stderr=Bad configuration option: knownhostscommand",
+    'error during connect: exec: "ssh": executable file not found in $PATH',
 ]
 PROPS = {"name": "app_one", "labels": [{"label": NAMESPACE_LABEL, "value": "app"}], **ACCESS}
 
