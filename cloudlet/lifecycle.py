@@ -4,7 +4,7 @@ import os
 import shutil
 import sys
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -25,13 +25,14 @@ from cloudlet.toolchain.terminal import plain, say
 from components.project import run_log
 from components.project.folder import lab_folder
 from components.project.hints import DEFAULT_STACK, hint
-from components.project.run_options import RunOptions
+from components.project.run_options import RENEW, RunOptions
 from components.project.saved_state import UnreadableStateError
 from components.project.selection import is_simulated
 
 _QUIET = ("--suppress-outputs", "--suppress-progress")
 _NO_PROMPT = ("--yes", "--skip-preview")
 _REFRESH_INCOMPLETE = "Some things could not be read; `up` continues with the others"
+_ALREADY_DELETED = "Some objects are already deleted; `up` records that, and continues"
 
 # Gets the program's question. Returns whether it has updated a stack, which outdates the question.
 UpdateOffer = Callable[[str], bool]
@@ -122,14 +123,32 @@ def _pulumi_up(watch: PulumiRun) -> int:
 
     Pulumi stops if it cannot refresh a resource, but saves the refreshed state of the other
     resources. This function then runs `pulumi up` again without a refresh, to repair the lab.
+    It also runs it once more if Pulumi has only failed to delete objects that are already gone.
     """
     words = ("up", "--stack", watch.stack, *_NO_PROMPT, *_QUIET)
-    if watch.up_follows:
-        status = pulumi(*words, "--refresh", watch=watch)
-        if not watch.read_failed or status >= SIGNALLED:
-            return status
+    # A second pass would renew the volumes again.
+    watch = replace(watch, may_repeat=not os.environ.get(RENEW))
+    status = pulumi(*words, *(["--refresh"] if watch.up_follows else []), watch=watch)
+    if watch.up_follows and watch.read_failed and status < SIGNALLED:
         say(_REFRESH_INCOMPLETE)
-    return pulumi(*words, watch=replace(watch, up_follows=False))
+        watch = replace(watch, up_follows=False)
+        status = pulumi(*words, watch=watch)
+    if watch.already_deleted and status < SIGNALLED:
+        say(_ALREADY_DELETED)
+        last = replace(watch, up_follows=False, may_repeat=False)
+        return _record_deletions(watch.already_deleted, last) or pulumi(*words, watch=last)
+    return status
+
+
+def _record_deletions(urns: Sequence[str], watch: PulumiRun) -> int:
+    """Removes deleted objects from Pulumi's state, and returns the exit code. The docker provider
+    fails to delete a missing object, such as one whose first deletion got no reply.
+
+    It refreshes nothing else, because the provider takes a secret, config or network for deleted
+    after any error, and the swarm may still be unsteady.
+    """
+    targets = (f"--target={urn}" for urn in urns)
+    return pulumi("refresh", "--stack", watch.stack, *_NO_PROMPT, *_QUIET, *targets, watch=watch)
 
 
 def refresh(stack: str, *, before_up: bool, verbose: bool = False) -> int:

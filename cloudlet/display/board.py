@@ -281,6 +281,8 @@ class Board:
         if self.ending is Ending.INTERRUPTED:
             # Pulumi reports a cancelled step as failed.
             return self._describe_unfinished(row)
+        if self.ending is Ending.OUTDATED:
+            return self._describe_unfinished(row)
         return RowState.FAILED, f"failed: {_describe_steps(row, row.failed) or 'see below'}"
 
     def _describe_work(self, row: _Row) -> str:

@@ -32,6 +32,8 @@ class Ending(Enum):
     QUESTION = auto()
     # A refresh could not read everything, and an `up` follows.
     INCOMPLETE = auto()
+    # An `up` could not delete objects that are already gone. A refresh and another `up` follow.
+    OUTDATED = auto()
 
 
 @dataclass(frozen=True, kw_only=True)

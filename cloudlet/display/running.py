@@ -33,19 +33,24 @@ _ANNOUNCEMENT: Final = "The question follows below."
 # Docker's error for an object that only Pulumi's state still has. The docker provider even fails to
 # delete such an object.
 _MISSING_OBJECT: Final = re.compile(r"\b(service|secret|config) \S+ not found")
+_MISSING_KINDS: Final = ("Service", "Secret", "ServiceConfig")
 
 
 @dataclass(kw_only=True)
 class PulumiRun:
     """How one run of Pulumi is shown. The flag ``up_follows`` says that an `up` follows the
-    refresh, so a failed refresh is not an error."""
+    refresh, so a failed refresh is not an error. With ``may_repeat``, neither is the failed
+    deletion of an object that is already gone."""
 
     stack: str
     verbose: bool = False
     up_follows: bool = False
+    may_repeat: bool = False
     options: RunOptions = field(default_factory=RunOptions)
     # After the run: whether a step of a refresh has failed.
     read_failed: bool = field(default=False, init=False)
+    # After a run that may be repeated: the URNs of those objects, if no other step has failed.
+    already_deleted: Sequence[str] = field(default=(), init=False)
 
     @property
     def is_live(self) -> bool:
@@ -68,6 +73,7 @@ class PulumiRun:
         )
         status = INTERRUPTED if watcher.is_interrupted else status
         self.read_failed = any(step.op == "refresh" for step in board.failed_steps())
+        self.already_deleted = _already_deleted(board) if self.may_repeat else ()
         watcher.finish(self._ending(status, board), self.stack)
         return status
 
@@ -78,6 +84,8 @@ class PulumiRun:
             return Ending.INTERRUPTED
         if self.up_follows and (self.read_failed or board.command == "refresh"):
             return Ending.INCOMPLETE
+        if self.already_deleted:
+            return Ending.OUTDATED
         return Ending.QUESTION if self.question() and not board.failed_steps() else Ending.FAILED
 
 
@@ -153,7 +161,7 @@ def closing_messages(board: Board, ending: Ending, stack: str) -> list[Message]:
     }
     again = f"`{commands[board.command]}`"
     match ending:
-        case Ending.SUCCEEDED:
+        case Ending.SUCCEEDED | Ending.OUTDATED:
             return []
         case Ending.INTERRUPTED:
             # The errors only say that steps were cancelled. `down` has its own advice.
@@ -180,6 +188,12 @@ def closing_messages(board: Board, ending: Ending, stack: str) -> list[Message]:
 def _missing_object(board: Board) -> str:
     match = _MISSING_OBJECT.search("\n".join(board.errors))
     return match[1] if match and board.command == "up" else ""
+
+
+def _already_deleted(board: Board) -> list[str]:
+    failed = board.failed_steps()
+    only_deletions = all(step.deletes and step.kind in _MISSING_KINDS for step in failed)
+    return [step.urn for step in failed] if only_deletions and _missing_object(board) else []
 
 
 def _refresh_advice(what: str, stack: str) -> str:

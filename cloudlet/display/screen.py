@@ -39,6 +39,7 @@ _ENDINGS: Final = {
     Ending.INTERRUPTED: ("interrupted", "yellow"),
     Ending.QUESTION: ("has a question", "yellow"),
     Ending.INCOMPLETE: ("could not read everything", "yellow"),
+    Ending.OUTDATED: ("needs a second pass", "yellow"),
 }
 # The title, the line with the cursor, and two lines for the last message.
 _OTHER_LINES: Final = 4

@@ -9,6 +9,8 @@ import scripted_pulumi
 from cloudlet import lifecycle
 from cloudlet.display import running
 from cloudlet.operations.lifecycle import after_up
+from cloudlet.toolchain.project import plain_state_file
+from components.project.run_options import RENEW
 
 pytestmark = pytest.mark.integration
 
@@ -17,7 +19,7 @@ ROLLOUT = "pulumi-python:dynamic/cloudlet:Rollout"
 MISSING = "Error response from daemon: service sm1jpqpdqdtul6vtkmovhwc3v not found"
 PULUMI = """
 import json, os, sys
-if sys.argv[1] != "up":
+if sys.argv[1] not in ("up", "refresh"):
     sys.exit(1)
 with open("runs", "a") as runs:
     print(*sys.argv, file=runs)
@@ -47,6 +49,15 @@ def failing(op, text):
     return [began, error(text), failed, error("update failed")], 1, ""
 
 
+def failed_deletion(kind, text):
+    """Returns the object's URN, and the outcome of the run."""
+    urn = f"urn:pulumi:school::cloudlet::cloudlet:index:Stack$docker:index/x:{kind}::shop-one"
+    old = {"custom": True, "parent": STACK}
+    about = {"metadata": {"op": "delete", "urn": urn, "type": f"docker:index/x:{kind}", "old": old}}
+    return urn, ([{"resourcePreEvent": about}, error(text), {"resOpFailedEvent": about}], 1, "")
+
+
+GONE = failed_deletion("Service", MISSING)[1]
 SUCCEEDS = [step("resourcePreEvent", "update"), step("resOutputsEvent", "update")], 0, ""
 
 
@@ -85,6 +96,58 @@ def test_what_could_not_be_read_is_no_failure_if_up_repairs_it(up, capsys):
     printed = capsys.readouterr().out
     assert "warning: no manager answers" in printed
     assert "failed" not in printed
+
+
+@pytest.mark.parametrize("live", [False, True])
+@pytest.mark.parametrize(
+    ("kind", "word"), [("Service", "service"), ("Secret", "secret"), ("ServiceConfig", "config")]
+)
+def test_up_records_that_an_object_is_already_deleted_and_goes_on(
+    up, tmp_path, capsys, kind, word, live
+):
+    urn, gone = failed_deletion(kind, MISSING.replace("service", word))
+    assert up(gone, ([], 0, ""), SUCCEEDS, live=live) == (0, [False] * 3)
+    runs = [line.split() for line in (tmp_path / "runs").read_text().splitlines()]
+    assert [words[1] for words in runs] == ["up", "refresh", "up"]
+    assert [word for word in runs[1] if word.startswith("--target")] == [f"--target={urn}"]
+    printed = "".join(capsys.readouterr())
+    assert not any(word in printed for word in ("failed", "error", "by hand"))
+
+
+@pytest.mark.parametrize(
+    ("outcomes", "status"),
+    [
+        ([GONE, ([], 0, ""), GONE], 1),
+        ([GONE, failing("refresh", "no manager answers")], 1),
+        ([(GONE[0], 130, "")], 130),
+        ([failed_deletion("Secret", "secret 'key' is in use by the following service: a")[1]], 1),
+        ([([*GONE[0], *failing("update", "shop_web fails")[0]], 1, "")], 1),
+    ],
+    ids=["twice", "failed refresh", "interrupted", "real error", "another step fails, too"],
+)
+def test_up_goes_on_only_once_and_after_no_other_failure(up, outcomes, status):
+    assert up(*outcomes) == (status, [False] * len(outcomes))
+
+
+@pytest.mark.parametrize("is_interrupted", [False, True])
+def test_up_gives_the_true_reason_for_a_refresh_of_its_own(up, tmp_path, capsys, is_interrupted):
+    kind = "docker:index/service:Service"
+    service = {"urn": f"urn:pulumi:school::cloudlet::{kind}::web", "type": kind}
+    latest = {"resources": [service | {"initErrors": ["timeout"]}]}
+    if is_interrupted:
+        latest = {"pending_operations": [{"resource": service, "type": "updating"}]}
+    state = plain_state_file(tmp_path / "state", "cloudlet", "school")
+    state.write_text(json.dumps({"checkpoint": {"latest": latest}}))
+    assert up(SUCCEEDS, SUCCEEDS)[0] == 0
+    printed = capsys.readouterr().out
+    assert " web: reading the phones again." in printed
+    assert ("interrupted" in printed) == is_interrupted
+
+
+def test_up_renews_no_volume_twice(up, monkeypatch, capsys):
+    monkeypatch.setenv(RENEW, "shop")
+    assert up(GONE) == (1, [False])
+    assert "refresh up" in capsys.readouterr().err
 
 
 def test_a_failure_ends_with_its_cause_and_the_next_step(up, capsys):

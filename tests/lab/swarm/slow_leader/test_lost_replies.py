@@ -10,7 +10,7 @@ import pytest
 
 from cloudlet.toolchain.environment import pulumi_environment
 from cloudlet.toolchain.layout import current_layout
-from tests.lab.support import lossy_ssh, slow_leader, small_swarm
+from tests.lab.support import lossy_ssh, own_name, slow_leader, small_swarm
 from tests.lab.support.harness import ROOT, SECONDS
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("removed_at_the_end")]
@@ -39,7 +39,9 @@ class TestLostReplies:
     @pytest.fixture(scope="class")
     @classmethod
     def lab(cls, tmp_path_factory):
-        return slow_leader.blank_lab(tmp_path_factory.mktemp("lab"), ROLES)
+        lab = slow_leader.blank_lab(tmp_path_factory.mktemp("lab"), ROLES)
+        own_name.give(lab, "lossy")
+        return lab
 
     def test_up_makes_each_object_once_if_its_creation_and_its_reading_time_out(self, lab):
         creates = [f"POST /{kind}/create" for kind in KINDS]
@@ -50,8 +52,9 @@ class TestLostReplies:
 
     def test_the_next_up_stops_no_service_whose_first_reading_failed(self, lab):
         tasks = small_swarm.ask(lab, TASKS)
+        own = ["--stack", lab.stack, "--config-file", lab.config]
         plain = subprocess.run(
-            ["pulumi", "up", "--yes", "--skip-preview", "-s", "dev", "--config-file", lab.config],
+            ["pulumi", "up", "--yes", "--skip-preview", *own],
             cwd=ROOT,
             env=pulumi_environment(current_layout(), lab.environment),
             capture_output=True,
@@ -65,10 +68,14 @@ class TestLostReplies:
         assert small_swarm.ask(lab, TASKS) == tasks
         lab.pulumi("preview", "--expect-no-changes").ok()
 
-    def test_a_deletion_whose_reply_is_lost_ends_after_a_refresh(self, lab):
+    @pytest.mark.parametrize("kind", KINDS)
+    def test_up_removes_a_stack_if_the_reply_to_a_deletion_is_lost(self, lab, kind):
+        settings = lab.config.read_text()
+        lab.up().ok()
         small_swarm.configure(lab, ROLES, stacks={})
-        left = lose_replies(lab, "DELETE /secrets/", "DELETE /networks/")
-        assert "is deleted, but the manager's reply was lost" in lab.up().output
-        lab.pulumi("up", "--refresh", "--yes", "--skip-preview").ok()
+        left = lose_replies(lab, f"DELETE /{kind}/")
+        print(lab.operations("up", "--yes").ok().output)
         assert not any(left.iterdir())
         assert not any(slow_leader.objects(lab).values())
+        lab.pulumi("preview", "--expect-no-changes").ok()
+        lab.config.write_text(settings)
