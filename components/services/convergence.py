@@ -11,8 +11,8 @@ from .jobs import schedule_of
 from .periodic import is_periodic
 from .task_records import (
     COMPLETED,
-    FAILED,
     created_at,
+    has_failed,
     is_completed,
     is_given_up,
     is_lost,
@@ -21,6 +21,7 @@ from .task_records import (
     iteration,
     last_of_each,
     last_of_replicas,
+    retired_ids,
     same_spec,
     starts_again,
     unrecovered,
@@ -41,9 +42,6 @@ ENDS = (
 )
 # Swarm rejects a task with this error, for example after its node is demoted.
 _NO_LONGER_FITS = "no longer meets constraints"
-# A task that was told to stop ends with this error if a second one removes their network from the
-# phone at the same time: https://github.com/moby/moby/issues/35466
-_NETWORK_REMOVAL = "error while removing network"
 # The states of an update that has neither completed nor been rolled back.
 IN_PROGRESS = ("updating", "paused")
 # The states of an update that Swarm has paused, or has stopped rolling back.
@@ -191,7 +189,7 @@ def assess(
         placed=frozenset((task["ID"], node) for task in newest if (node := task.get("NodeID"))),
         updating=state in ("updating", "rollback_started") and not is_blocked,
         watched_seconds=_watched_seconds(spec) if is_blocked else 0.0,
-        failed=_errors(spec, tasks, rolled_back=state in _ROLLED_BACK),
+        failed=_errors(service, tasks, rolled_back=state in _ROLLED_BACK),
         given_up=state in ("", "completed") and any(map(is_given_up, newest)),
         lost=state in ("", "completed") and any(is_lost(task, down) for task in newest),
         unallocated=len(_ids_in_state(current, "new")),
@@ -413,12 +411,12 @@ def _count_desired(service: ServiceObject, tasks: Sequence[TaskObject], ended: i
 def _count_phones(service: ServiceObject, tasks: Sequence[TaskObject], desired: int) -> int | None:
     if "Global" not in service["Spec"]["Mode"]:
         return None
-    template = service["Spec"]["TaskTemplate"]
+    template, retired = service["Spec"]["TaskTemplate"], retired_ids(service, tasks)
     nodes = {
         task.get("NodeID")
         for task in last_of_each(tasks)
         if is_wanted(task)
-        or (task["Status"]["State"] in FAILED and same_spec(task["Spec"], template))
+        or (has_failed(task) and same_spec(task["Spec"], template) and task["ID"] not in retired)
     }
     return max(len(nodes), desired)
 
@@ -429,8 +427,16 @@ def _version(state: str) -> str:
     return "the new version" if state in IN_PROGRESS else ""
 
 
-def _errors(spec: ServiceSpec, tasks: Sequence[TaskObject], *, rolled_back: bool) -> dict[str, str]:
-    failed = [task for task in sorted(tasks, key=created_at) if _has_failed(spec, task)]
+def _errors(
+    service: ServiceObject, tasks: Sequence[TaskObject], *, rolled_back: bool
+) -> dict[str, str]:
+    spec = service["Spec"]
+    failed = [task for task in sorted(tasks, key=created_at) if _is_failure(spec, task)]
+    # A requested rollback is an update of its own, which retires the tasks whose errors explain it.
+    # Swarm's own rollback continues the failed update, and leaves no previous spec.
+    if not (rolled_back and service.get("PreviousSpec")):
+        retired = retired_ids(service, tasks)
+        failed = [task for task in failed if task["ID"] not in retired]
     template = spec["TaskTemplate"]
     others = [task for task in failed if not same_spec(task["Spec"], template)]
     if rolled_back and others:
@@ -439,10 +445,8 @@ def _errors(spec: ServiceSpec, tasks: Sequence[TaskObject], *, rolled_back: bool
     return {task["ID"]: _error_of(task) for task in failed if same_spec(task["Spec"], template)}
 
 
-def _has_failed(spec: ServiceSpec, task: TaskObject) -> bool:
-    if task["Status"]["State"] in FAILED:
-        return _NETWORK_REMOVAL not in task["Status"].get("Err", "")
-    return starts_again(task) and not _is_job(spec) and not is_periodic(spec)
+def _is_failure(spec: ServiceSpec, task: TaskObject) -> bool:
+    return has_failed(task) or (starts_again(task) and not _is_job(spec) and not is_periodic(spec))
 
 
 def _error_of(task: TaskObject) -> str:

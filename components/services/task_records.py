@@ -6,7 +6,9 @@ from collections.abc import Container, Iterable, Sequence
 from components.compose.units import SECOND
 from components.remote.swarm_objects import (
     JobStatus,
+    PlacementSpec,
     RestartSpec,
+    ServiceObject,
     ServiceSpec,
     TaskObject,
     TaskSpec,
@@ -18,6 +20,9 @@ COMPLETED = "complete"
 # Part of the error of a task that Swarm stopped because of its health check.
 UNHEALTHY = "unhealthy container"
 UNHEALTHY_EXIT = f"{UNHEALTHY}, which exited with 0 when Swarm stopped it"
+# A task that was told to stop ends with this error if a second one removes their network from the
+# phone at the same time: https://github.com/moby/moby/issues/35466
+_NETWORK_REMOVAL = "error while removing network"
 
 
 def tasks_by_service(tasks: Iterable[TaskObject]) -> dict[str, list[TaskObject]]:
@@ -41,6 +46,12 @@ def is_serving(task: TaskObject) -> bool:
 def has_ended(task: TaskObject) -> bool:
     """Returns whether the task has exited or was stopped, and so is part of Swarm's history."""
     return not is_wanted(task) and task["Status"]["State"] in (COMPLETED, "shutdown", *FAILED)
+
+
+def has_failed(task: TaskObject) -> bool:
+    """Returns whether the task has failed, other than in Docker's cleanup after it was stopped."""
+    status = task["Status"]
+    return status["State"] in FAILED and _NETWORK_REMOVAL not in status.get("Err", "")
 
 
 def unrecovered(tasks: Iterable[TaskObject], failed: Container[str]) -> list[TaskObject]:
@@ -133,10 +144,10 @@ def is_given_up(task: TaskObject) -> bool:
     Swarm creates any replacement at the moment when it shuts the old task down."""
     if task["Status"].get("Err") == UNHEALTHY_EXIT and not _restarts_after_success(task):
         return True
-    state = task["Status"]["State"]
+    has_stopped = task["Status"]["State"] in ("shutdown", *FAILED)
     # A global service's task has no slot, and needs no replacement on a drained phone.
-    has_stopped = state in FAILED or (state == "shutdown" and bool(task.get("Slot")))
-    return has_stopped and _is_not_replaced(task)
+    is_missed = has_failed(task) or (has_stopped and bool(task.get("Slot")))
+    return is_missed and _is_not_replaced(task)
 
 
 def may_restart(task: TaskObject) -> bool:
@@ -171,6 +182,39 @@ def _policy(task: TaskObject) -> RestartSpec:
 
 
 def same_spec(task: TaskSpec, template: TaskSpec) -> bool:
-    """Returns whether a task's spec matches the template. Swarm adds the same defaults to both."""
+    """Returns whether a task's spec matches the template. Swarm adds the same defaults to both.
+
+    The placement does not count, because Swarm keeps a task whose phone meets the new constraints
+    (``IsTaskDirty`` in SwarmKit). Docker's API does not show the ports that a task was created for.
+    :func:`retired_ids` finds the tasks that such changes have ended.
+    """
     keys = ("ContainerSpec", "ForceUpdate", "Resources", "RestartPolicy", "LogDriver", "Networks")
     return all((task.get(key) or None) == (template.get(key) or None) for key in keys)
+
+
+def retired_ids(service: ServiceObject, tasks: Sequence[TaskObject]) -> set[str]:
+    """Returns the tasks that the service's present version has replaced or dropped, whatever their
+    specs are. Their failures say nothing about this version."""
+    update = service.get("UpdateStatus") or {}
+    # The managers' leader sets these times, and each task's creation time.
+    start, end = (update.get(key, "").rstrip("Z") for key in ("StartedAt", "CompletedAt"))
+    renewed = {
+        _replica(task)
+        for task in tasks
+        if start and start <= created_at(task) <= (end or created_at(task))
+    }
+    replaced = [task for task in tasks if created_at(task) < start and _replica(task) in renewed]
+    scaled_away = [task for task in tasks if task["DesiredState"] == "remove"]
+    # A change of placement starts no update if it only takes a global service off some phones.
+    placement = service["Spec"]["TaskTemplate"].get("Placement")
+    vacated = {_replica(task) for task in last_of_each(tasks) if _is_displaced(task, placement)}
+    displaced = [task for task in tasks if _replica(task) in vacated]
+    return {task["ID"] for task in (*replaced, *scaled_away, *displaced)}
+
+
+def _is_displaced(last: TaskObject, placement: PlacementSpec | None) -> bool:
+    """Returns whether a replica's last task has an earlier placement, and lacks the replacement
+    that its restart policy would have given it."""
+    is_final = _is_not_replaced(last) or is_given_up(last) or is_completed(last, job=False)
+    is_earlier = (last["Spec"].get("Placement") or None) != (placement or None)
+    return last["DesiredState"] == "shutdown" and is_earlier and not is_final
