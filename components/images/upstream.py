@@ -129,6 +129,8 @@ class Upstream:
         except urllib.error.HTTPError as error:
             kinds = {401: DeniedError, 403: DeniedError, 404: NotFoundError}
             raise kinds.get(error.code, RefusedError)(self._describe_error(error)) from None
+        except offline.SwitchedOffError:
+            raise NoResponseError(f"was not asked, because {offline.REASON}") from None
         except (OSError, HTTPException, ValueError) as error:
             reason = logged_download_reason(self._base, error)
             raise NoResponseError(f"does not answer ({reason})") from None

@@ -10,6 +10,10 @@ REASON: Final = f"{VARIABLE} is set"
 _PRIVATE_DOMAINS: Final = (".home.arpa", ".internal", ".lan")
 
 
+class SwitchedOffError(OSError):
+    """A request was not sent, because the switch forbids it."""
+
+
 def is_on() -> bool:
     """Returns whether the user has switched public downloads off."""
     return os.environ.get(VARIABLE, "").lower() not in ("", "0", "n", "no", "false", "off")
@@ -29,4 +33,4 @@ def check(url: str) -> None:
     host = urlsplit(url).hostname or ""
     is_private_name = host.endswith(_PRIVATE_DOMAINS) or not {".", ":"} & {*host}
     if is_on() and not is_local(url) and not is_private_name:
-        raise OSError(REASON)
+        raise SwitchedOffError(REASON)

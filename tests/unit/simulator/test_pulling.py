@@ -145,7 +145,7 @@ def test_one_switch_skips_all_public_downloads(monkeypatch, tmp_path):
     assert not Layout(root=tmp_path).no_internet.exists()
     with pytest.raises(OSError, match="CLOUDLET_OFFLINE is set"):
         web.get("https://catalogue.example/all.tar.gz", 1)
-    with pytest.raises(NoResponseError, match="CLOUDLET_OFFLINE is set"):
+    with pytest.raises(NoResponseError, match=r"^was not asked, because CLOUDLET_OFFLINE is set$"):
         Upstream("https://registry.example", "web").get("manifests/1")
     for host in ("127.0.0.1", "nas", "nas.lan"):
         assert web.get(f"http://{host}/all.tar.gz", 1) == "answered"
