@@ -2,6 +2,7 @@
 
 import os
 import pkgutil
+import re
 import select
 import sys
 import time
@@ -16,7 +17,7 @@ from cloudlet.simulator.errors import LabError
 from cloudlet.toolchain.terminal import say
 from components.project import run_log
 from components.project.errors import CloudletError
-from components.project.folder import SOURCE, is_checkout
+from components.project.folder import SOURCE, is_checkout, lab_folder
 
 from . import commands
 
@@ -212,7 +213,26 @@ def _with_better_advice(error: click.ClickException) -> click.ClickException:
         from .make_form import explain_extra_variable
 
         return explain_extra_variable(error)
+    if isinstance(error, click.UsageError) and error.ctx and error.ctx.command.name == "down":
+        return _explain_word_after_down(error)
     return error
+
+
+def _explain_word_after_down(error: click.UsageError) -> click.UsageError:
+    """Returns a better error for `down wiki` and `down school`, and any other unchanged."""
+    extra = re.match(r"Got unexpected extra arguments? \(([\w.-]+)[ )]", error.message)
+    if not extra or not error.ctx:
+        return error
+    from components.project.hints import hint
+
+    word, lab = extra[1], error.ctx.params.get("stack")
+    if (lab_folder() / f"Pulumi.{word}.yaml").exists():
+        return click.UsageError(f"to choose the lab, write `{hint('down', stack=word)}`")
+    return click.UsageError(
+        "`down` removes the whole lab, and takes no name. To remove one application, run "
+        f"`{hint('remove', app=word, stack=lab)}` and `{hint('up', stack=lab)}`; "
+        f"to stop it, run `{hint('stop', app=word, stack=lab)}`"
+    )
 
 
 def _name_variable_of_make(error: click.ClickException) -> None:

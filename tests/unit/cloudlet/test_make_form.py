@@ -240,3 +240,16 @@ def test_unattended_is_not_taken_for_a_typo_of_update(capsys):
     assert "--update" not in capsys.readouterr().err
     assert result("follow", "--updat") == REFUSED
     assert "--update" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("line", "advice"),
+    [
+        ("down wiki", "run `cloudlet remove wiki` and `cloudlet up`; to stop it"),
+        ("down wiki shop --stack school", "`cloudlet remove wiki --stack school`"),
+        ("down school", "to choose the lab, write `cloudlet down --stack school`"),
+    ],
+)
+def test_down_with_a_name_removes_nothing_and_says_what_to_write(line, advice, capsys):
+    assert result(*line.split()) == REFUSED
+    assert advice in capsys.readouterr().err
