@@ -58,7 +58,7 @@ def _names(stacks: Mapping[str, StackSpec]) -> Iterator[str]:
                 theirs = f"{mine} of the stack {stack}"
                 other = owners.setdefault((namespace, kind, name), theirs)
                 if other != theirs:
-                    is_fixed = namespace == "Swarm" and not name.startswith(f"{spec.name}_{key}")
+                    is_fixed = namespace == "Swarm" and name != f"{spec.name}_{key}"
                     advice = _FIXED_NAME_ADVICE if is_fixed else "rename one of them"
                     yield (
                         f"stacks.{stack}: {mine} and {other} would both have the name {name} in "

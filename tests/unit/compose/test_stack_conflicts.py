@@ -59,6 +59,13 @@ def test_stacks_of_one_file_do_not_conflict() -> None:
             "stack",
         ),
         (
+            {"a": WEB + "\nconfigs: {page: {environment: P, name: b_page_2}}"},
+            {"b": WEB + "\nconfigs: {page: {environment: P, name: b_page_2}}"},
+            "stacks.b: the config page and the config page of the stack a would both have the name "
+            "b_page_2 in Swarm; write a different `name:`, or share it with `external: true` in "
+            "one stack",
+        ),
+        (
             {"a": "services: {web: {image: shop, networks: [n]}}\nnetworks: {n: {name: front}}"},
             {"b": "services: {web: {image: shop, networks: [n]}}\nnetworks: {n: {name: front}}"},
             "stacks.b: the network n and the network n of the stack a would both have the name "
@@ -72,7 +79,7 @@ def test_stacks_of_one_file_do_not_conflict() -> None:
             "name a_b_disk in Swarm; rename one of them",
         ),
     ],
-    ids=["pulumi", "swarm", "secret", "config", "network", "volume"],
+    ids=["pulumi", "swarm", "secret", "config", "config with the prefix", "network", "volume"],
 )
 def test_two_objects_of_one_name_are_refused(
     first: dict[str, str], second: dict[str, str], told: str
