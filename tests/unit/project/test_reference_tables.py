@@ -4,9 +4,13 @@ test_named_things.py checks the other direction: that the code knows each name i
 """
 
 import re
+from fnmatch import fnmatchcase
 from pathlib import Path
 
+from cloudlet.simulator import template_images
+from cloudlet.simulator.images import catalogue, needed
 from components.compose import labels, sections
+from components.compose.image_references import familiar, untagged
 from components.compose.translation.long_forms import WRITABLE
 
 ROOT = Path(__file__).parents[3]
@@ -33,6 +37,14 @@ def test_the_tables_of_environment_variables_have_each_one_that_cloudlet_uses():
     variables = in_source(r"\bCLOUDLET_[A-Z_]*[A-Z]\b")
     assert "CLOUDLET_OFFLINE" in variables
     assert variables - rows_of("environment.md") == set(), "add a row to environment.md"
+
+
+def test_the_table_of_stand_ins_has_each_image_that_the_simulator_builds(monkeypatch, tmp_path):
+    monkeypatch.setattr(template_images, "STATE", tmp_path)
+    images = (*catalogue.IMAGES, catalogue.GOLANG, needed.CADDY, *template_images.miniflux())
+    names = {untagged(familiar(image.reference)) for image in images}
+    rows = rows_of("../start/simulated-lab.md")
+    assert [name for name in names if not any(fnmatchcase(name, row) for row in rows)] == []
 
 
 def test_the_list_of_decisions_has_each_page_under_its_title():
