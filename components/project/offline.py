@@ -5,12 +5,14 @@ import os
 from typing import Final
 from urllib.parse import urlsplit
 
+from .errors import CloudletError
+
 VARIABLE: Final = "CLOUDLET_OFFLINE"
 REASON: Final = f"{VARIABLE} is set"
 _PRIVATE_DOMAINS: Final = (".home.arpa", ".internal", ".lan")
 
 
-class SwitchedOffError(OSError):
+class SwitchedOffError(CloudletError, OSError):
     """A request was not sent, because the switch forbids it."""
 
 
