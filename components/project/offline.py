@@ -5,9 +5,15 @@ import os
 from typing import Final
 from urllib.parse import urlsplit
 
+from .errors import CloudletError
+
 VARIABLE: Final = "CLOUDLET_OFFLINE"
 REASON: Final = f"{VARIABLE} is set"
 _PRIVATE_DOMAINS: Final = (".home.arpa", ".internal", ".lan")
+
+
+class SwitchedOffError(CloudletError, OSError):
+    """A request was not sent, because the switch forbids it."""
 
 
 def is_on() -> bool:
@@ -29,4 +35,4 @@ def check(url: str) -> None:
     host = urlsplit(url).hostname or ""
     is_private_name = host.endswith(_PRIVATE_DOMAINS) or not {".", ":"} & {*host}
     if is_on() and not is_local(url) and not is_private_name:
-        raise OSError(REASON)
+        raise SwitchedOffError(REASON)
