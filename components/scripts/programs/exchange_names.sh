@@ -98,7 +98,6 @@ keep_checking() {
 
 # Waits for the rest of the news, and then exchanges twice. The second time is for phones that came back a little later.
 look() {
-	mkdir "$BUSY" 2>/dev/null || return
 	sleep 2
 	if open_port && was_away; then
 		exchange
@@ -111,11 +110,14 @@ look() {
 
 # note EVENT: adds it to NEWS, but only once
 note() {
-	if ! grep -qsxF "$1" "$NEWS"; then
-		echo "$1" >>"$NEWS"
-	fi
+	local known
+	while read -r known; do
+		[ "$known" != "$1" ] || return 0
+	done 2>/dev/null <"$NEWS"
+	echo "$1" >>"$NEWS"
 }
 
+# Each phone logs a line for each other one that joins. So during a look, such a line starts no process.
 watch() {
 	local line
 	docker_log | while read -r line; do
@@ -137,7 +139,9 @@ watch() {
 		*'memberlist: Refuting a'*) note missed ;;
 		*) continue ;;
 		esac
-		look &
+		if [ ! -d "$BUSY" ] && mkdir "$BUSY"; then
+			look &
+		fi
 	done
 }
 

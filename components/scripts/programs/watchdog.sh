@@ -107,7 +107,8 @@ watch() {
 			take_mark new || touch "$MARKS.registers"
 			;;
 		*'memberlist: Refuting a'*) touch "$MARKS.join" "$MARKS.registers" ;;
-		*', joined gossip cluster'*) touch "$MARKS.join" ;;
+		# Each phone logs this for each other one, so it starts no process.
+		*', joined gossip cluster'*) true >"$MARKS.join" ;;
 		esac
 	done
 }

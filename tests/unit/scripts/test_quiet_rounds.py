@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shlex
 from collections import Counter
 from collections.abc import Callable
 
@@ -121,3 +122,27 @@ def test_a_minute_with_whole_reserves_only_looks_for_restarted_daemons(phone: Fa
     with running_daemons(phone):
         started = started_by_loop(phone, shell.program("keep_reserves.sh"), f"{minutes}; main")
     assert started == {"pidof": 1, "sed": 1}
+
+
+@pytest.mark.parametrize("program", ["watchdog.sh", "exchange_names.sh"])
+def test_thirty_phones_that_join_at_once_start_no_more_programs_than_one(phone, program) -> None:
+    script = shell.program(program)
+    phone.write("run/empty", "")
+
+    def started(phones: int) -> list[str]:
+        lines = [
+            f"Node {number}/10.0.0.{number}, joined gossip cluster" for number in range(phones)
+        ]
+        # A look that never ends stands for its pause, in which the other lines arrive.
+        driver = f"docker_log() {{ printf '%s\\n' {shlex.join(lines)}; }}; sleep() {{ exit; }}"
+        for mark in (phone.root / "run").glob("cloudlet-*"):
+            mark.rmdir() if mark.is_dir() else mark.unlink()
+        log = phone.state / "programs"
+        log.write_text("")
+        text = calling(script, f"{driver}; watch | cat")
+        done = phone.sh(logging_calls(phone, script) + phone.text(text))
+        assert (done.returncode, done.stderr) == (0, "")
+        assert [*(phone.root / "run").glob("cloudlet-*")]
+        return sorted(log.read_text().splitlines())
+
+    assert started(30) == started(1)
