@@ -20,6 +20,8 @@ from cloudlet.simulator import lab_name
 _STRICT: Final = ("use", "passphrase", "update", "cp")
 # Even a strict target accepts these variables.
 _COMMON: Final = "STACK DEBUG PYTHON MADE CLOUDLET* PULUMI_* DOCKER_* SSH_* AWS_* *_proxy *_PROXY"
+# Variables for the programs that cloudlet starts, which get no warning.
+_OF_OTHER_PROGRAMS: Final = "CI NO_COLOR HOME PATH TMPDIR TZ LANG LC_* GIT_* PIP_* XDG_*"
 # What each target removes or replaces if the variable that should narrow it is ignored.
 REMOVING: Final = {
     "down": "removes the whole lab",
@@ -109,15 +111,21 @@ def check(target: str, make: MakeCall) -> None:
 
 
 def warnings(target: str, make: MakeCall) -> list[str]:
-    """Returns a warning for each variable that only other targets take. It is no error, because a
-    script may pass the same variables to several targets."""
+    """Returns a warning for each variable that the target does not take. It is no error, because a
+    script may pass the same variables to several targets, or have variables of its own."""
     known = {name for other in TARGETS for name in _variables_of(other)}
     used = {name for goal in (target, *make.goals) for name in _variables_of(goal)}
-    accepted = [name for name in _variables_of(target) if name not in _COMMON.split()]
-    advice = f"it has {' '.join(accepted)}" if accepted else "leave it out"
     # Scripts pass YES to any target, in case it asks.
-    ignored = [name for name in make.typed if name in known - used - {"YES"}]
-    return [f"`make {target}` ignores {name}; {advice}" for name in ignored]
+    expected = [*used, "YES", *_COMMON.split(), *_OF_OTHER_PROGRAMS.split()]
+    accepted = " ".join(name for name in _variables_of(target) if name not in _COMMON.split())
+    advice = f"; it has {accepted}" if accepted else ""
+    return [
+        f"`make {target}` ignores {name}{advice or '; leave it out'}"
+        if name in known
+        else f"`make {target}` has no {name}, and only puts it into the environment{advice}"
+        for name in make.typed
+        if not any(fnmatchcase(name, pattern) for pattern in expected)
+    ]
 
 
 def _check_lab(target: str, make: MakeCall) -> None:

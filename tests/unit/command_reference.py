@@ -23,7 +23,7 @@ HEAD = """\
 After `pip install`, type `cloudlet move notes_db phone-2 --yes`. In a checkout, make forwards the
 same command: `make move VOLUME=notes_db PHONE=phone-2 YES=1`. For what has no make target or
 variable, a checkout has `.venv/bin/python -m cloudlet`. make expands `$$`, `$(NAME)` and `${NAME}`,
-unless the value also has a single `$`. A variable that only other targets take gets a warning
+unless the value also has a single `$`. A variable that the target does not take gets a warning
 or an error.
 
 `cloudlet` also accepts make's form: `cloudlet move VOLUME=notes_db PHONE=phone-2 YES=1`. As with

@@ -17,6 +17,7 @@ REMOVING = re.findall(
     (ROOT / "Makefile").read_text(),
     re.MULTILINE,
 )
+PASSED = "and only puts it into the environment"
 
 
 def environment_of(line, level):
@@ -151,12 +152,16 @@ def test_a_common_variable_is_no_typo(line):
     [
         ("ps APP=x", "1", "`make ps` ignores APP; it has SERVICE JSON WIDE"),
         ("backup-test VOLUME=x", "1", "`make backup-test` ignores VOLUME; leave it out"),
+        ("add APP=x SANDBOX=1", "1", f"`make add` has no SANDBOX, {PASSED}; it has APP NAME YES"),
+        ("volumes SIZE=1", "1", f"`make volumes` has no SIZE, {PASSED}"),
+        ("add APP=x SANDBOX=1", "2", ""),
+        ("up CLOUDLET_OFFLINE=1 https_proxy=x NO_COLOR=1 TZ=UTC PYTHON=python3", "1", ""),
         ("ps APP=x", "2", ""),
         ("add up APP=x", "1", ""),
         ("ps SERVICE=x STACK=dev CI=1 YES=1", "1", ""),
     ],
 )
-def test_a_variable_of_another_target_gets_one_warning_and_the_command_runs(
+def test_a_variable_that_the_target_lacks_gets_one_warning_and_the_command_runs(
     line, level, warning, monkeypatch, capsys
 ):
     monkeypatch.setattr("cloudlet.cli.main", lambda: 0)
