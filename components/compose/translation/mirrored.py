@@ -12,7 +12,10 @@ from .draft import Draft
 from .filler import give_to_root
 from .packing import PackError
 
-_FOR_WRITERS = "root's files that go to the user 1000; to keep root as their owner, add :ro"
+_FOR_WRITERS = (
+    "writable mounts whose files belong to root on your computer, and to the user 1000 on the "
+    "phones"
+)
 _EMPTY = FileContent(checksum=hashlib.sha256().hexdigest(), data=b"")
 
 

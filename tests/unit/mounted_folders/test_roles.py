@@ -137,3 +137,15 @@ def test_roots_files_stay_roots_and_no_service_restarts_for_it(app, monkeypatch,
     assert "' ./root | while" in spec.services["dir-d"].command[3]
     assert (before.configs[0].uid, spec.services["web"].configs[0].uid) == ("1000", "0")
     assert spec_digest(spec.services["web"], []) == spec_digest(before, [])
+
+
+def test_the_note_on_roots_writable_files_states_their_owner_and_asks_for_no_edit(app, monkeypatch):
+    describe = AppFolder._entry
+    monkeypatch.setattr(
+        AppFolder, "_entry", lambda *given: replace(describe(*given), is_roots=True, is_own=True)
+    )
+    app.describe("./www:/www")
+    app.write({"www/index.html": b"1"})
+    (note,) = [note for note in app.plan().notes if "1000" in note]
+    assert note.endswith("to the user 1000 on the phones: ./www")
+    assert ":ro" not in note
