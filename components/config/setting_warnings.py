@@ -22,7 +22,7 @@ from .model import (
 def warnings_for(written: Configuration, managers: Sequence[PhoneConfig]) -> tuple[str, ...]:
     """Returns the warnings about a lab's settings. Each one starts with its key."""
     return (
-        *_manager_warnings(managers),
+        *_manager_warnings(managers, len(written.phones)),
         *_mixed_addresses(written),
         *_proxy_warnings(written),
         *_unused_passwords(written),
@@ -36,8 +36,8 @@ def warnings_for(written: Configuration, managers: Sequence[PhoneConfig]) -> tup
     )
 
 
-def _manager_warnings(managers: Sequence[PhoneConfig]) -> Iterator[str]:
-    if cost := quorum.even_count_warning(len(managers)):
+def _manager_warnings(managers: Sequence[PhoneConfig], phones: int) -> Iterator[str]:
+    if cost := quorum.count_warning(len(managers), phones=phones):
         yield f"phones: {cost}"
     managers_per_user = Counter(phone.user for phone in managers)
     if max(managers_per_user.values()) < len(managers) / 2:

@@ -3,6 +3,9 @@
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 
+# A majority of the managers must store each change, so Docker advises no more than these.
+_MAX_ADVISED_MANAGERS = 7
+
 
 def majority(managers: int) -> int:
     """Returns the quorum: how many of ``managers`` must be reachable for any change."""
@@ -14,15 +17,21 @@ def tolerance(managers: int) -> int:
     return max(managers - majority(managers), 0)
 
 
-def even_count_warning(managers: int) -> str | None:
-    """Returns a warning about an even number of managers; ``None`` for an odd number."""
+def count_warning(managers: int, *, phones: int) -> str | None:
+    """Returns a warning if a lab of ``phones`` has too many ``managers``, or an even number."""
+    if managers > _MAX_ADVISED_MANAGERS:
+        return (
+            f"{managers} managers slow down every change, and Docker advises at most "
+            f"{_MAX_ADVISED_MANAGERS}; choose 3 or 5, and write role: worker for the others"
+        )
     if managers < 2 or managers % 2:
         return None
     fewer, more = managers - 1, managers + 1
     verb = "does" if fewer == 1 else "do"
+    or_more = f", or {more} to survive the loss of {tolerance(more)}" if more <= phones else ""
     return (
         f"{managers} managers survive the loss of {tolerance(managers)}, and {fewer} {verb} the "
-        f"same; choose {fewer}, or {more} to survive the loss of {tolerance(more)}"
+        f"same; choose {fewer}{or_more}"
     )
 
 

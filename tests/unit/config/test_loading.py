@@ -188,29 +188,44 @@ def test_the_private_key_is_found_from_home_from_the_root_or_anywhere(
 
 
 @pytest.mark.parametrize(
-    ("managers", "warning"),
+    ("managers", "workers", "warning"),
     [
-        (1, None),
+        (1, 0, None),
+        (2, 0, "phones: 2 managers survive the loss of 0, and 1 does the same; choose 1"),
         (
             2,
+            1,
             "phones: 2 managers survive the loss of 0, and 1 does the same; choose 1, or 3 to "
             "survive the loss of 1",
         ),
-        (3, None),
+        (3, 0, None),
+        (4, 0, "phones: 4 managers survive the loss of 1, and 3 do the same; choose 3"),
         (
             4,
+            1,
             "phones: 4 managers survive the loss of 1, and 3 do the same; choose 3, or 5 to "
             "survive the loss of 2",
         ),
+        (7, 0, None),
+        *(
+            (
+                managers,
+                30 - managers,
+                f"phones: {managers} managers slow down every change, and Docker advises at most "
+                "7; choose 3 or 5, and write role: worker for the others",
+            )
+            for managers in (8, 9, 30)
+        ),
     ],
 )
-def test_an_even_number_of_managers_is_a_warning_that_says_its_cost(
-    root: Path, managers: int, warning: str | None
+def test_an_even_or_large_number_of_managers_is_a_warning_that_says_its_cost(
+    root: Path, managers: int, workers: int, warning: str | None
 ) -> None:
     more = {
-        f"phones__m{place}": {"address": f"192.168.8.{20 + place}", "role": "manager"}
-        for place in range(1, managers)
+        f"phones__m{place}": {"address": f"192.168.8.{20 + place}", "role": role}
+        for place, role in enumerate(["manager"] * (managers - 1) + ["worker"] * workers, 1)
     }
+    more["phones__phone-2"] = GONE
     assert sound(root, **more).warnings == (() if warning is None else (warning,))
 
 

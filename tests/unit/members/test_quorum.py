@@ -18,13 +18,13 @@ def test_majority_and_tolerance(managers: int, majority: int, tolerance: int) ->
     assert quorum.tolerance(managers) == tolerance
 
 
-@pytest.mark.parametrize("managers", [0, 1, 3, 5])
-def test_an_odd_number_of_managers_gets_no_warning(managers: int) -> None:
-    assert quorum.even_count_warning(managers) is None
+@pytest.mark.parametrize("managers", [0, 1, 3, 5, 7])
+def test_a_small_odd_number_of_managers_gets_no_warning(managers: int) -> None:
+    assert quorum.count_warning(managers, phones=30) is None
 
 
 def test_an_even_number_of_managers_gets_a_warning() -> None:
-    assert quorum.even_count_warning(2) == (
+    assert quorum.count_warning(2, phones=3) == (
         "2 managers survive the loss of 0, and 1 does the same; choose 1, or 3 to survive the loss "
         "of 1"
     )
