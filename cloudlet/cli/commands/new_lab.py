@@ -23,9 +23,10 @@ def run(name: str, **answers: str | None) -> None:
     from cloudlet.operations.configuration.new_lab import new_lab
 
     if not re.fullmatch(r"[a-z0-9][a-z0-9-]{0,61}", name):
+        wrong = f"{name!r} cannot be a lab's name; " if name else ""
         raise OperationError(
-            f"name the lab, as in `{hint('new-lab', name='school')}`, with lower-case letters, "
-            "digits and hyphens"
+            f"{wrong}name the lab, as in `{hint('new-lab', name='school')}`, with lower-case "
+            "letters, digits and hyphens, at most 62 of them"
         )
     prepare.stack(name, create=True, check=False, secrets=False)
     given = {field: answer for field, answer in answers.items() if answer is not None}

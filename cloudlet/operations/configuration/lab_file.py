@@ -61,6 +61,10 @@ class Answers:
     routing: str = "mesh"
 
     @property
+    def managers(self) -> int:
+        return _MANAGERS if self.phones >= _MANAGERS else 1
+
+    @property
     def has_copies(self) -> bool:
         return self.phones >= _FOR_COPIES
 
@@ -101,9 +105,8 @@ def text(answers: Answers, name: str = "") -> str:
     OperationError if the phones' addresses are invalid."""
     lines = ["# yaml-language-server: $schema=docs/Pulumi.schema.json"]
     lines += [_NEW.format(name=name) if name else _EXAMPLE, "config:", "  cloudlet:phones:"]
-    managers = _MANAGERS if answers.phones >= _MANAGERS else 1
     for number, address in enumerate(addresses(answers), 1):
-        entry = f"address: {address}, role: {'manager' if number <= managers else 'worker'}"
+        entry = f"address: {address}, role: {'manager' if number <= answers.managers else 'worker'}"
         if number == answers.phones and answers.shop != NO_SHOP:
             lines.append("    # The database's volume stays on the phone with this label.")
             entry += ', labels: {storage: "true"}'

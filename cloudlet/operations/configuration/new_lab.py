@@ -12,7 +12,7 @@ import sys
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
-from ipaddress import IPv4Address
+from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 from typing import Any
 
@@ -26,7 +26,7 @@ from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.toolchain.environment import PASSPHRASES
 from components import config
 from components.project import public_passphrase, user_files
-from components.project.hints import hint
+from components.project.hints import hint, option_hint
 
 from . import lab_file, use, wifi_password
 from .lab_file import NO_SHOP, QUESTIONS, Answers
@@ -38,6 +38,8 @@ FOR_PORTAINER = ("PORTAINER_ADMIN_PASSWORD", "PORTAINER_AGENT_SECRET")
 GENERATED_SECRETS = (*FOR_PORTAINER, "POSTGRES_PASSWORD", "RABBITMQ_PASSWORD")
 _LETTERS = string.ascii_letters + string.digits
 _LENGTH = 24
+# A new lab's file has the default of wifi.static.prefix.
+_PREFIX = 24
 # The setup that the tutorial's test runs. One phone needs no routing mesh.
 BEST_TRIED = Answers(
     phones=1, user=stock_image.USER, shop=NO_SHOP, has_portainer=False, routing="host"
@@ -69,6 +71,7 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
             f"`{hint('down', stack=stack.name)}`, or choose a different name"
         )
     answers = _answers(given)
+    _check_room(answers)
     answers = replace(answers, has_maintained_tags=answers.shop == "cloudlet" and _shop_has_tags())
     text = lab_file.text(answers, stack.name)
     if answers.user == stock_image.USER and not os.environ.get(PHONE_PASSWORD):
@@ -81,7 +84,8 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
     invents_passphrase = _ask_for_passphrase()
     _write(stack, text, known, has_stack=size is not None)
     one = answers.phones == 1
-    phones = "1 phone" if one else f"{answers.phones} phones, the first"
+    managers = "1 manager" if answers.managers == 1 else f"{answers.managers} managers"
+    phones = "1 phone" if one else f"{answers.phones} phones with {managers}, the first"
     echo(f"wrote {stack.file.name}: {phones} at {answers.address}")
     shop = "" if answers.shop == NO_SHOP else ", the database and the message broker"
     if answers.has_portainer:
@@ -104,10 +108,12 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
     if invents_passphrase:
         passphrase.offer_new(stack, os.environ[PASSPHRASES[0]])
     lab = "" if _offer_selection(stack.name, echo) else stack.name
+    adopt = f"`{hint('adopt', phone='phone-1', stack=lab)}`"
+    if not one:
+        adopt = f"`{hint('adopt', all=True, stack=lab)}` (Linux only), or one at a time {adopt}"
     echo(
-        "Keep the passphrase in a safe place. Now connect "
-        f"{'the' if one else 'each'} phone by cable and run "
-        f"`{hint('adopt', phone='phone-1', stack=lab)}`. At the end, run `{hint('up', stack=lab)}`"
+        f"Keep the passphrase in a safe place. Now connect the {'phone' if one else 'phones'} by "
+        f"cable and run {adopt}. At the end, run `{hint('up', stack=lab)}`"
     )
 
 
@@ -201,6 +207,31 @@ def _value(field: str, answer: str) -> Any:
             raise OperationError(f"{answer!r} is not a shop; write {QUESTIONS['shop'][1]}")
         case _:
             return answer
+
+
+def _check_room(answers: Answers) -> None:
+    """Raises OperationError unless the phones' addresses are free in the router's network."""
+    # With DHCP, the size of the network is unknown.
+    if not answers.gateway:
+        return
+    router, count = IPv4Address(answers.gateway), answers.phones
+    hosts = list(IPv4Network((router, _PREFIX), strict=False).hosts())
+    # How many consecutive addresses are free from each one on.
+    room = {host: int(router if host <= router else hosts[-1] + 1) - int(host) for host in hosts}
+    if room.get(IPv4Address(answers.address), 0) >= count:
+        return
+    usual = hosts[IPv4Address(Answers().address).packed[-1] - 1]
+    if first := next((host for host in (usual, *hosts) if room[host] >= count), None):
+        advice = f"{option_hint('address', str(first))}, or correct the router's address"
+    else:
+        first = max(hosts, key=lambda host: room[host])
+        most = option_hint("phones", str(room[first]))
+        advice = f"{most} or fewer, and {option_hint('address', str(first))}"
+    problem = "the phone does not fit at" if count == 1 else f"{count} phones do not fit from"
+    raise OperationError(
+        f"{problem} {option_hint('address', answers.address)}: the network has the addresses "
+        f"{hosts[0]} to {hosts[-1]}, and the router has {router}; write {advice}"
+    )
 
 
 def _secrets(answers: Answers) -> dict[str, str]:

@@ -39,6 +39,7 @@ from cloudlet.operations.pulumi_cli import PulumiStack
         (["secret", "get", "phonePassword.phone-1"], "phonePasswords.PHONE"),
         (["new-lab", ""], "name the lab, as in `make new-lab NAME=school`"),
         (["new-lab", "My lab"], "with lower-case letters, digits and hyphens"),
+        (["new-lab", "Class 7B"], "'Class 7B' cannot be a lab's name"),
         (["status", "--stack", ""], "--stack is empty"),
     ],
 )

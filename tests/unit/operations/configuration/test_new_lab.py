@@ -189,6 +189,48 @@ def test_a_person_who_presses_enter_needs_no_lab_in_the_next_commands(stack, mon
     assert selected_lab() == "school"
 
 
+def test_a_class_is_told_its_managers_and_how_to_adopt_all_phones(stack):
+    told = make(stack, {"phones": "30"})
+    assert "30 phones with 3 managers, the first at 192.168.8.11" in told
+    assert "`make adopt ALL=1 STACK=school`" in told
+
+
+@pytest.mark.parametrize(
+    ("address", "gateway", "reason", "advised"),
+    [
+        ("192.168.8.240", "192.168.8.1", "192.168.8.1 to 192.168.8.254", "192.168.8.11"),
+        ("192.168.8.226", "192.168.8.1", "192.168.8.1 to 192.168.8.254", "192.168.8.11"),
+        ("192.168.8.11", "10.0.0.1", "10.0.0.1 to 10.0.0.254", "10.0.0.11"),
+        ("192.168.8.11", "192.168.8.20", "the router has 192.168.8.20", "192.168.8.21"),
+    ],
+)
+def test_phones_that_do_not_fit_get_one_error_with_an_address_that_works(
+    stack, address, gateway, reason, advised
+):
+    given = {"phones": "30", "gateway": gateway}
+    with pytest.raises(OperationError) as caught:
+        make(stack, given | {"address": address})
+    (line,) = str(caught.value).splitlines()
+    assert line.startswith(f"30 phones do not fit from ADDRESS={address}")
+    assert reason in line
+    assert f"write ADDRESS={advised}" in line
+    assert not stack.file.exists()
+    make(stack, given | {"address": advised})
+
+
+def test_more_phones_than_the_network_has_addresses_are_told_the_limit(stack):
+    with pytest.raises(OperationError, match="write PHONES=253 or fewer"):
+        make(stack, {"phones": "254"})
+
+
+@pytest.mark.parametrize(
+    ("address", "gateway"), [("192.168.8.225", "192.168.8.1"), ("192.168.8.240", "none")]
+)
+def test_phones_may_end_at_the_last_address_or_be_in_a_larger_dhcp_network(stack, address, gateway):
+    make(stack, {"phones": "30", "address": address, "gateway": gateway})
+    assert stack.file.exists()
+
+
 def test_a_script_selects_no_lab(stack):
     assert make(stack).endswith("`make up STACK=school`")
     assert not selected_lab()
@@ -221,7 +263,7 @@ def test_a_person_who_answers_wrongly_is_asked_just_that_again(
         "a lab needs at least one phone, not 0",
         "'192.168.8' cannot be the address of the first of 2 phones; write one like 192.168.8.11",
     ]
-    assert "wrote Pulumi.school.yaml: 2 phones, the first at 192.168.8.21" in told
+    assert "wrote Pulumi.school.yaml: 2 phones with 1 manager, the first at 192.168.8.21" in told
     assert (
         "You have no /no/such/key yet. To make one, run ssh-keygen -t ed25519 -f /no/such/key"
         in told
