@@ -133,9 +133,15 @@ class VolumeScan:
     unreadable: Mapping[str, str] = field(default_factory=dict[str, str])
 
     def why_silent(self, *phones: str) -> str:
-        return ". ".join(map(self._why_silent, phones))
+        """Explains why the phones were not scanned. Names those that do not answer together."""
+        reasons = {phone: self._known_reason(phone) for phone in phones}
+        sentences = [reason for reason in reasons.values() if reason]
+        if off := [phone for phone, reason in reasons.items() if not reason]:
+            verb, pronoun = ("does", "it") if len(off) == 1 else ("do", "them")
+            sentences.insert(0, f"{', '.join(off)} {verb} not answer; switch {pronoun} on")
+        return ". ".join(sentences)
 
-    def _why_silent(self, phone: str) -> str:
+    def _known_reason(self, phone: str) -> str:
         if phone not in self.nodes:
             return f"{phone} is not in {lab_source()}; put it back, and switch it on"
         if phone in self.inventories:
@@ -143,9 +149,7 @@ class VolumeScan:
             return (
                 f"{phone} cannot mount {files}; check that its kernel has btrfs, or delete the file"
             )
-        if phone in self.faults:
-            return self.faults[phone]
-        return f"{phone} does not answer; switch it on"
+        return self.faults.get(phone, "")
 
     def is_gone(self, phone: str) -> bool:
         return phone not in self.nodes or phone in self.replaced

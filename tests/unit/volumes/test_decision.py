@@ -291,3 +291,10 @@ def test_delete_volume_refuses_what_services_need(phone, is_mounted, reason):
 def test_delete_volume_suggests_the_name_that_was_meant():
     with pytest.raises(OperationError, match=f"did you mean {VOLUME}"):
         delete.named_copies("s_onw", "", scan(plain("a")))
+
+
+def test_delete_volume_names_the_silent_phones_together_and_keeps_other_reasons():
+    found = replace(scan(), inventories={}, silent=["a", "b", "c"], faults={"b": "b has no Docker"})
+    with pytest.raises(OperationError) as caught:
+        delete.named_copies(VOLUME, "", found)
+    assert str(caught.value).endswith(". a, c do not answer; switch them on. b has no Docker")
