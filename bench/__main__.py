@@ -21,11 +21,13 @@ from bench.cluster import (
     ROOT,
     STEPS,
     UP,
+    BenchStep,
     Cluster,
     lifecycle,
     many,
     programs,
 )
+from bench.counts import count, counts
 from bench.measure import Measured
 from bench.network import Speeds
 from bench.results import BenchResult
@@ -71,19 +73,19 @@ def parser() -> argparse.ArgumentParser:
     one = add(
         _daily, "measure one changed variable beside `docker stack deploy`, `ps` and `status`"
     )
-    one.add_argument("--runs", type=_count, default=5)
+    one.add_argument("--runs", type=count, default=5)
     one = add(_site, "measure what a mirrored site of 200 MB adds to an up without changes")
-    one.add_argument("--runs", type=_count, default=7)
+    one.add_argument("--runs", type=count, default=7)
     one = add(_preview, "measure a preview that can reach no phone")
     _size_options(one, [4, 16, 100])
     one = add(_ansible, "measure Ansible, from bare phones to the same cluster")
     _size_options(one, [4])
     _speed_options(one)
     one = add(_stack, "measure one stack of many services on four phones")
-    one.add_argument("--services", type=int, default=50)
-    one.add_argument("--runs", type=_count, default=3)
+    one.add_argument("--services", type=count, default=50)
+    one.add_argument("--runs", type=count, default=3)
     one = add(_plain, "measure the shop under load as plain containers, without a swarm")
-    one.add_argument("--users", type=int, default=300)
+    one.add_argument("--users", type=count, default=300)
     one.add_argument("--climb", type=float, default=60.0)
     one.add_argument("--time", type=float, default=180.0)
     one.add_argument("--tags", default="menu orders")
@@ -102,8 +104,8 @@ def parser() -> argparse.ArgumentParser:
 
 
 def _size_options(command: argparse.ArgumentParser, phones: list[int], runs: int = 3) -> None:
-    command.add_argument("--phones", type=_numbers, default=phones, help="such as 4,8,16")
-    command.add_argument("--runs", type=_count, default=runs)
+    command.add_argument("--phones", type=counts, default=phones, help="such as 4,8,16")
+    command.add_argument("--runs", type=count, default=runs)
 
 
 def _speed_options(command: argparse.ArgumentParser) -> None:
@@ -114,11 +116,11 @@ def _speed_options(command: argparse.ArgumentParser) -> None:
         command.add_argument(name, type=float, default=0, metavar="MBIT", help=f"{what}, in Mbit/s")
 
 
-def _run(arguments: argparse.Namespace) -> None:
+def _run(arguments: argparse.Namespace, steps: Sequence[BenchStep] = STEPS) -> None:
     cluster = _cluster(arguments)
     kind = ", with a registry" if cluster.registry else ""
     # A slow network matters only to the first `up`: the other commands transfer little data.
-    steps = (UP,) if cluster.speeds else vars(arguments).get("steps", STEPS)
+    steps = (UP,) if cluster.speeds else steps
     for phones in arguments.phones:
         for _ in range(arguments.runs):
             load = os.getloadavg()[0]
@@ -171,28 +173,27 @@ def _ansible(arguments: argparse.Namespace) -> None:
                 cluster.remove_phones()
 
 
-def _compare(arguments: argparse.Namespace) -> None:
+def _compare(arguments: argparse.Namespace, steps: Sequence[BenchStep] = STEPS) -> None:
     """Measures cloudlet and Ansible alternately, so that a VM's drifting speed affects both."""
     file = arguments.folder / "results.jsonl"
     older = len(results.read(file))
     once = argparse.Namespace(**vars(arguments) | {"runs": 1})
     for _ in range(arguments.runs):
-        _run(once)
+        _run(once, steps)
         _ansible(once)
     print(*results.ratios(results.read(file)[older:]), sep="\n")
 
 
 def _growth(arguments: argparse.Namespace) -> None:
     for phones in arguments.phones:
-        chosen = {"phones": [phones], "steps": GROWING_STEPS}
-        _compare(argparse.Namespace(**vars(arguments) | chosen))
+        _compare(argparse.Namespace(**vars(arguments) | {"phones": [phones]}), GROWING_STEPS)
 
 
 def _daily(arguments: argparse.Namespace) -> None:
     cluster, file = _cluster(arguments), arguments.folder / "results.jsonl"
     older, load = len(results.read(file)), os.getloadavg()[0]
     try:
-        for tool, step, done in daily.loop(cluster, max(arguments.runs, 1)):
+        for tool, step, done in daily.loop(cluster, arguments.runs):
             echo(f"{tool}, {step}: {done.seconds:.2f} s")
             _keep(arguments, tool, step, daily.PHONES, done, load)
     finally:
@@ -204,7 +205,7 @@ def _site(arguments: argparse.Namespace) -> None:
     cluster, load = _cluster(arguments), os.getloadavg()[0]
     times: dict[str, list[float]] = {}
     try:
-        for step, done in site.loop(cluster, max(arguments.runs, 1)):
+        for step, done in site.loop(cluster, arguments.runs):
             echo(f"{step}: {done.seconds:.2f} s")
             times.setdefault(step, []).append(done.seconds)
             _keep(arguments, "cloudlet", step, 1, done, load)
@@ -316,16 +317,6 @@ def _cluster(arguments: argparse.Namespace) -> Cluster:
 
 def _speeds(cluster: Cluster) -> str:
     return f", {cluster.speeds}" if cluster.speeds else ""
-
-
-def _numbers(text: str) -> list[int]:
-    return [_count(word) for word in text.replace(",", " ").split()]
-
-
-def _count(text: str) -> int:
-    if not text.isdecimal():
-        raise argparse.ArgumentTypeError(f"{text!r} is no count; write a number, such as 4")
-    return int(text)
 
 
 def main(argv: Sequence[str] | None = None) -> int:

@@ -8,6 +8,7 @@ from statistics import median
 import yaml
 
 from bench.cluster import ROOT, Cluster
+from bench.counts import count
 from bench.measure import measure
 from cloudlet.simulator.commands import locked
 from cloudlet.simulator.errors import LabError
@@ -52,8 +53,8 @@ def main() -> int:
     """Runs the benchmark of the command `adopt`. Returns 1 if `adopt` failed."""
     parser = argparse.ArgumentParser(prog="python -m bench.adoption", description=__doc__)
     parser.add_argument("--lab", default="bench", help="the simulated lab to use (default: bench)")
-    parser.add_argument("--phones", type=int, default=10)
-    parser.add_argument("--runs", type=int, default=3)
+    parser.add_argument("--phones", type=count, default=10)
+    parser.add_argument("--runs", type=count, default=3)
     given = parser.parse_args()
     cluster = Cluster(name=given.lab, folder=ROOT / ".cloudlet" / "bench" / "adoption")
     try:

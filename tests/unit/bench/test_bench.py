@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from bench import ansible, daily, network, plain, results, timeline
-from bench.__main__ import main
-from bench.cluster import EMPTY, ROOT, STEPS, Cluster, programs
+from bench import adoption, ansible, daily, network, plain, results, timeline
+from bench.__main__ import main, parser
+from bench.cluster import EMPTY, GROWING_STEPS, ROOT, STEPS, Cluster, programs
 from bench.measure import Measured, OutputLine, measure
 from bench.network import Speeds
 from bench.results import BenchResult
@@ -232,3 +232,44 @@ def test_a_benchmark_that_lacks_something_says_what_to_run(
     monkeypatch.setattr("bench.cluster.current_layout", lambda: Layout(root=tmp_path))
     assert main(["--folder", str(tmp_path), command]) == 1
     assert advice in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        ["growth", "--runs", "0"],
+        ["growth", "--phones", "0"],
+        ["growth", "--phones", "4,0"],
+        ["growth", "--phones", ""],
+        ["daily", "--runs", "0"],
+        ["stack", "--services", "0"],
+    ],
+)
+def test_a_benchmark_that_would_measure_nothing_is_refused(words, capsys) -> None:
+    with pytest.raises(SystemExit, match="2"):
+        parser().parse_args(words)
+    assert "write 1 or more" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("option", ["--runs", "--phones"])
+def test_an_adoption_that_would_measure_nothing_is_refused(option, monkeypatch, capsys) -> None:
+    monkeypatch.setattr("sys.argv", ["adoption", option, "0"])
+    monkeypatch.setattr(adoption, "compare", lambda *_: None)
+    with pytest.raises(SystemExit, match="2"):
+        adoption.main()
+    assert "write 1 or more" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("command", "steps"), [("growth", GROWING_STEPS), ("compare", STEPS)])
+def test_each_comparison_measures_its_own_steps(tmp_path, monkeypatch, command, steps) -> None:
+    asked = []
+
+    def lifecycle(_cluster, _phones, _echo, steps, _idle):
+        asked.append(steps)
+        raise RuntimeError("no phones")
+
+    monkeypatch.setattr("bench.__main__.programs", str)
+    monkeypatch.setattr("bench.__main__.lifecycle", lifecycle)
+    monkeypatch.setattr(Cluster, "remove_phones", lambda _: None)
+    assert main(["--folder", str(tmp_path), command]) == 1
+    assert asked == [steps]
