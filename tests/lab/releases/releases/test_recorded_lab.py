@@ -30,6 +30,7 @@ NEWER_STEPS = (
     "-image-cleanup",
     "::volumes",
     "::volume-labels",
+    "::backup-passwords",
 )
 # In the third release, these were dynamic resources. They become commands.
 DYNAMIC_STEPS = ("::phone-1-engine", "::phone-1-network", "::phone-1-wifi")
