@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 from collections.abc import Callable
 from typing import Any
@@ -44,10 +45,18 @@ class Recorder(Mocks):
         return json.dumps([vars(item) for item in self.made], default=str)
 
 
+def _ignore_refusal(loop, context):
+    """Each output that waits for a refused resource carries the error, and asyncio would log them
+    all at exit. ``run`` raises it once."""
+    if not isinstance(context.get("exception"), pulumi.RunError):
+        loop.default_exception_handler(context)
+
+
 def run(program: Callable[[], Any], *, preview: bool = False) -> tuple[Recorder, Any]:
     """The recorder after ``program``, and what ``program`` returned."""
     recorder = Recorder()
     mocks.set_mocks(recorder, project="cloudlet", stack="test", preview=preview)
+    asyncio.get_event_loop().set_exception_handler(_ignore_refusal)
     returned: list[Any] = []
     # Mocks never see them, and each would list all of pytest's frames.
     with without_source_positions():

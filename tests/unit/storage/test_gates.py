@@ -1,6 +1,5 @@
 """A stack that the version check stops gets no service, and keeps no other stack from its own."""
 
-import asyncio
 import json
 from dataclasses import replace
 from functools import partial
@@ -29,14 +28,7 @@ pytestmark = pytest.mark.integration
 STACK = "services: {web: {image: 'web:1'}, db: {image: 'db:1', volumes: ['/srv/data:/data']}}"
 
 
-def ignore_refusal(loop, context):
-    """Each output of a held stack carries the error, and asyncio would log them all at exit."""
-    if not isinstance(context.get("exception"), pulumi.RunError):
-        loop.default_exception_handler(context)
-
-
 def program(change=lambda spec: spec, text=STACK):
-    asyncio.get_event_loop().set_exception_handler(ignore_refusal)
     specs = {it: compose.load(text, source=it, stack=it, variables={}, read=str) for it in "ab"}
     specs = place(specs, Ingress(routing="mesh", entry_phone="one"))
     specs["a"] = change(specs["a"])
