@@ -124,8 +124,11 @@ def test_a_minute_with_whole_reserves_only_looks_for_restarted_daemons(phone: Fa
     assert started == {"pidof": 1, "sed": 1}
 
 
-@pytest.mark.parametrize("program", ["watchdog.sh", "exchange_names.sh"])
-def test_thirty_phones_that_join_at_once_start_no_more_programs_than_one(phone, program) -> None:
+@pytest.mark.parametrize(
+    ("program", "noticed"),
+    [("watchdog.sh", "watchdog.join"), ("exchange_names.sh", "exchange-names.busy")],
+)
+def test_thirty_phones_that_join_at_once_start_no_more_programs_than_one(phone, program, noticed):
     script = shell.program(program)
     phone.write("run/empty", "")
 
@@ -142,7 +145,7 @@ def test_thirty_phones_that_join_at_once_start_no_more_programs_than_one(phone, 
         text = calling(script, f"{driver}; watch | cat")
         done = phone.sh(logging_calls(phone, script) + phone.text(text))
         assert (done.returncode, done.stderr) == (0, "")
-        assert [*(phone.root / "run").glob("cloudlet-*")]
+        assert (phone.root / f"run/cloudlet-{noticed}").exists()
         return sorted(log.read_text().splitlines())
 
     assert started(30) == started(1)

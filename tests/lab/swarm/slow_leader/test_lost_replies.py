@@ -5,6 +5,7 @@ import shlex
 import shutil
 import subprocess
 import sys
+from functools import partial
 
 import pytest
 
@@ -69,8 +70,8 @@ class TestLostReplies:
         lab.pulumi("preview", "--expect-no-changes").ok()
 
     @pytest.mark.parametrize("kind", KINDS)
-    def test_up_removes_a_stack_if_the_reply_to_a_deletion_is_lost(self, lab, kind):
-        settings = lab.config.read_text()
+    def test_up_removes_a_stack_if_the_reply_to_a_deletion_is_lost(self, lab, kind, request):
+        request.addfinalizer(partial(lab.config.write_text, lab.config.read_text()))
         lab.up().ok()
         small_swarm.configure(lab, ROLES, stacks={})
         left = lose_replies(lab, f"DELETE /{kind}/")
@@ -78,4 +79,3 @@ class TestLostReplies:
         assert not any(left.iterdir())
         assert not any(slow_leader.objects(lab).values())
         lab.pulumi("preview", "--expect-no-changes").ok()
-        lab.config.write_text(settings)
