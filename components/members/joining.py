@@ -48,10 +48,14 @@ def join(
     manager: Engine,
     *,
     address: str,
-    role: str,
     staying: Collection[str] = (),
 ) -> str:
     """Joins the phone to the swarm, unless it is a member already. Returns its node id.
+
+    Every phone joins as a worker. One that joins as a manager gives up and forgets its node if the
+    leader answers late, although Raft may count it already; with a single manager, the quorum is
+    then lost. A promoted worker keeps its node, and Docker asks the leader again. The node starts
+    paused, so that no task starts before it has its role and labels.
 
     ``staying`` names the managers that this `up` does not demote.
 
@@ -76,13 +80,14 @@ def join(
             _leave_old_swarm(host, phone, state, props, address)
         _refuse_old_raft_addresses(manager, props)
         _begin_join(manager, host.name)
-        tokens = manager.get("/swarm")["JoinTokens"]
+        token = manager.get("/swarm")["JoinTokens"]["Worker"]
         remote = _remote_addresses(manager, staying)
         request = {
             "ListenAddr": LISTEN,
             "AdvertiseAddr": address,
             "RemoteAddrs": remote,
-            "JoinToken": tokens["Manager" if role == "manager" else "Worker"],
+            "JoinToken": token,
+            "Availability": "pause",
         }
         try:
             has_ended = _request_join(phone, request)

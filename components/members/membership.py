@@ -69,12 +69,7 @@ class MembershipProvider(Provider):
 
         def join(manager: Engine) -> str:
             node_id = joining.join(
-                host,
-                props,
-                manager,
-                address=props["address"],
-                role=props["role"],
-                staying=props["leaders"],
+                host, props, manager, address=props["address"], staying=props["leaders"]
             )
             joining.remove_stale_nodes(manager, node_id, host.name)
             _set_spec(manager, node_id, host.name, props)
@@ -232,10 +227,11 @@ def _set_spec(manager: Engine, node_id: str, name: str, props: _Props) -> None:
             spec["Availability"] = "drain"
             spec["Labels"][DRAINED_LABEL] = before[DRAINED_LABEL]
 
-    update_node(manager, node_id, change)
+    # Before a new node is active, because Portainer's agent reads the role only at its start.
     if props["role"] == "manager":
         leaving.promote(manager, node_id, name)
-    else:
+    update_node(manager, node_id, change)
+    if props["role"] == "worker":
         leaving.demote(manager, node_id, name, props["swarm_id"], staying=props["leaders"])
 
 

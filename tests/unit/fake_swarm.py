@@ -249,7 +249,10 @@ class Engine:
                     (node for node in swarm.nodes.values() if node.name == self.phone), None
                 )
                 swarm.nodes[f"id-{len(swarm.nodes)}"] = Node(
-                    hostname=known.hostname if known else self.phone, phone=self.phone, role=role
+                    hostname=known.hostname if known else self.phone,
+                    phone=self.phone,
+                    role=role,
+                    availability=body.get("Availability", "active"),
                 )
             case ["swarm", "init"]:
                 swarm.nodes["first"] = Node(hostname=self.phone, role="manager")

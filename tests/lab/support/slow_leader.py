@@ -7,6 +7,7 @@ import signal
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, nullcontext
 
 from tests.lab.support import members_lab, small_swarm
 from tests.lab.support.harness import PHONES, Lab, Run
@@ -37,6 +38,17 @@ OBJECTS = {
     "config": ["app_page"],
     "service": ["app_db", "app_everywhere", "app_web"],
 }
+# Before the leader adds a manager to Raft, it connects to that manager. This holds the connection
+# until the leader's replies are held, and ends when Raft has the new member. Only data is dropped,
+# because the kernel of a frozen phone still accepts connections.
+HOLD_RAFT_REPLY = """
+set -e
+hook='type filter hook output priority 0'
+nft "table ip held { chain out { $hook; oifname != lo tcp dport 2377 counter drop; }; }"
+until nft list table ip held | grep -q 'packets [1-9]'; do sleep 0.1; done
+nft 'flush chain ip held out; add rule ip held out tcp sport 2377 tcp flags & psh == psh drop'
+until [ "$(docker info -f '{{.Swarm.Managers}}')" -gt 1 ]; do sleep 0.1; done
+"""
 
 
 def blank_lab(folder, roles=small_swarm.USUAL):
@@ -48,13 +60,24 @@ def blank_lab(folder, roles=small_swarm.USUAL):
     return lab
 
 
-def run_with_frozen_leader(lab, command, step, delay=0.0):
+@contextmanager
+def unanswered_raft_join(lab, leader):
+    """Begins when the leader has added a manager to Raft, which does not learn of that."""
+    try:
+        lab.on(leader, HOLD_RAFT_REPLY)
+        yield
+    finally:
+        lab.on(leader, "nft delete table ip held")
+
+
+def run_with_frozen_leader(lab, command, step, delay=0.0, during=None):
     """Runs `pulumi COMMAND`. ``delay`` seconds after the first line that matches ``step``, the
-    leader freezes. Returns when the run has ended and the phone answers again."""
+    leader freezes, inside the context ``during(lab, leader)``. Returns when the run has ended and
+    the phone answers again."""
 
     def freeze(phone):
         time.sleep(delay)
-        with FAULTS.frozen(phone):
+        with during(lab, phone) if during else nullcontext(), FAULTS.frozen(phone):
             time.sleep(FROZEN_SECONDS)
 
     # Asked in advance, because some steps take less time than the question.

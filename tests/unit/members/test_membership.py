@@ -33,6 +33,23 @@ def test_a_phone_outside_joins_with_its_role_and_labels(swarm: Swarm) -> None:
     assert node.labels == {"shelf": "top", "cloudlet.phone": "w2"}
 
 
+@pytest.mark.parametrize("role", ["worker", "manager"])
+@pytest.mark.parametrize("availability", ["active", "pause", "drain"])
+def test_a_phone_joins_as_a_worker_and_gets_no_task_before_its_role_and_labels(
+    swarm, role, availability
+):
+    made = PROVIDER.create(props("w2", role, availability=availability))
+    join, *updates = swarm.bodies
+    assert (join["JoinToken"], join["Availability"]) == (fake_swarm.TOKENS["Worker"], "pause")
+    node = swarm.nodes[made.id]
+    assert (node.role, node.availability) == (role, availability)
+    for spec in updates:
+        assert spec["Availability"] == "pause" or (spec["Role"], spec["Labels"]) == (
+            role,
+            node.labels,
+        )
+
+
 def test_a_join_that_takes_longer_than_docker_waits_for_it_is_waited_for(
     swarm: Swarm, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -52,6 +52,15 @@ def test_a_first_up_succeeds_and_makes_each_object_once(tmp_path, step, delay):
     )
 
 
+def test_a_first_up_succeeds_if_the_leader_freezes_before_it_answers_its_second_manager(tmp_path):
+    lab = slow_leader.blank_lab(tmp_path)
+    step, _ = STEPS["init"]
+    slow_leader.run_with_frozen_leader(
+        lab, "up", step, during=slow_leader.unanswered_raft_join
+    ).ok()
+    slow_leader.assert_each_object_once(lab)
+
+
 class TestARunningLab:
     @pytest.fixture(scope="class")
     @classmethod
