@@ -9,6 +9,8 @@ from components.project import ranges
 
 from .fields import matching, quoted, text_like, within
 
+# The prefix length of the phones' network, unless wifi.static.prefix is set.
+DEFAULT_PREFIX = 24
 _HOST = r"^[A-Za-z0-9]([A-Za-z0-9.:_-]{0,251}[A-Za-z0-9])?$"
 # Unspecified, loopback, multicast and reserved addresses.
 _UNUSABLE = [

@@ -13,7 +13,7 @@ from pydantic import SecretStr
 from components.project.hints import set_secret
 
 from . import fields
-from .addresses import private_block
+from .addresses import DEFAULT_PREFIX, private_block
 from .document import Document
 from .keys import SECRET_KEYS
 from .model import WrittenSwarm
@@ -233,7 +233,7 @@ def _phones_network(written: Document) -> IPv4Network | None:
     gateway = written.text("wifi", "static", "gateway")
     if gateway is None or not written.is_valid("wifi", "static", "prefix"):
         return None
-    prefix = written.at("wifi", "static", "prefix") or 24
+    prefix = written.at("wifi", "static", "prefix") or DEFAULT_PREFIX
     return IPv4Network(f"{gateway}/{prefix}", strict=False)
 
 

@@ -25,6 +25,7 @@ from cloudlet.operations.phones import stock_image
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.toolchain.environment import PASSPHRASES
 from components import config
+from components.config.addresses import DEFAULT_PREFIX
 from components.project import public_passphrase, user_files
 from components.project.hints import hint, option_hint
 
@@ -38,8 +39,6 @@ FOR_PORTAINER = ("PORTAINER_ADMIN_PASSWORD", "PORTAINER_AGENT_SECRET")
 GENERATED_SECRETS = (*FOR_PORTAINER, "POSTGRES_PASSWORD", "RABBITMQ_PASSWORD")
 _LETTERS = string.ascii_letters + string.digits
 _LENGTH = 24
-# A new lab's file has the default of wifi.static.prefix.
-_PREFIX = 24
 # The setup that the tutorial's test runs. One phone needs no routing mesh.
 BEST_TRIED = Answers(
     phones=1, user=stock_image.USER, shop=NO_SHOP, has_portainer=False, routing="host"
@@ -215,7 +214,7 @@ def _check_room(answers: Answers) -> None:
     if not answers.gateway:
         return
     router, count = IPv4Address(answers.gateway), answers.phones
-    hosts = list(IPv4Network((router, _PREFIX), strict=False).hosts())
+    hosts = list(IPv4Network((router, DEFAULT_PREFIX), strict=False).hosts())
     # How many consecutive addresses are free from each one on.
     room = {host: int(router if host <= router else hosts[-1] + 1) - int(host) for host in hosts}
     if room.get(IPv4Address(answers.address), 0) >= count:

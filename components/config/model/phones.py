@@ -136,7 +136,7 @@ class WrittenStatic(Written):
         description="the router's IPv4 address, for example 192.168.8.1"
     )
     prefix: Annotated[int, Field(ge=8, le=30)] = Field(
-        default=24, description="the prefix length of the lab's network"
+        default=addresses.DEFAULT_PREFIX, description="the prefix length of the lab's network"
     )
     dns: list[addresses.Address] = Field(
         default_factory=list[str],
