@@ -25,7 +25,7 @@ from cloudlet.toolchain.terminal import plain, say
 from components.project import run_log
 from components.project.folder import lab_folder
 from components.project.hints import DEFAULT_STACK, hint
-from components.project.run_options import RENEW, RunOptions
+from components.project.run_options import RunOptions
 from components.project.saved_state import UnreadableStateError
 from components.project.selection import is_simulated
 
@@ -126,8 +126,7 @@ def _pulumi_up(watch: PulumiRun) -> int:
     It also runs it once more if Pulumi has only failed to delete objects that are already gone.
     """
     words = ("up", "--stack", watch.stack, *_NO_PROMPT, *_QUIET)
-    # A second pass would renew the volumes again.
-    watch = replace(watch, may_repeat=not os.environ.get(RENEW))
+    watch = replace(watch, may_repeat=True)
     status = pulumi(*words, *(["--refresh"] if watch.up_follows else []), watch=watch)
     if watch.up_follows and watch.read_failed and status < SIGNALLED:
         say(_REFRESH_INCOMPLETE)

@@ -2,9 +2,10 @@
 
 import re
 import sys
+import tempfile
 import time
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import Generator, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
@@ -19,6 +20,7 @@ from cloudlet.pulumi_run.watcher import Watcher
 from cloudlet.toolchain import terminal
 from components.project.hints import hint, option_hint
 from components.project.run_options import RunOptions
+from components.run import shared
 
 from .board import Board
 from .fallback import Fallback
@@ -68,9 +70,8 @@ class PulumiRun:
         typed = _COMMAND_NAMES.get(board.command, board.command)
         title = f"{'refresh up' if '--refresh' in arguments else typed} {self.stack}"
         watcher = _Live(board, title) if self.is_live else _Plain(board)
-        status = process.run(
-            Launch(arguments), watcher, replace(self.options, is_live=self.is_live)
-        )
+        with _renewing_once(replace(self.options, is_live=self.is_live)) as options:
+            status = process.run(Launch(arguments), watcher, options)
         status = INTERRUPTED if watcher.is_interrupted else status
         self.read_failed = any(step.op == "refresh" for step in board.failed_steps())
         self.already_deleted = _already_deleted(board) if self.may_repeat else ()
@@ -87,6 +88,20 @@ class PulumiRun:
         if self.already_deleted:
             return Ending.OUTDATED
         return Ending.QUESTION if self.question() and not board.failed_steps() else Ending.FAILED
+
+
+class _RenewedServices(list[str]):
+    """The services whose volumes this command has renewed."""
+
+
+@contextmanager
+def _renewing_once(options: RunOptions) -> Generator[RunOptions]:
+    """Yields the options for one run. A command may run Pulumi again, as after a question, and
+    ``--renew`` then applies only to the services that are left."""
+    renewed = shared(_RenewedServices)
+    with tempfile.NamedTemporaryFile("r", encoding="utf-8") as log:
+        yield replace(options, renewed=" ".join(renewed), renewal_log=log.name)
+        renewed.extend(log.read().split())
 
 
 class _Plain(OutputFilter):

@@ -41,6 +41,10 @@ class RunOptions:
     """Whether every question is answered with no."""
     agreed: str = ""
     """The questions of the run before this one, to which the user has said yes."""
+    renewed: str = ""
+    """The services whose volumes the command's earlier runs have renewed, separated by spaces."""
+    renewal_log: str = ""
+    """The file to which a provider adds the name of each service whose volumes it has renewed."""
     state_file: str = ""
     """The Pulumi stack's state, if it is a local file."""
 

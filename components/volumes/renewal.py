@@ -5,6 +5,7 @@ import os
 from collections.abc import Generator
 from contextlib import contextmanager, suppress
 from functools import partial
+from pathlib import Path
 
 from components.compose.data_folders import key_of
 from components.compose.identifiers import NAMESPACE_LABEL
@@ -40,9 +41,9 @@ def anonymous_volumes(spec: ServiceSpec) -> dict[str, str]:
 def wanted(spec: ServiceSpec) -> list[str]:
     """Returns the service's volumes that this run renews."""
     names = os.environ.get(run_options.RENEW, "").split()
-    return (
-        [*anonymous_volumes(spec)] if names and {spec["Name"], _stack_of(spec)} & {*names} else []
-    )
+    if not names or spec["Name"] in run_options.current().renewed.split():
+        return []
+    return [*anonymous_volumes(spec)] if {spec["Name"], _stack_of(spec)} & {*names} else []
 
 
 def advice(spec: ServiceSpec) -> str:
@@ -70,6 +71,9 @@ def renew(manager: Engine, spec: ServiceSpec) -> bool:
             if replacing.room(host, volume).used:
                 new = replacing.VolumeReplacement(volume=volume, stack=_stack_of(spec), host=host)
                 replacing.replace([new], partial(replacing.stage_empty, host, volume), echo_once)
+    if log := run_options.current().renewal_log:
+        with Path(log).open("a", encoding="utf-8") as file:
+            file.write(f"{spec['Name']}\n")
     return True
 
 

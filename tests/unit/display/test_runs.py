@@ -10,7 +10,6 @@ from cloudlet import lifecycle
 from cloudlet.display import running
 from cloudlet.operations.lifecycle import after_up
 from cloudlet.toolchain.project import plain_state_file
-from components.project.run_options import RENEW
 
 pytestmark = pytest.mark.integration
 
@@ -27,6 +26,9 @@ events, status, question = json.load(open("outcomes"))[len([*open("runs")]) - 1]
 with open(sys.argv[-1].partition("--event-log=")[2], "w") as log:
     log.writelines(json.dumps(event) + "\\n" for event in events)
 options = json.loads(os.environ["CLOUDLET_RUN_OPTIONS"])
+with open("renewed", "a") as renewed, open(options["renewal_log"], "a") as log:
+    print(options["renewed"], file=renewed)
+    print(f"shop_{sys.argv[1]}", file=log)
 if question:
     open(options["question_file"], "w").write(question)
 print("reads", repr(sys.stdin.read()) if options["is_live"] else "a terminal", file=sys.stderr)
@@ -144,10 +146,9 @@ def test_up_gives_the_true_reason_for_a_refresh_of_its_own(up, tmp_path, capsys,
     assert ("interrupted" in printed) == is_interrupted
 
 
-def test_up_renews_no_volume_twice(up, monkeypatch, capsys):
-    monkeypatch.setenv(RENEW, "shop")
-    assert up(GONE) == (1, [False])
-    assert "refresh up" in capsys.readouterr().err
+def test_each_run_of_a_command_learns_what_the_earlier_ones_have_renewed(up, tmp_path):
+    assert up(GONE, ([], 0, ""), SUCCEEDS)[0] == 0
+    assert (tmp_path / "renewed").read_text() == "\nshop_up\nshop_up shop_refresh\n"
 
 
 def test_a_failure_ends_with_its_cause_and_the_next_step(up, capsys):

@@ -12,7 +12,7 @@ from cloudlet.cli import questions
 from cloudlet.operations import labs
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
-from components.project.run_options import RENEW
+from components.project.run_options import RENEW, VARIABLE, RunOptions
 from components.remote.ssh import PhoneError
 from components.services.sending import wants_tasks
 from components.stacks import rollout
@@ -124,6 +124,21 @@ def test_the_next_up_starts_what_a_killed_renewal_has_stopped(lab, monkeypatch, 
     check = DowngradeCheck({}, lambda: nullcontext(manager), ["app_web"], {})
     check.prepare_start(lab.stacks["app"], planned)
     assert service["Spec"] == spec
+
+
+@pytest.mark.parametrize("names", ["app", "app_web"])
+def test_a_command_renews_a_volume_in_only_one_of_its_runs(lab, monkeypatch, tmp_path, names):
+    spec, log = spec_of(lab), tmp_path / "renewed"
+    manager = Mock(get=lambda *_, **__: [])
+    monkeypatch.setenv(RENEW, names)
+    monkeypatch.setattr(renewal.host_cache, "all_hosts", lambda _: {"phone-1": Mock()})
+    monkeypatch.setattr(renewal, "replacing", Mock())
+    log.write_text("app_other\n")
+    for _ in range(2):
+        options = RunOptions(renewed=" ".join(log.read_text().split()), renewal_log=str(log))
+        monkeypatch.setenv(VARIABLE, options.variables()[VARIABLE])
+        renewal.renew(manager, spec)
+    renewal.replacing.replace.assert_called_once()
 
 
 def test_no_volume_is_emptied_while_a_task_still_runs(lab, monkeypatch, clock):
