@@ -71,9 +71,6 @@ def renew(manager: Engine, spec: ServiceSpec) -> bool:
             if replacing.room(host, volume).used:
                 new = replacing.VolumeReplacement(volume=volume, stack=_stack_of(spec), host=host)
                 replacing.replace([new], partial(replacing.stage_empty, host, volume), echo_once)
-    if log := run_options.current().renewal_log:
-        with Path(log).open("a", encoding="utf-8") as file:
-            file.write(f"{spec['Name']}\n")
     return True
 
 
@@ -92,3 +89,11 @@ def resuming_users(manager: Engine, spec: ServiceSpec) -> Generator[None]:
         raise
     if volumes:
         in_swarm.resume(manager, volumes, Hold.RENEWAL)
+        # Not after a failure, because the old image may then have filled the volumes again.
+        _record(spec["Name"])
+
+
+def _record(service: str) -> None:
+    if log := run_options.current().renewal_log:
+        with Path(log).open("a", encoding="utf-8") as file:
+            file.write(f"{service}\n")

@@ -1,7 +1,7 @@
 """Which volumes `up --renew` empties, and what it leaves running."""
 
 import json
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from copy import deepcopy
 from types import SimpleNamespace
 from unittest.mock import Mock
@@ -127,7 +127,10 @@ def test_the_next_up_starts_what_a_killed_renewal_has_stopped(lab, monkeypatch, 
 
 
 @pytest.mark.parametrize("names", ["app", "app_web"])
-def test_a_command_renews_a_volume_in_only_one_of_its_runs(lab, monkeypatch, tmp_path, names):
+@pytest.mark.parametrize("fails", [False, True])
+def test_a_commands_next_run_repeats_only_a_renewal_that_has_failed(
+    lab, monkeypatch, tmp_path, names, fails
+):
     spec, log = spec_of(lab), tmp_path / "renewed"
     manager = Mock(get=lambda *_, **__: [])
     monkeypatch.setenv(RENEW, names)
@@ -137,8 +140,11 @@ def test_a_command_renews_a_volume_in_only_one_of_its_runs(lab, monkeypatch, tmp
     for _ in range(2):
         options = RunOptions(renewed=" ".join(log.read_text().split()), renewal_log=str(log))
         monkeypatch.setenv(VARIABLE, options.variables()[VARIABLE])
-        renewal.renew(manager, spec)
-    renewal.replacing.replace.assert_called_once()
+        with suppress(PhoneError), renewal.resuming_users(manager, spec):
+            renewal.renew(manager, spec)
+            if fails:
+                raise PhoneError("Docker refuses the new spec")
+    assert renewal.replacing.replace.call_count == (2 if fails else 1)
 
 
 def test_no_volume_is_emptied_while_a_task_still_runs(lab, monkeypatch, clock):
