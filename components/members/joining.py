@@ -9,7 +9,7 @@ from typing import Any
 from components.dynamic import echo
 from components.dynamic.props import SwarmProps
 from components.project.hints import hint
-from components.project.polling import wait_past_stall, wait_until
+from components.project.polling import poll, wait_past_stall, wait_until
 from components.remote.engine_api import NO_LEADER, Engine, EngineError, NoLeaderError, engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import (
@@ -23,12 +23,15 @@ from components.remote.swarm_api import (
     swarm_state,
     update_node,
 )
+from components.remote.swarm_objects import NodeObject
 from components.run import shared
 
 from . import addresses, reaching
 
 JOIN_TIMEOUT_SECONDS = 60.0
 READY_TIMEOUT_SECONDS = 60.0
+# Docker starts a stopped node again after at most 30 s.
+RESTART_TIMEOUT_SECONDS = 35.0
 # Each join polls a manager. With 27 at once, a slow one no longer admits the phones in time.
 PARALLEL_JOINS = 4
 
@@ -48,6 +51,7 @@ def join(
     manager: Engine,
     *,
     address: str,
+    role: str,
     staying: Collection[str] = (),
 ) -> str:
     """Joins the phone to the swarm, unless it is a member already. Returns its node id.
@@ -57,7 +61,8 @@ def join(
     then lost. A promoted worker keeps its node, and Docker asks the leader again. The node starts
     paused, so that no task starts before it has its role and labels.
 
-    ``staying`` names the managers that this `up` does not demote.
+    ``role`` is the one that the phone is to get. ``staying`` names the managers that this `up` does
+    not demote.
 
     Raises:
         PhoneError: the phone manages a different swarm, reaches no manager, or did not become ready
@@ -65,17 +70,16 @@ def join(
     """
     _refuse_moved_swarm(manager, props)
     with shared(_OpenJoins).turns, engine(host) as phone:
-        state = swarm_state(phone)
+        state = _state_past_restart(phone)
         if state["NodeID"] and (listed := nodes_by_id(manager).get(state["NodeID"])):
-            # A manager that is already in the Raft group must not leave: that could break the
-            # quorum.
-            if listed.get("ManagerStatus") or not _is_still_joining(state):
+            if not _must_join_again(listed, state, role):
                 # The reply to this run's own request may have been lost.
                 is_open = host.name in shared(_OpenJoins).phones
                 return _await_join(manager, phone) if is_open else state["NodeID"]
             echo(f"{host.name}: its last join did not finish, so it joins again")
-            phone.post("/swarm/leave", force=True)
+            # In this order, because Swarm refuses to delete a node that has entered Raft meanwhile.
             delete_node(manager, state["NodeID"])
+            phone.post("/swarm/leave", force=True)
         elif state["LocalNodeState"] != "inactive":
             _leave_old_swarm(host, phone, state, props, address)
         _refuse_old_raft_addresses(manager, props)
@@ -133,6 +137,25 @@ def _refuse_old_raft_addresses(manager: Engine, props: SwarmProps) -> None:
     known = {phone["address"]: Host.from_inputs(phone) for phone in props["managers"]}
     if not any(address.rpartition(":")[0] in known for address in _remote_addresses(manager, ())):
         addresses.refuse_moved_swarm(known, for_join=True)
+
+
+def _state_past_restart(phone: Engine) -> dict[str, Any]:
+    """Returns the phone's swarm state. Between two attempts to enter Raft, Docker stops the node,
+    and reports no node id."""
+    state: dict[str, Any] = {}
+    for _ in poll(RESTART_TIMEOUT_SECONDS):
+        state = swarm_state(phone)
+        if state["NodeID"] or not state.get("Error", "").startswith("manager stopped"):
+            break
+    return state
+
+
+def _must_join_again(listed: NodeObject, state: dict[str, Any], role: str) -> bool:
+    # A manager that is already in the Raft group must not leave: that could break the quorum.
+    if listed.get("ManagerStatus"):
+        return False
+    # Swarm refuses to demote a node whose promotion has failed.
+    return _is_still_joining(state) or (listed["Spec"]["Role"], role) == ("manager", "worker")
 
 
 def _is_still_joining(state: dict[str, Any]) -> bool:

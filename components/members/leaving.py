@@ -60,7 +60,7 @@ def promote(manager: Engine, node_id: str, name: str) -> None:
         ):
             raise PhoneError(
                 f"{name} did not become a manager within {VOTE_TIMEOUT_SECONDS:.0f} s; check that "
-                "the phone reaches port 2377 of the other managers"
+                "the phone and the other managers reach each other's port 2377"
             )
 
 

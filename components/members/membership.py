@@ -69,7 +69,12 @@ class MembershipProvider(Provider):
 
         def join(manager: Engine) -> str:
             node_id = joining.join(
-                host, props, manager, address=props["address"], staying=props["leaders"]
+                host,
+                props,
+                manager,
+                address=props["address"],
+                role=props["role"],
+                staying=props["leaders"],
             )
             joining.remove_stale_nodes(manager, node_id, host.name)
             _set_spec(manager, node_id, host.name, props)
@@ -227,11 +232,20 @@ def _set_spec(manager: Engine, node_id: str, name: str, props: _Props) -> None:
             spec["Availability"] = "drain"
             spec["Labels"][DRAINED_LABEL] = before[DRAINED_LABEL]
 
-    # Before a new node is active, because Portainer's agent reads the role only at its start.
+    def change_without_activating(spec: NodeSpec) -> None:
+        availability = spec["Availability"]
+        change(spec)
+        if spec["Availability"] == "active":
+            spec["Availability"] = availability
+
     if props["role"] == "manager":
+        # The label comes first, so that the next run knows the node if the promotion fails. Tasks
+        # come last, because Portainer's agent reads the role only at its start.
+        update_node(manager, node_id, change_without_activating)
         leaving.promote(manager, node_id, name)
-    update_node(manager, node_id, change)
-    if props["role"] == "worker":
+        update_node(manager, node_id, change)
+    else:
+        update_node(manager, node_id, change)
         leaving.demote(manager, node_id, name, props["swarm_id"], staying=props["leaders"])
 
 

@@ -249,7 +249,7 @@ class Engine:
                     (node for node in swarm.nodes.values() if node.name == self.phone), None
                 )
                 swarm.nodes[f"id-{len(swarm.nodes)}"] = Node(
-                    hostname=known.hostname if known else self.phone,
+                    hostname=(known and known.hostname) or self.phone,
                     phone=self.phone,
                     role=role,
                     availability=body.get("Availability", "active"),
@@ -278,7 +278,12 @@ class Engine:
         key = path.rpartition("/")[2]
         if self._swarm.nodes[key].role == "manager" and self._swarm.nodes[key].votes:
             raise EngineError(self.phone, 400, "is a cluster manager")
-        del self._swarm.nodes[key]
+        node = self._swarm.nodes[key]
+        if node.on and self._swarm.id_of(node.name) == key:
+            # The phone takes itself for a member until it leaves.
+            node.listed = False
+        else:
+            del self._swarm.nodes[key]
 
     def _state(self) -> dict[str, Any]:
         key = self._swarm.id_of(self.phone)

@@ -62,7 +62,7 @@ def blank_lab(folder, roles=small_swarm.USUAL):
 
 @contextmanager
 def unanswered_raft_join(lab, leader):
-    """Begins when the leader has added a manager to Raft, which does not learn of that."""
+    """Begins when the leader has added a manager to Raft, before that manager gets the reply."""
     try:
         lab.on(leader, HOLD_RAFT_REPLY)
         yield

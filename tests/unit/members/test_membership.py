@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from threading import Event
 from typing import Any
 from unittest.mock import Mock
@@ -44,7 +45,7 @@ def test_a_phone_joins_as_a_worker_and_gets_no_task_before_its_role_and_labels(
     node = swarm.nodes[made.id]
     assert (node.role, node.availability) == (role, availability)
     for spec in updates:
-        assert spec["Availability"] == "pause" or (spec["Role"], spec["Labels"]) == (
+        assert spec["Availability"] != "active" or (spec["Role"], spec["Labels"]) == (
             role,
             node.labels,
         )
@@ -105,7 +106,7 @@ def test_a_join_that_hangs_starts_again_and_leaves_no_node_behind(swarm: Swarm, 
     )
     made = PROVIDER.create(props("w2", role))
     assert swarm.nodes[made.id].listed_state == "ready"
-    assert "hangs" not in swarm.nodes
+    assert not swarm.nodes["hangs"].listed
 
 
 NAMELESS = {"hostname": "", "role": "manager", "votes": False, "swarm": ""}
@@ -170,6 +171,43 @@ def test_a_member_that_has_just_rebooted_does_not_join_again(swarm: Swarm) -> No
 def test_a_manager_that_votes_already_does_not_leave_during_its_join(swarm: Swarm) -> None:
     swarm.nodes["c"].own_state, swarm.nodes["c"].join_address = "pending", "m1:2377"
     assert PROVIDER.create(props("m3", "manager")).id == "c"
+
+
+def test_a_manager_does_not_leave_while_docker_restarts_its_node(swarm, monkeypatch, clock):
+    state_of, restart = joining.swarm_state, clock.now + 30
+    stopped = {"NodeID": "", "LocalNodeState": "error", "Error": "manager stopped: a timeout"}
+
+    def restarting(client):
+        is_stopped = client.phone == "m3" and clock.now < restart
+        return state_of(client) | ({**stopped, "ControlAvailable": False} if is_stopped else {})
+
+    monkeypatch.setattr(joining, "swarm_state", restarting)
+    assert PROVIDER.create(props("m3", "manager")).id == "c"
+    assert "m3: POST /swarm/leave" not in swarm.log
+
+
+@pytest.mark.parametrize("role", ["worker", "manager"])
+def test_after_a_failed_first_promotion_the_next_up_gives_the_phone_either_role(
+    swarm, monkeypatch, role
+):
+    before = set(swarm.nodes)
+    with monkeypatch.context() as patch:
+        patch.setattr(fake_swarm, "Node", partial(Node, votes=False))
+        with pytest.raises(PhoneError, match="w2 did not become a manager"):
+            PROVIDER.create(props("w2", "manager"))
+    (failed,) = (swarm.nodes[key] for key in swarm.nodes.keys() - before)
+    assert (failed.labels["cloudlet.phone"], failed.availability) == ("w2", "pause")
+    failed.votes = role == "manager"
+    made = PROVIDER.create(props("w2", role))
+    assert {key for key, node in swarm.nodes.items() if node.listed} - before == {made.id}
+    assert (swarm.nodes[made.id].role, swarm.nodes[made.id].availability) == (role, "active")
+
+
+def test_a_manager_that_is_off_is_still_drained(swarm):
+    swarm.nodes["c"].on = False
+    with pytest.raises(PhoneError, match="switch it on"):
+        PROVIDER.update("c", props("m3", "manager"), props("m3", "manager", availability="drain"))
+    assert swarm.nodes["c"].availability == "drain"
 
 
 def test_a_phone_that_is_a_member_already_does_not_join_again(swarm: Swarm) -> None:
