@@ -61,8 +61,8 @@ def join(
     then lost. A promoted worker keeps its node, and Docker asks the leader again. The node starts
     paused, so that no task starts before it has its role and labels.
 
-    ``role`` is the one that the phone is to get. ``staying`` names the managers that this `up` does
-    not demote.
+    ``role`` is the phone's role in the lab's file. ``staying`` names the managers that this `up`
+    does not demote.
 
     Raises:
         PhoneError: the phone manages a different swarm, reaches no manager, or did not become ready
@@ -76,7 +76,7 @@ def join(
                 # The reply to this run's own request may have been lost.
                 is_open = host.name in shared(_OpenJoins).phones
                 return _await_join(manager, phone) if is_open else state["NodeID"]
-            echo(f"{host.name}: its last join did not finish, so it joins again")
+            echo(f"{host.name}: its last join or promotion did not finish, so it joins again")
             # In this order, because Swarm refuses to delete a node that has entered Raft meanwhile.
             delete_node(manager, state["NodeID"])
             phone.post("/swarm/leave", force=True)

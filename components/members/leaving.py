@@ -42,6 +42,10 @@ class RoleChangeLock(RunLock):
     """A lock that allows only one promotion or demotion at a time, to protect the quorum."""
 
 
+class FailedPromotionError(PhoneError):
+    """A promoted node has not entered the Raft group. Swarm can delete, but not demote it."""
+
+
 def promote(manager: Engine, node_id: str, name: str) -> None:
     """Promotes the node, and waits until it is a reachable manager. Raises PhoneError."""
     with shared(RoleChangeLock):
@@ -116,7 +120,13 @@ def remove(manager: Engine, node_id: str, host: Host, swarm_id: str, *, gone: bo
     update_node(manager, node_id, lambda spec: spec.update(Availability="drain"))
     if not gone and settled_state(manager, node_id) == "ready":
         wait_drained(manager, node_id, host.name)
-    demote(manager, node_id, host.name, swarm_id)
+    try:
+        demote(manager, node_id, host.name, swarm_id)
+    except FailedPromotionError:
+        # In this order, because Swarm refuses to delete a node that has entered Raft meanwhile.
+        delete_node(manager, node_id)
+        leave(host, node_id)
+        return
     leave(host, node_id)
     delete_node(manager, node_id)
 
@@ -192,11 +202,21 @@ def _ensure_quorum(manager: Engine, node_id: str, name: str, staying: Collection
         raise PhoneError(f"{name} stays a manager: {verdict.reason}")
 
 
+def _await_promotion(manager: Engine, node_id: str) -> None:
+    def has_ended() -> bool:
+        node = nodes_by_id(manager)[node_id]
+        return bool(node.get("ManagerStatus")) or node["Spec"]["Role"] == "worker"
+
+    if not wait_past_stall(has_ended, VOTE_TIMEOUT_SECONDS):
+        name = name_of(nodes_by_id(manager)[node_id])
+        raise FailedPromotionError(
+            f"{name} was promoted, but has not become a manager, so Swarm cannot make it a worker "
+            f"again. Run `docker swarm leave --force` on {name}, and then `{hint('refresh up')}`"
+        )
+
+
 def _become_worker(manager: Engine, node_id: str) -> None:
-    # Swarm refuses to demote a promoted node that has not joined the Raft group yet.
-    wait_until(
-        lambda: bool(nodes_by_id(manager)[node_id].get("ManagerStatus")), VOTE_TIMEOUT_SECONDS
-    )
+    _await_promotion(manager, node_id)
     update_node(manager, node_id, lambda spec: spec.update(Role="worker"))
     leaderless: NoLeaderError | None = None
 

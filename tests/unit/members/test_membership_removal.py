@@ -203,10 +203,8 @@ def test_the_leader_is_demoted_as_soon_as_there_is_another(
     assert swarm.nodes["c"].role == "worker"
 
 
-def test_a_removal_that_the_managers_did_not_see_through_is_done_again(
-    swarm: Swarm, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(leaving, "wait_past_stall", lambda *_, **__: False)
+def test_a_removal_that_the_managers_did_not_see_through_is_done_again(swarm: Swarm) -> None:
+    swarm.nodes["b"].leads, swarm.elects_at_once = True, False
     with pytest.raises(PhoneError, match="m2 still counts as a manager after 40 s"):
         PROVIDER.delete("b", props("m2", "manager"))
     assert "b" in swarm.nodes

@@ -54,6 +54,26 @@ def test_a_manager_that_does_not_vote_yet_is_demoted_when_it_does(
     assert swarm.nodes["c"].role == "worker"
 
 
+def test_a_worker_whose_promotion_has_failed_is_a_worker_again_after_the_printed_remedy(swarm):
+    swarm.nodes["d"].role, swarm.nodes["d"].votes = "manager", False
+    with pytest.raises(PhoneError, match="`docker swarm leave --force` on w1"):
+        PROVIDER.update("d", props("w1"), props("w1"))
+    swarm.nodes["d"].swarm = ""
+    seen = PROVIDER.read("d", props("w1")).outs
+    assert PROVIDER.diff("d", seen, props("w1")).replaces
+    assert swarm.nodes[PROVIDER.create(props("w1")).id].role == "worker"
+    assert "d" not in swarm.nodes
+
+
+@pytest.mark.parametrize("is_on", [True, False])
+def test_a_phone_whose_promotion_has_failed_can_be_removed(swarm, is_on):
+    node = swarm.nodes["d"]
+    node.role, node.votes, node.on = "manager", False, is_on
+    PROVIDER.delete("d", props("w1"))
+    assert "d" not in swarm.nodes or not node.listed
+    assert ("w1: POST /swarm/leave" in swarm.log) == is_on
+
+
 def test_a_phone_that_is_off_is_not_promoted(swarm: Swarm, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(leaving, "ROLE_TIMEOUT_SECONDS", 0.0)
     swarm.nodes["d"].on = False
