@@ -63,8 +63,10 @@ def promote(manager: Engine, node_id: str, name: str) -> None:
             lambda: is_reachable(nodes_by_id(manager)[node_id]), VOTE_TIMEOUT_SECONDS
         ):
             raise PhoneError(
-                f"{name} did not become a manager within {VOTE_TIMEOUT_SECONDS:.0f} s; check that "
-                "the phone and the other managers reach each other's port 2377"
+                f"{name} did not become a manager within {VOTE_TIMEOUT_SECONDS:.0f} s, and runs no "
+                "service until it does. Check that no firewall blocks its port 2377, and run "
+                f"`{hint('up')}` again. Or write {role_setting('worker')} for it in "
+                f"{lab_source()}, and run `{hint('refresh up')}`"
             )
 
 
@@ -120,15 +122,16 @@ def remove(manager: Engine, node_id: str, host: Host, swarm_id: str, *, gone: bo
     update_node(manager, node_id, lambda spec: spec.update(Availability="drain"))
     if not gone and settled_state(manager, node_id) == "ready":
         wait_drained(manager, node_id, host.name)
-    try:
-        demote(manager, node_id, host.name, swarm_id)
-    except FailedPromotionError:
+    if node.get("ManagerStatus") or not gone:
+        with suppress(FailedPromotionError):
+            demote(manager, node_id, host.name, swarm_id)
+    if nodes_by_id(manager)[node_id]["Spec"]["Role"] == "manager":
         # In this order, because Swarm refuses to delete a node that has entered Raft meanwhile.
         delete_node(manager, node_id)
         leave(host, node_id)
-        return
-    leave(host, node_id)
-    delete_node(manager, node_id)
+    else:
+        leave(host, node_id)
+        delete_node(manager, node_id)
 
 
 def settled_state(manager: Engine, node_id: str) -> str:
@@ -209,9 +212,10 @@ def _await_promotion(manager: Engine, node_id: str) -> None:
 
     if not wait_past_stall(has_ended, VOTE_TIMEOUT_SECONDS):
         name = name_of(nodes_by_id(manager)[node_id])
+        command = hint("shell", phone=name, cmd="docker swarm leave --force")
         raise FailedPromotionError(
             f"{name} was promoted, but has not become a manager, so Swarm cannot make it a worker "
-            f"again. Run `docker swarm leave --force` on {name}, and then `{hint('refresh up')}`"
+            f"again. Run `{command}`, and then `{hint('refresh up')}`"
         )
 
 

@@ -54,15 +54,18 @@ def test_a_manager_that_does_not_vote_yet_is_demoted_when_it_does(
     assert swarm.nodes["c"].role == "worker"
 
 
-def test_a_worker_whose_promotion_has_failed_is_a_worker_again_after_the_printed_remedy(swarm):
+def test_after_a_failed_promotion_the_printed_remedy_makes_a_worker_at_once(swarm, clock):
     swarm.nodes["d"].role, swarm.nodes["d"].votes = "manager", False
-    with pytest.raises(PhoneError, match="`docker swarm leave --force` on w1"):
+    with pytest.raises(PhoneError, match=r"shell.*w1.*docker swarm leave --force"):
         PROVIDER.update("d", props("w1"), props("w1"))
     swarm.nodes["d"].swarm = ""
     seen = PROVIDER.read("d", props("w1")).outs
     assert PROVIDER.diff("d", seen, props("w1")).replaces
-    assert swarm.nodes[PROVIDER.create(props("w1")).id].role == "worker"
+    began = clock.now
+    PROVIDER.delete("d", seen)
+    assert clock.now - began < leaving.VOTE_TIMEOUT_SECONDS
     assert "d" not in swarm.nodes
+    assert swarm.nodes[PROVIDER.create(props("w1")).id].role == "worker"
 
 
 @pytest.mark.parametrize("is_on", [True, False])
