@@ -46,6 +46,11 @@ class FailedPromotionError(PhoneError):
     """A promoted node has not entered the Raft group. Swarm can delete, but not demote it."""
 
 
+def awaits_promotion(node: NodeObject) -> bool:
+    """Returns whether the node is promoted, but has not entered the Raft group."""
+    return node["Spec"]["Role"] == "manager" and not node.get("ManagerStatus")
+
+
 def promote(manager: Engine, node_id: str, name: str) -> None:
     """Promotes the node, and waits until it is a reachable manager. Raises PhoneError."""
     with shared(RoleChangeLock):
@@ -53,7 +58,10 @@ def promote(manager: Engine, node_id: str, name: str) -> None:
         if is_reachable(node):
             return
         # A phone that was just switched on needs some heartbeats until it counts as ready.
-        if not wait_past_stall(lambda: state_of(manager, node_id) == "ready", ROLE_TIMEOUT_SECONDS):
+        # One whose promotion fails is down, too, because Docker keeps restarting its node.
+        if not awaits_promotion(node) and not wait_past_stall(
+            lambda: state_of(manager, node_id) == "ready", ROLE_TIMEOUT_SECONDS
+        ):
             raise PhoneError(
                 f"{name} is {state_of(manager, node_id)}, so it cannot become a manager; switch "
                 f"it on, or write {role_setting('worker')} for it in {lab_source()}"
@@ -63,10 +71,10 @@ def promote(manager: Engine, node_id: str, name: str) -> None:
             lambda: is_reachable(nodes_by_id(manager)[node_id]), VOTE_TIMEOUT_SECONDS
         ):
             raise PhoneError(
-                f"{name} did not become a manager within {VOTE_TIMEOUT_SECONDS:.0f} s, and runs no "
-                "service until it does. Check that no firewall blocks its port 2377, and run "
-                f"`{hint('up')}` again. Or write {role_setting('worker')} for it in "
-                f"{lab_source()}, and run `{hint('refresh up')}`"
+                f"{name} did not become a manager within {VOTE_TIMEOUT_SECONDS:.0f} s, and its "
+                "services may stop until it does. Check that it is on and that no firewall blocks "
+                f"its port 2377, and run `{hint('up')}` again. Or write {role_setting('worker')} "
+                f"for it in {lab_source()}, and run `{hint('refresh up')}`"
             )
 
 
@@ -125,7 +133,7 @@ def remove(manager: Engine, node_id: str, host: Host, swarm_id: str, *, gone: bo
     if node.get("ManagerStatus") or not gone:
         with suppress(FailedPromotionError):
             demote(manager, node_id, host.name, swarm_id)
-    if nodes_by_id(manager)[node_id]["Spec"]["Role"] == "manager":
+    if awaits_promotion(nodes_by_id(manager)[node_id]):
         # In this order, because Swarm refuses to delete a node that has entered Raft meanwhile.
         delete_node(manager, node_id)
         leave(host, node_id)
@@ -206,11 +214,9 @@ def _ensure_quorum(manager: Engine, node_id: str, name: str, staying: Collection
 
 
 def _await_promotion(manager: Engine, node_id: str) -> None:
-    def has_ended() -> bool:
-        node = nodes_by_id(manager)[node_id]
-        return bool(node.get("ManagerStatus")) or node["Spec"]["Role"] == "worker"
-
-    if not wait_past_stall(has_ended, VOTE_TIMEOUT_SECONDS):
+    if not wait_past_stall(
+        lambda: not awaits_promotion(nodes_by_id(manager)[node_id]), VOTE_TIMEOUT_SECONDS
+    ):
         name = name_of(nodes_by_id(manager)[node_id])
         command = hint("shell", phone=name, cmd="docker swarm leave --force")
         raise FailedPromotionError(

@@ -40,7 +40,7 @@ from . import joining, leaving, portainer_agents, unlisted
 T = TypeVar("T")
 
 # DOWN: the phone is reachable, but the managers get no heartbeat. LEFT: the managers do not list
-# the phone, or it reports another node id.
+# the phone, it reports another node id, or it is a worker whose promotion has failed.
 READY, DOWN, LEFT = "ready", "down", "left"
 # A refresh reads all memberships at almost the same time.
 NODE_CACHE_SECONDS = 5.0
@@ -126,6 +126,10 @@ class MembershipProvider(Provider):
         if node is None or mismatch:
             # The managers still list it, so it must be removed even if the phone does not join
             # again.
+            return ReadResult(id_, {**props, "state": LEFT})
+        if props["role"] == "worker" and _has_failed_promotion(host, node):
+            # Swarm cannot take such a promotion back.
+            echo(f"{host.name}: its promotion to a manager has failed, so it must join again")
             return ReadResult(id_, {**props, "state": LEFT})
         spec = node["Spec"]
         labels: dict[str, str] = spec.get("Labels") or {}
@@ -264,6 +268,12 @@ def _node_id_mismatch(host: Host, node_id: str) -> str:
     if now is None or not now.swarm.state or now.swarm.node_id == node_id:
         return ""
     return f"itself is node {now.swarm.node_id}" if now.swarm.node_id else "itself is in no swarm"
+
+
+def _has_failed_promotion(host: Host, node: NodeObject) -> bool:
+    """A promotion may take half a minute, so only the phone's own error shows a failure."""
+    now = cached_survey(host)
+    return leaving.awaits_promotion(node) and now is not None and now.swarm.state == "error"
 
 
 def _state(host: Host, node: NodeObject) -> str:

@@ -54,6 +54,27 @@ def test_a_manager_that_does_not_vote_yet_is_demoted_when_it_does(
     assert swarm.nodes["c"].role == "worker"
 
 
+@pytest.mark.parametrize("listed_state", ["ready", "down"])
+@pytest.mark.parametrize("role", ["worker", "manager"])
+def test_after_a_failed_promotion_refresh_and_up_give_either_role(swarm, listed_state, role):
+    swarm.nodes["d"].votes = False
+    for _ in range(2):
+        with pytest.raises(PhoneError, match=r"did not become a manager.*2377.*refresh"):
+            PROVIDER.update("d", props("w1"), props("w1", "manager"))
+        swarm.nodes["d"].listed_state, swarm.nodes["d"].own_state = listed_state, "error"
+    seen = PROVIDER.read("d", props("w1")).outs
+    assert PROVIDER.diff("d", seen, props("w1", role)).replaces
+    PROVIDER.delete("d", seen)
+    assert not swarm.nodes["d"].listed
+    assert swarm.nodes[PROVIDER.create(props("w1", role)).id].role == role
+
+
+def test_a_phone_whose_promotion_is_only_slow_keeps_its_node(swarm):
+    swarm.nodes["d"].role, swarm.nodes["d"].votes = "manager", False
+    seen = PROVIDER.read("d", props("w1")).outs
+    assert not PROVIDER.diff("d", seen, props("w1", "manager")).replaces
+
+
 def test_after_a_failed_promotion_the_printed_remedy_makes_a_worker_at_once(swarm, clock):
     swarm.nodes["d"].role, swarm.nodes["d"].votes = "manager", False
     with pytest.raises(PhoneError, match=r"shell.*w1.*docker swarm leave --force"):

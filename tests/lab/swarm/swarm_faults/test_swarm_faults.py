@@ -36,6 +36,9 @@ REFUSE_REGISTRATION = """nft 'add table ip cut;
 add chain ip cut out {{ type filter hook output priority 0; }};
 add rule ip cut out ip daddr {manager} tcp dport 2377 tcp flags == syn \
 limit rate over 1/hour burst 2 packets reject with tcp reset'"""
+REFUSE_MANAGERS = """nft 'add table ip cut;
+add chain ip cut in { type filter hook input priority 0; };
+add rule ip cut in tcp dport 2377 drop'"""
 
 
 @pytest.fixture(scope="module")
@@ -154,6 +157,19 @@ def test_a_managers_failed_join_costs_no_majority_and_leaves_no_node(cluster: La
     finally:
         cluster.lab("start", "phone-3").ok()
     settle(cluster)
+
+
+def test_a_worker_that_its_firewall_keeps_from_being_promoted_is_a_worker_again(cluster):
+    cluster.on("phone-4", REFUSE_MANAGERS)
+    try:
+        configure(cluster, {**USUAL, "phone-3": "worker", "phone-4": "manager"})
+        failed = cluster.up()
+        assert failed.status != 0
+        assert "phone-4 did not become a manager" in failed.output
+        configure(cluster, USUAL)
+        settle(cluster)
+    finally:
+        cluster.on("phone-4", "nft delete table ip cut")
 
 
 def test_a_phone_that_got_another_address_while_it_was_off_leaves_and_joins(cluster: Lab) -> None:
