@@ -58,7 +58,7 @@ def promote(manager: Engine, node_id: str, name: str) -> None:
         if is_reachable(node):
             return
         # A phone that was just switched on needs some heartbeats until it counts as ready.
-        # One whose promotion fails is down, too, because Docker keeps restarting its node.
+        # One whose promotion fails may be down, too, because Docker keeps restarting its node.
         if not awaits_promotion(node) and not wait_past_stall(
             lambda: state_of(manager, node_id) == "ready", ROLE_TIMEOUT_SECONDS
         ):
@@ -115,8 +115,8 @@ def goes_down_after_demotion(manager: Engine, node_id: str, host: Host) -> bool:
 
 def remove(manager: Engine, node_id: str, host: Host, swarm_id: str, *, gone: bool = False) -> None:
     """Removes a phone from the swarm: drain, demote, leave, and delete the node. Set ``gone`` if
-    the phone has already left, so that there are no tasks to wait for. Raises PhoneError if the
-    removal would break the quorum."""
+    the phone no longer runs this node, and so reports no tasks to wait for. Raises PhoneError if
+    the removal would break the quorum."""
     node = nodes_by_id(manager).get(node_id)
     if node is None:
         leave(host, node_id)
@@ -133,7 +133,7 @@ def remove(manager: Engine, node_id: str, host: Host, swarm_id: str, *, gone: bo
     if node.get("ManagerStatus") or not gone:
         with suppress(FailedPromotionError):
             demote(manager, node_id, host.name, swarm_id)
-    if awaits_promotion(nodes_by_id(manager)[node_id]):
+    if nodes_by_id(manager)[node_id]["Spec"]["Role"] == "manager":
         # In this order, because Swarm refuses to delete a node that has entered Raft meanwhile.
         delete_node(manager, node_id)
         leave(host, node_id)

@@ -40,7 +40,7 @@ from . import joining, leaving, portainer_agents, unlisted
 T = TypeVar("T")
 
 # DOWN: the phone is reachable, but the managers get no heartbeat. LEFT: the managers do not list
-# the phone, it reports another node id, or it is a worker whose promotion has failed.
+# the phone, it reports another node id, or its promotion has failed.
 READY, DOWN, LEFT = "ready", "down", "left"
 # A refresh reads all memberships at almost the same time.
 NODE_CACHE_SECONDS = 5.0
@@ -127,9 +127,9 @@ class MembershipProvider(Provider):
             # The managers still list it, so it must be removed even if the phone does not join
             # again.
             return ReadResult(id_, {**props, "state": LEFT})
-        if props["role"] == "worker" and _has_failed_promotion(host, node):
+        if _has_failed_promotion(host, node):
             # Swarm cannot take such a promotion back.
-            echo(f"{host.name}: its promotion to a manager has failed, so it must join again")
+            echo(f"{host.name}: its promotion to manager has failed, so it must join again")
             return ReadResult(id_, {**props, "state": LEFT})
         spec = node["Spec"]
         labels: dict[str, str] = spec.get("Labels") or {}

@@ -98,6 +98,20 @@ def test_a_phone_whose_promotion_has_failed_can_be_removed(swarm, is_on):
     assert ("w1: POST /swarm/leave" in swarm.log) == is_on
 
 
+def test_a_phone_that_enters_raft_during_its_removal_does_not_leave(swarm, monkeypatch):
+    node, update_node = swarm.nodes["d"], leaving.update_node
+    node.role, node.votes = "manager", False
+
+    def entering(*arguments):
+        update_node(*arguments)
+        node.votes = True
+
+    monkeypatch.setattr(leaving, "update_node", entering)
+    with pytest.raises(PhoneError):
+        PROVIDER.delete("d", {**props("w1"), "state": "left"})
+    assert "w1: POST /swarm/leave" not in swarm.log
+
+
 def test_a_phone_that_is_off_is_not_promoted(swarm: Swarm, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(leaving, "ROLE_TIMEOUT_SECONDS", 0.0)
     swarm.nodes["d"].on = False
