@@ -26,7 +26,7 @@ from components.remote.swarm_api import (
 from components.remote.swarm_objects import NodeObject
 from components.run import shared
 
-from . import addresses, reaching
+from . import addresses, leaving, reaching
 
 JOIN_TIMEOUT_SECONDS = 60.0
 READY_TIMEOUT_SECONDS = 60.0
@@ -155,7 +155,7 @@ def _must_join_again(listed: NodeObject, state: dict[str, Any], role: str) -> bo
     if listed.get("ManagerStatus"):
         return False
     # Swarm refuses to demote a node whose promotion has failed.
-    return _is_still_joining(state) or (listed["Spec"]["Role"], role) == ("manager", "worker")
+    return _is_still_joining(state) or (leaving.awaits_promotion(listed) and role == "worker")
 
 
 def _is_still_joining(state: dict[str, Any]) -> bool:
