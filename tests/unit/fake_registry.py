@@ -60,13 +60,16 @@ class Registry:
         self.port = server.server_address[1]
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
         try:
-            yield SimpleNamespace(
-                host=HOST,
-                open_port=lambda _: socket.create_connection(("127.0.0.1", self.port)),
-            )
+            yield SimpleNamespace(host=HOST, open_port=self._open_port)
         finally:
             server.shutdown()
             server.server_close()
+
+    def _open_port(self, _port: int) -> socket.socket:
+        channel = socket.create_connection(("127.0.0.1", self.port))
+        # As cloudlet's SSH connection.
+        channel.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        return channel
 
 
 def nobody(_port: int) -> socket.socket:
@@ -83,6 +86,8 @@ def digest_of(body: bytes) -> str:
 class _Handler(BaseHTTPRequestHandler):
     registry: Registry
     protocol_version = "HTTP/1.1"
+    # As Go's server. Otherwise each body waits 40 ms behind its headers.
+    disable_nagle_algorithm = True
 
     def log_message(self, format: str, *args: Any) -> None:  # noqa: A002  (its name there)
         pass

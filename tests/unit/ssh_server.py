@@ -144,6 +144,8 @@ def phone(
             if ended.is_set():
                 connection.close()
                 return
+            # Otherwise the second of two small packets waits 40 ms.
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             transport = paramiko.Transport(connection)
             transport.add_server_key(served.key)
             served.transports.append(transport)

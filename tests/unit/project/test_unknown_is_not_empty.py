@@ -89,10 +89,11 @@ def names_in(node):
 
 def with_subclasses(errors, trees):
     classes = [node for tree in trees for node in ast.walk(tree) if isinstance(node, ast.ClassDef)]
+    bases = [(node.name, set().union(*map(names_in, node.bases))) for node in classes]
     found, more = set(), set(errors)
     while more:
         found |= more
-        more = {node.name for node in classes if found & set().union(*map(names_in, node.bases))}
+        more = {name for name, parents in bases if found & parents}
         more -= found
     return found
 
@@ -146,6 +147,11 @@ def falls_back(function, guarded):
     )
 
 
+def ignores_status(function):
+    reads = names_in(function)
+    return "stdout" in reads and "returncode" not in reads
+
+
 def hides_failure(function, errors):
     for node in ast.walk(function):
         match node:
@@ -167,11 +173,9 @@ def hides_failure(function, errors):
                         return True
             case ast.Call(func=called, keywords=keywords):
                 is_unchecked = any(key.arg == "check" and is_empty(key.value) for key in keywords)
-                runs = ast.unparse(called) == "capture" or (
-                    ast.unparse(called) == "subprocess.run" and is_unchecked
-                )
-                reads = names_in(function)
-                if runs and "stdout" in reads and "returncode" not in reads:
+                name = ast.unparse(called)
+                runs = name == "capture" or (name == "subprocess.run" and is_unchecked)
+                if runs and ignores_status(function):
                     return True
                 if names_in(called) & PARTIAL_QUERIES:
                     return True

@@ -22,6 +22,8 @@ HOST = Host(name="phone-1", host="192.0.2.1", port=22, user="u", key_file="k")
 
 class _Docker(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
+    # As Go's server. Otherwise each body waits 40 ms behind its headers.
+    disable_nagle_algorithm = True
 
     def do_GET(self) -> None:
         body = b"OK" if self.path == "/_ping" else b"{}"

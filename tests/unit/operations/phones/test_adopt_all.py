@@ -50,6 +50,7 @@ class Desk:
         self._indexes = count(1)
         monkeypatch.setattr("platform.release", lambda: "6.12.0-amd64")
         monkeypatch.setattr(adopt_all, "QUIET_SECONDS", 0.2)
+        monkeypatch.setattr(adopt_all, "_POLL_SECONDS", 0.01)
         monkeypatch.setattr(adopt, "wifi_problem", lambda _: None)
         monkeypatch.setattr(cables, "find", lambda: list(self.plugged))
         monkeypatch.setattr(cabled_phone, "probe", self.look)
