@@ -147,7 +147,9 @@ def reattached(saved: Saved, stacks: Mapping[str, StackSpec]) -> set[str]:
         before = inputs.get("legend", {}).get("networks")
         if before is not None and inputs["service"] in services:
             stack, service = services[inputs["service"]]
-            if {*before} != {stack.networks[item.network].name for item in service.attachments}:
+            if {*before} != {
+                stack.networks[attachment.network].name for attachment in service.attachments
+            }:
                 names.add(inputs["service"])
     return names
 

@@ -31,7 +31,7 @@ def copy_all(
         for copy in copies:
             copy.send(echo, show)
         for copy in copies:
-            _require_unchanged(copy.found, _survey_readable(copy.folder))
+            _require_unchanged(copy.survey, _survey_readable(copy.folder))
         for copy in copies:
             copy.finish()
 
@@ -39,7 +39,7 @@ def copy_all(
     replacing.replace([copy.target for copy in copies], stage, messages.append, resumes=True)
     for line in (
         *messages,
-        *(f"copied {copy.where}: {format_size(copy.found.size)}" for copy in copies),
+        *(f"copied {copy.where}: {format_size(copy.survey.size)}" for copy in copies),
     ):
         echo(line)
     return {copy.folder: copy.record for copy in copies}
@@ -49,32 +49,32 @@ class _FirstCopy:
     """The import of one folder. Creating it begins or resumes the import on the phone."""
 
     def __init__(self, stack: str, folder: DataFolder, host: Host) -> None:
-        self.folder, self.found, self._host = folder, _survey_readable(folder), host
+        self.folder, self.survey, self._host = folder, _survey_readable(folder), host
         self.where = one_line(f"{folder.path} to {folder.volume} on {host.name}")
-        self.record = FolderRecord(role=FolderRole.IMPORT, sources=(self.found.fingerprint,))
+        self.record = FolderRecord(role=FolderRole.IMPORT, sources=(self.survey.fingerprint,))
         with connect(host) as session:
-            self._missing = Staging(session, folder.volume, self.found).resume()
+            self._missing = Staging(session, folder.volume, self.survey).resume()
         size = source.disk_needed(self._missing.values())
         self.target = replacing.VolumeReplacement(
             volume=folder.volume, stack=stack, host=host, size=size
         )
 
     def send(self, echo: Callable[[str], object], show: Callable[[str], object]) -> None:
-        folder, total = self.folder, self.found.size
+        folder, total = self.folder, self.survey.size
         if copied := total - sum(file.size for file in self._missing.values()):
             echo(f"resuming the copy of {self.where}, which has {format_size(copied)}")
         progress = CopyProgress(
             self.target.stack, folder.path, self._host.name, copied, total, show
         )
         with connect(self._host) as session:
-            Staging(session, folder.volume, self.found).send(self._missing, progress.count)
+            Staging(session, folder.volume, self.survey).send(self._missing, progress.count)
 
     def finish(self) -> None:
         # The version check has already recorded the images that will start on these files.
         text = image_records.read_text(self._host, self.folder.volume)
         text = folder_record.with_folder(text, replace(self.record, is_pending=True))
         with connect(self._host) as session:
-            Staging(session, self.folder.volume, self.found).finish(text)
+            Staging(session, self.folder.volume, self.survey).finish(text)
 
 
 def _survey_readable(folder: DataFolder) -> Source:

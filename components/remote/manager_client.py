@@ -110,11 +110,13 @@ def _created_id(client: Engine, kind: str, spec: Mapping[str, Any]) -> str:
     """Returns the id of the object with the spec's name and labels; empty if there is none."""
     send = partial(client.request, "GET", f"/{kind}", {"filters": {"name": [spec["Name"]]}})
     listed = _confirmed(client, send, is_list=True) if kind == "networks" else send()
-    for item in json.loads(listed):
-        found = item.get("Spec") or item
-        labels: list[Mapping[str, str]] = [one.get("Labels") or {} for one in (found, spec)]
-        if found["Name"] == spec["Name"] and labels[0] == labels[1]:
-            return item.get("ID") or item["Id"]
+    for docker_object in json.loads(listed):
+        listed_spec = docker_object.get("Spec") or docker_object
+        labels: list[Mapping[str, str]] = [
+            holder.get("Labels") or {} for holder in (listed_spec, spec)
+        ]
+        if listed_spec["Name"] == spec["Name"] and labels[0] == labels[1]:
+            return docker_object.get("ID") or docker_object["Id"]
     return ""
 
 

@@ -111,18 +111,18 @@ def _remove(
 
 def clear(manager: Engine, kind: str, name: str, stack: str) -> None:
     """Deletes a Docker object unknown to Pulumi. Raises PhoneError if the object is in use."""
-    for item in manager.get(f"/{kind}", filters={"name": [name]}):
-        if _name(item) != name or _labels(item).get(NAMESPACE_LABEL) != stack:
+    for docker_object in manager.get(f"/{kind}", filters={"name": [name]}):
+        if _name(docker_object) != name or _labels(docker_object).get(NAMESPACE_LABEL) != stack:
             continue
-        if not _delete_leftover(manager, kind, item):
-            raise PhoneError(_in_use_message(kind, name, item, stack, manager))
+        if not _delete_leftover(manager, kind, docker_object):
+            raise PhoneError(_in_use_message(kind, name, docker_object, stack, manager))
 
 
-def _delete_leftover(manager: Engine, kind: str, item: Mapping[str, Any]) -> bool:
+def _delete_leftover(manager: Engine, kind: str, docker_object: Mapping[str, Any]) -> bool:
     for _ in poll(RELEASE_TIMEOUT_SECONDS):
         # In each round, because an early start of this run may still attach a service.
-        is_released = kind == "networks" and _stop_network_users(item["Id"], manager)
-        if try_delete(manager, kind, item):
+        is_released = kind == "networks" and _stop_network_users(docker_object["Id"], manager)
+        if try_delete(manager, kind, docker_object):
             return True
         if not is_released:
             break
@@ -141,9 +141,9 @@ def _stop_network_users(network: str, manager: Engine) -> bool:
     return True
 
 
-def try_delete(manager: Engine, kind: str, item: Mapping[str, Any]) -> bool:
+def try_delete(manager: Engine, kind: str, docker_object: Mapping[str, Any]) -> bool:
     """Deletes a Docker object. Returns false while the object is in use."""
-    docker_id = item.get("ID") or item["Id"]
+    docker_id = docker_object.get("ID") or docker_object["Id"]
     try:
         if kind == "services":
             stopping.remove(manager, docker_id)
@@ -161,14 +161,14 @@ def try_delete(manager: Engine, kind: str, item: Mapping[str, Any]) -> bool:
 
 
 def _in_use_message(
-    kind: str, name: str, item: Mapping[str, Any], stack: str, manager: Engine
+    kind: str, name: str, docker_object: Mapping[str, Any], stack: str, manager: Engine
 ) -> str:
     if kind != "networks":
         return (
             f"{name} exists already and is in use, and Swarm cannot change a "
             f"{kind.removesuffix('s')}; write a different `name:` in the compose file"
         )
-    users = ", ".join(sorted(users_of(item["Id"], manager))) or "something"
+    users = ", ".join(sorted(users_of(docker_object["Id"], manager))) or "something"
     return (
         f"the network {name} exists already, and {users} use{'' if ', ' in users else 's'} it. "
         "Swarm cannot change a network. To change it, remove the stacks that use the network "
@@ -192,10 +192,10 @@ def _services_in(network: str, manager: Engine) -> list[ServiceObject]:
     return services
 
 
-def _name(item: Mapping[str, Any]) -> str:
-    return item.get("Name") or item["Spec"]["Name"]
+def _name(docker_object: Mapping[str, Any]) -> str:
+    return docker_object.get("Name") or docker_object["Spec"]["Name"]
 
 
-def _labels(item: Mapping[str, Any]) -> dict[str, str]:
-    holder: Mapping[str, Any] = item.get("Spec") or item
+def _labels(docker_object: Mapping[str, Any]) -> dict[str, str]:
+    holder: Mapping[str, Any] = docker_object.get("Spec") or docker_object
     return holder.get("Labels") or {}

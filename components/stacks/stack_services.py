@@ -171,16 +171,16 @@ class StackServices:
     ) -> RolloutArgs:
         scope, references = self._scope, self._objects.references
         # With its secret files, so that their values are hidden in the service's log.
-        files = [scope.spec.secrets[item.source] for item in service.secrets]
+        files = [scope.spec.secrets[secret.source] for secret in service.secrets]
         secrets = scope.placeholders.known(self._known_secrets, (service, files))
         # The variables, the image and the names of secrets may be known only later.
         filled = scope.placeholders.fill(service)
         contents = [
-            *(references.secrets[item.source][1] for item in service.secrets),
-            *(references.configs[item.source][1] for item in service.configs),
+            *(references.secrets[secret.source][1] for secret in service.secrets),
+            *(references.configs[config.source][1] for config in service.configs),
         ]
         resolved = pulumi.Output.all(filled, self._images.references[service.name], *contents)
-        networks = [scope.spec.networks[item.network] for item in service.attachments]
+        networks = [scope.spec.networks[attachment.network] for attachment in service.attachments]
         digest = resolved.apply(
             lambda values: spec_digest(replace(values[0], image=values[1]), values[2:])
         )

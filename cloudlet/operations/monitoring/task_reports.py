@@ -39,13 +39,13 @@ _FIELD = re.compile(r'([\w.]+)=(?:"((?:[^"\\]|\\.)*)"|(\S*))')
 
 @dataclass(frozen=True, kw_only=True)
 class TaskReport:
-    """One phone's task failures and DNS results. ``found`` has the addresses that each service name
+    """One phone's task failures and DNS results. ``addresses`` has what each service name
     resolved to. ``now`` is the phone's clock, and ``docker_starts`` are by that clock. ``stopped``
     has the ids of the tasks that failover has stopped."""
 
     now: float
     failures: Sequence[TaskFailure]
-    found: Mapping[str, set[str]]
+    addresses: Mapping[str, set[str]]
     unhealthy: Sequence[str] = ()
     unnamed: Sequence[unnamed_data.UnnamedData] = ()
     docker_starts: Sequence[float] = ()
@@ -154,7 +154,7 @@ def parse(phone: str, text: str) -> TaskReport:
     return TaskReport(
         now=now,
         failures=recent,
-        found=addresses_by_name,
+        addresses=addresses_by_name,
         unhealthy=unhealthy,
         unnamed=unnamed_data.parse(text),
         docker_starts=starts,
@@ -186,14 +186,14 @@ def unresolved_services(
         phones = [
             phone
             for phone, report in reports.items()
-            if service.name in report.found
-            and not report.found[service.name] & right
+            if service.name in report.addresses
+            and not report.addresses[service.name] & right
             and report.now - oldest > DNS_PROPAGATION_SECONDS
         ]
         if phones:
             # If most phones cannot resolve the name, the service's own phone fails to announce it.
             most = 2 * len(phones) > sum(
-                service.name in report.found for report in reports.values()
+                service.name in report.addresses for report in reports.values()
             )
             reboot = hint("drill-reboot", phone=running.phone_of(tasks[0]) if most else phones[0])
             yield Problem(

@@ -91,7 +91,7 @@ class _Adoption:
     """The progress of one phone's setup. A worker thread updates it, except for ``pulled``."""
 
     cable: Cable
-    found: CabledPhone
+    phone: CabledPhone
     fixed: str | None
     step: str = "starting"
     entry: _PendingWrite | None = None
@@ -102,7 +102,7 @@ class _Adoption:
 
     @property
     def name(self) -> str:
-        return self.found.host.name
+        return self.phone.host.name
 
     @property
     def address(self) -> str:
@@ -178,7 +178,7 @@ class _AdoptAll:
             return
         self._prompt_is_last = False
         self._list(batch, phones, jobs, problems)
-        keys = {job.found.host.host_key for job in jobs}
+        keys = {job.phone.host.host_key for job in jobs}
         if not keys <= self._allowed:
             confirm(
                 f"cloudlet will send the phones' password and the wifi password to "
@@ -287,7 +287,7 @@ class _AdoptAll:
                 fixed = (settings.address_of(name) or next(addresses, None)) if static else None
                 if fixed or not static:
                     named = replace(phone, host=replace(phone.host, name=name))
-                    jobs.append(_Adoption(cable=cable, found=named, fixed=fixed))
+                    jobs.append(_Adoption(cable=cable, phone=named, fixed=fixed))
                     continue
                 problems[cable] = (
                     f"{where} gets no address, because the network has none after the highest "
@@ -311,7 +311,7 @@ class _AdoptAll:
                 address = self._settings.address_of(phone.host.name) or "-"
                 rows[cable] = (phone.host.name, address, "already adopted")
         for job in jobs:
-            state = "adopt again" if job.found.known else "new"
+            state = "adopt again" if job.phone.known else "new"
             rows[job.cable] = (job.name, job.fixed or "by DHCP", state)
         listed = [(cable.port, cable.model, *rows[cable]) for cable in batch if cable in rows]
         for line in table([("USB PORT", "MODEL", "NAME", "ADDRESS", "STATE"), *listed]):
@@ -366,7 +366,7 @@ class _AdoptAll:
 
         try:
             step = partial(setattr, job, "step")
-            job.adopted = cabled_phone.adopt_phone(job.found, settings, job.fixed, step, record)
+            job.adopted = cabled_phone.adopt_phone(job.phone, settings, job.fixed, step, record)
             there = adopt.host_on_wifi(settings, job.adopted.host, job.address)
             job.problem = adopt.wifi_problem(there) or ""
         except CloudletError as error:
@@ -390,7 +390,7 @@ class _AdoptAll:
         )
 
     def _note(self, job: _Adoption) -> None:
-        key = job.found.host.host_key
+        key = job.phone.host.host_key
         if job.address and not job.pulled:
             self._seen[job.cable] = job.name
             self._adopted.add(job.name)

@@ -39,7 +39,7 @@ class CarryOver:
     """What `take-over` would forget. ``locks`` is the new lock file, if it must pin more images."""
 
     lab: DeployedLab
-    found: homes.Homes
+    lab_homes: homes.Homes
     notes: Mapping[str, Awaited]
     locks: LockFile | None
 
@@ -47,7 +47,7 @@ class CarryOver:
         lines = [
             f"{group.stack} waits for its data: {volume} was last on "
             f"{' and '.join(self.notes[volume].phones) or 'none of these phones'}."
-            for group in self.found.groups
+            for group in self.lab_homes.groups
             for volume in sorted(group.volumes.keys() & self.notes.keys())
         ]
         if self.locks:
@@ -56,7 +56,7 @@ class CarryOver:
         return lines
 
     def save(self, echo: Callable[[str], None]) -> None:
-        offline_locations.store(self.notes, self.found.scan, self.found.hosts)
+        offline_locations.store(self.notes, self.lab_homes.scan, self.lab_homes.hosts)
         if self.locks:
             lock.save(self.lab.stack, self.lab.configured, self.locks)
             lock.name_in_lab(self.lab.stack, self.lab.configured, echo)
@@ -76,7 +76,7 @@ def collect(lab: DeployedLab, ending: MovedSwarm | None) -> CarryOver:
     # In a swarm that stays, `up` reads the digests from its services.
     pinned = _with_running(lab, locks, ending) if ending else locks
     return CarryOver(
-        lab=lab, found=lab_homes, notes=notes, locks=pinned if pinned != locks else None
+        lab=lab, lab_homes=lab_homes, notes=notes, locks=pinned if pinned != locks else None
     )
 
 

@@ -44,7 +44,7 @@ def replace_contents(
         downtime.refuse_unnamed_data(lab_homes, holders, lab.configured.compose_stacks)
         generations = _new_generations(lab_homes, replacements, holders)
         services = _VolumeServices(
-            lab=lab, found=lab_homes, holders=holders, generations=generations, echo=echo
+            lab=lab, lab_homes=lab_homes, holders=holders, generations=generations, echo=echo
         )
         claiming = [
             replace(replacement, generation=generations.get(replacement.volume, 0))
@@ -152,7 +152,7 @@ class _VolumeServices:
     images that wrote its data, which is saved before the services start."""
 
     lab: DeployedLab
-    found: homes.Homes
+    lab_homes: homes.Homes
     holders: Mapping[str, Collection[str]]
     generations: Mapping[str, int]
     echo: Callable[[str], None]
@@ -164,16 +164,16 @@ class _VolumeServices:
         state = state_edits.without_deletion(stack.read_state(), self._new_homes())
         stack.replace_state(state_edits.begin_move(state, self.holders))
         self.may_be_stopped = True
-        downtime.stop(self.found, self.holders, self.echo)
+        downtime.stop(self.lab_homes, self.holders, self.echo)
 
     def start(self) -> None:
         for replacement, text in self.records.items():
             image_records.write(replacement.host, {replacement.volume: text})
         new_homes = self._new_homes()
-        if self.found.swarm_id:
-            with self.found.manager() as manager:
+        if self.lab_homes.swarm_id:
+            with self.lab_homes.manager() as manager:
                 in_swarm.label(manager, new_homes)
-        started = downtime.resume(self.found, self.holders)
+        started = downtime.resume(self.lab_homes, self.holders)
         for service in started:
             self.echo(f"restarting {service}")
         state = state_edits.without_move(self.lab.stack.read_state(), self.holders)
@@ -181,8 +181,8 @@ class _VolumeServices:
             state = state_edits.end_move(state, [volume], phone, self.generations[volume])
         self.lab.stack.replace_state(state)
         for service in started:
-            with self.found.manager() as manager:
-                wait_restarted(manager, service, self.found.hosts, ignores_earlier_update=True)
+            with self.lab_homes.manager() as manager:
+                wait_restarted(manager, service, self.lab_homes.hosts, ignores_earlier_update=True)
 
     def _new_homes(self) -> dict[str, list[str]]:
         return {volume: [*self.holders[volume]] for volume in self.generations}

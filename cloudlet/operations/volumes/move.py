@@ -56,7 +56,7 @@ def move(lab: DeployedLab, volume: str, phone: str, echo: Print, *, copy: bool, 
             chosen = choice_of(group, volume, phone, scan)
             older = running_images.warnings(lab_homes, chosen.values())
             confirm("\n".join([question(group, chosen, phone, scan), *older]), yes=yes)
-        Move(lab=lab, found=lab_homes, group=group, target=phone, echo=echo).run(chosen)
+        Move(lab=lab, lab_homes=lab_homes, group=group, target=phone, echo=echo).run(chosen)
 
 
 def _is_protected(verdict: VolumeVerdict) -> bool:

@@ -34,7 +34,7 @@ class Move:
     """A move to the phone ``target`` of a ``group`` of volumes that must stay on one phone."""
 
     lab: DeployedLab
-    found: homes.Homes
+    lab_homes: homes.Homes
     group: VolumeGroup
     target: str
     echo: Print
@@ -48,7 +48,7 @@ class Move:
         """Moves the volumes. ``chosen`` has each volume's source copy. The volumes in ``restored``
         get the files that the function ``stage`` prepares. A volume in neither keeps the data that
         is already on the target phone."""
-        scan, hosts, stack = self.found.scan, self.found.hosts, self.group.stack
+        scan, hosts, stack = self.lab_homes.scan, self.lab_homes.hosts, self.group.stack
         last = max([scan.record(stack).epoch, *map(scan.generation, self.group.volumes)])
         generation = on_phones.next_generation(last)
         outgoing = [
@@ -67,7 +67,7 @@ class Move:
         handover = _Handover(**vars(self), chosen=chosen, generation=generation)
 
         def stage_all() -> None:
-            stopped = downtime.stopped(self.found, self.group.volumes)
+            stopped = downtime.stopped(self.lab_homes, self.group.volumes)
             for replacement in replacements:
                 # Retire it first, or other commands would mistake the staged files for its data.
                 if old := on_phones.retire(replacement.host, replacement.volume, replacement.stack):
@@ -113,25 +113,27 @@ class _Handover(Move):
         stack.replace_state(state_edits.begin_move(state, self.group.volumes))
         if not self._is_in_place():
             self._keep_sources()
-            downtime.stop(self.found, self._holders(), self.echo)
+            downtime.stop(self.lab_homes, self._holders(), self.echo)
             self._disable_failover()
             self._unpack_own()
 
     def check_stopped(self, stopped: Sequence[str]) -> None:
         """Raises OperationError if a service started during the copy: it may have changed data."""
-        now = downtime.stopped(self.found, self.group.volumes)
-        if now != stopped or downtime.users(self.found, self._holders()):
+        now = downtime.stopped(self.lab_homes, self.group.volumes)
+        if now != stopped or downtime.users(self.lab_homes, self._holders()):
             raise OperationError(f"something started {self.group.users} during the move")
 
     def start(self) -> None:
         volumes, stack = self.group.volumes, self.lab.stack
         for volume in sorted(volumes):
-            on_phones.claim(self.found.hosts[self.target], volume, self.generation, volumes[volume])
-        verdicts = choosing.verdicts_of(self.group, self.found.scan)
+            on_phones.claim(
+                self.lab_homes.hosts[self.target], volume, self.generation, volumes[volume]
+            )
+        verdicts = choosing.verdicts_of(self.group, self.lab_homes.scan)
         for volume, copy in self.chosen.items():
             # The user has picked a copy that was not the current one.
             if copy.name or copy.phone not in verdicts[volume].homes:
-                backup_lineage.accept(self.found.hosts[self.target], volume)
+                backup_lineage.accept(self.lab_homes.hosts[self.target], volume)
         started = self._resume()
         self._retire(
             {
@@ -149,20 +151,20 @@ class _Handover(Move):
         """Returns whether the target phone already has all data, as after an interrupted move."""
         return all(
             verdict.homes == [self.target] and verdict.best == self.chosen.get(verdict.volume)
-            for verdict in choosing.verdicts_of(self.group, self.found.scan).values()
+            for verdict in choosing.verdicts_of(self.group, self.lab_homes.scan).values()
         )
 
     def _holders(self) -> downtime.Holders:
-        return {volume: self.found.scan.holders(volume) for volume in self.group.volumes}
+        return {volume: self.lab_homes.scan.holders(volume) for volume in self.group.volumes}
 
     def _disable_failover(self) -> None:
         """Writes a newer failover record, which keeps an offline primary or standby phone from
         serving when it returns."""
         stack = self.group.stack
-        record = self.found.scan.record(stack)
-        if not self.found.swarm_id or not record.is_on:
+        record = self.lab_homes.scan.record(stack)
+        if not self.lab_homes.swarm_id or not record.is_on:
             return
-        with self.found.manager() as manager:
+        with self.lab_homes.manager() as manager:
             # A phone that missed the disabling of failover restores the previous record.
             agreed = in_swarm.read_record(manager, stack)
             is_disabled_already = not agreed.is_on and agreed.epoch > record.epoch
@@ -173,7 +175,7 @@ class _Handover(Move):
         """Removes the failover stores, and turns each chosen copy on the target phone into a plain
         volume. Names the old data that stays."""
         set_aside = self._dissolve_stores()
-        host = self.found.hosts[self.target]
+        host = self.lab_homes.hosts[self.target]
         displaced: list[str] = []
         for volume, copy in self.chosen.items():
             if copy.phone != self.target or copy.kind is Kind.PLAIN:
@@ -193,7 +195,7 @@ class _Handover(Move):
     def _dissolve_stores(self) -> dict[tuple[str, str], str]:
         """Removes the stores of this stack, and of any other whose store has one of the volumes.
         Returns the names under which their data was set aside, by volume and phone."""
-        scan = self.found.scan
+        scan = self.lab_homes.scan
         verdicts = choosing.verdicts_of(self.group, scan).values()
         followed = [
             verdict for verdict in verdicts if verdict.best == self.chosen.get(verdict.volume)
@@ -207,7 +209,7 @@ class _Handover(Move):
             for phone in stores.phones_with(scan, stack):
                 # The target keeps everything. Other phones drop earlier states of the chosen data.
                 superseding = () if phone == self.target else followed
-                names = stores.dissolve(scan, self.found.hosts[phone], stack, superseding)
+                names = stores.dissolve(scan, self.lab_homes.hosts[phone], stack, superseding)
                 for volume, name in names.items():
                     set_aside[volume, phone] = name
         return set_aside
@@ -216,13 +218,13 @@ class _Handover(Move):
         """Marks each volume's copy on the old phone as current, unless a copy is already marked.
         Otherwise only a running task shows which copy is current, and the move stops that task."""
         for volume, copy in self.chosen.items():
-            if copy.phone != self.target and not self.found.scan.generation(volume):
-                on_phones.claim(self.found.hosts[copy.phone], volume, self.generation - 2)
+            if copy.phone != self.target and not self.lab_homes.scan.generation(volume):
+                on_phones.claim(self.lab_homes.hosts[copy.phone], volume, self.generation - 2)
 
     def _resume(self) -> list[str]:
-        if not self.found.swarm_id:
+        if not self.lab_homes.swarm_id:
             return []
-        with self.found.manager() as manager:
+        with self.lab_homes.manager() as manager:
             in_swarm.label(manager, {volume: [self.target] for volume in self.group.volumes})
             started = in_swarm.resume(manager, self.group.volumes, pins=True)
             awaited = in_swarm.services_to_await(manager, self.group.volumes)
@@ -234,7 +236,7 @@ class _Handover(Move):
         return [service for service in started if service in awaited]
 
     def _retire(self, sources: Mapping[str, str]) -> None:
-        scan = self.found.scan
+        scan = self.lab_homes.scan
         for volume, source in sources.items():
             # After a killed move, only the state knows the old phone.
             earlier = {source, *scan.stored.homes.get(volume, ())} - {self.target}
@@ -243,15 +245,17 @@ class _Handover(Move):
                 # If this fails, the old data keeps its name, and `volumes` lists it.
                 with suppress(PhoneError):
                     if old := on_phones.retire(
-                        self.found.hosts[phone], volume, self.group.stack_of(volume)
+                        self.lab_homes.hosts[phone], volume, self.group.stack_of(volume)
                     ):
                         self.echo(stores.kept_as(old, phone))
 
     def _await(self, services: Iterable[str]) -> None:
         for service in services:
-            with self.found.manager() as manager:
+            with self.lab_homes.manager() as manager:
                 if self._may_start(manager, service):
-                    wait_restarted(manager, service, self.found.hosts, ignores_earlier_update=True)
+                    wait_restarted(
+                        manager, service, self.lab_homes.hosts, ignores_earlier_update=True
+                    )
                     self.echo(f"{service} runs on {self.target}")
                 else:
                     self.echo(
@@ -260,7 +264,7 @@ class _Handover(Move):
 
     def _may_start(self, manager: Engine, service: str) -> bool:
         task = inspect_service(manager, service)["Spec"]["TaskTemplate"]
-        planned = self.found.scan.nodes[self.target]
+        planned = self.lab_homes.scan.nodes[self.target]
         specs = [
             one["Spec"] for one in nodes_by_id(manager).values() if name_of(one) == self.target
         ]

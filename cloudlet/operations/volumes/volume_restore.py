@@ -95,7 +95,7 @@ def plan_moves(
             continue
         present = {volume: verdict.homes for volume, verdict in verdicts.items()}
         for target in choosing.best_phone(group, present, lab_homes.scan, Counter())[:1]:
-            moves.append(Move(lab=lab, found=lab_homes, group=group, target=target, echo=echo))  # noqa: PERF401
+            moves.append(Move(lab=lab, lab_homes=lab_homes, group=group, target=target, echo=echo))  # noqa: PERF401
     moving = {volume for move in moves for volume in move.group.volumes}
     return moves, {name: serving.get(name, []) for name in names if name not in moving}
 
@@ -109,7 +109,7 @@ def restore_and_move(
     def stage_and_check() -> None:
         stage()
         try:
-            running_images.admit_staged(move.found, restored, yes=yes)
+            running_images.admit_staged(move.lab_homes, restored, yes=yes)
         except OperationError as error:
             start = advice.choose_hint(restored[0].volume, move.target)
             raise OperationError(
@@ -134,7 +134,7 @@ def lines_for_others(move: Move, names: Collection[str]) -> list[str]:
 
 
 def _others(move: Move, names: Collection[str]) -> dict[str, Copy]:
-    chosen = choice_of(move.group, "", move.target, move.found.scan)
+    chosen = choice_of(move.group, "", move.target, move.lab_homes.scan)
     return {volume: copy for volume, copy in chosen.items() if volume not in names}
 
 
@@ -171,7 +171,7 @@ def replace_running(
     )
 
     for move in moves:
-        hosts, places = move.found.hosts, _places_after(move, backup, names)
+        hosts, places = move.lab_homes.hosts, _places_after(move, backup, names)
         stage = partial(_stage_lost, hosts, file, secret, places, backup.made)
         restore_and_move(move, _replacements(hosts, places), stage, yes=yes)
     stage = partial(_stage, lab.hosts, file, secret, staying)

@@ -233,7 +233,7 @@ def test_status_reports_a_server_that_keeps_becoming_unhealthy(swarm, monkeypatc
         running, "read_from", lambda *_: swarm_answers.swarm([swarm.service], tasks)
     )
     found = swarm.snapshot()
-    reports = {"phone-2": task_reports.TaskReport(now=swarm_answers.NOW, failures=(), found={})}
+    reports = {"phone-2": task_reports.TaskReport(now=swarm_answers.NOW, failures=(), addresses={})}
     failures = task_reports.failures(reports, found)
     [problem] = service_problems.of_services(found, RecordedState(), failures)
     assert "3 tasks failed, the last one on phone-2 with: unhealthy container" in problem.message
