@@ -69,6 +69,13 @@ def test_after_a_failed_promotion_refresh_and_up_give_either_role(swarm, listed_
     assert swarm.nodes[PROVIDER.create(props("w1", role)).id].role == role
 
 
+def test_a_refresh_finds_the_failed_promotion_of_a_recorded_manager(swarm):
+    node = swarm.nodes["d"]
+    node.role, node.votes, node.own_state = "manager", False, "error"
+    seen = PROVIDER.read("d", props("w1", "manager")).outs
+    assert PROVIDER.diff("d", seen, props("w1", "manager")).replaces
+
+
 def test_a_phone_whose_promotion_is_only_slow_keeps_its_node(swarm):
     swarm.nodes["d"].role, swarm.nodes["d"].votes = "manager", False
     seen = PROVIDER.read("d", props("w1")).outs
@@ -107,7 +114,7 @@ def test_a_phone_that_enters_raft_during_its_removal_does_not_leave(swarm, monke
         node.votes = True
 
     monkeypatch.setattr(leaving, "update_node", entering)
-    with pytest.raises(PhoneError):
+    with pytest.raises(PhoneError, match="is a cluster manager"):
         PROVIDER.delete("d", {**props("w1"), "state": "left"})
     assert "w1: POST /swarm/leave" not in swarm.log
 
