@@ -58,9 +58,11 @@ class Hostnames:
     @property
     def awaited(self) -> list[Target]:
         """The targets that only a later stack can have."""
+        if not self.has_own_code:
+            return []
         return [
             target
-            for main in (self.names.targets.values() if self.has_own_code else ())
+            for main in self.names.targets.values()
             for target in (main, *main.paths.values())
             if "_" in target.service and not owner(target.service, self.lab.stacks)
         ]

@@ -134,9 +134,11 @@ def _services(props: _Props) -> Mapping[str, _ServiceProps]:
 
 def _nodes(props: _Props) -> list[Node]:
     nodes = props["nodes"]
+    if isinstance(nodes, Unknown):
+        return []
     return [
         Node(**{key: value for key, value in node.items() if not isinstance(value, Unknown)})
-        for node in (() if isinstance(nodes, Unknown) else nodes)
+        for node in nodes
         if not isinstance(node, Unknown)
     ]
 

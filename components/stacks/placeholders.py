@@ -115,10 +115,12 @@ class Placeholders:
 
     def problems(self, spec: StackSpec) -> Iterator[str]:
         """Yields an error for each Output whose value cloudlet needs before it is known."""
+        if not self._outputs:
+            return
         bare_spec = replace(spec, warnings=(), notes=(), secret_values=frozenset())
         refused = {
             placeholder: path
-            for path, text in (_texts(bare_spec) if self._outputs else ())
+            for path, text in _texts(bare_spec)
             for placeholder in self.used_in(text)
             if not _is_open(path, text, spec)
         }

@@ -68,12 +68,12 @@ class Clone:
         """Commits those of the files that have changed, and nothing else."""
         top = Path(self._git("rev-parse", "--show-toplevel"))
         inside = [str(file) for file in map(Path.resolve, files) if file.is_relative_to(top)]
+        if not inside:
+            return
         # A missing lock file is somebody's edit, and its conflict markers are no result.
         changed = [
             str(top / path)
-            for state, path in (
-                self._status("--untracked-files=all", "--", *inside) if inside else ()
-            )
+            for state, path in self._status("--untracked-files=all", "--", *inside)
             if not {"D", "U"} & {*state} and state != "AA"
         ]
         if changed:

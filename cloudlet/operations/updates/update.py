@@ -453,6 +453,7 @@ def _pull(app: RunningLab, wanted: Versions, running: Mapping[str, RunningServic
     return {
         name
         for name, version in wanted.items()
-        for phone in (running[name].phones if name in running else ())
+        if name in running
+        for phone in running[name].phones
         if phone in app.lab.hosts and services.pull(app.lab, app.stack, version, phone, app.echo)
     }
