@@ -85,10 +85,12 @@ def difference(
 ) -> dict[str, str]:
     """Returns the environment variables that a shell must export to run Pulumi by hand.
 
-    They include the variable STACK, so that `make` uses the same lab in that shell.
+    They include the variable STACK, so that `make` uses the same lab in that shell. It is there
+    even if `given` has it, because `make env STACK=school` sets it only for this process.
     """
-    wanted = {**pulumi_environment(layout, given, stack=stack), "STACK": stack}
-    return {name: value for name, value in wanted.items() if given.get(name) != value}
+    wanted = pulumi_environment(layout, given, stack=stack)
+    changed = {name: value for name, value in wanted.items() if given.get(name) != value}
+    return {**changed, "STACK": stack}
 
 
 def pulumi_home(layout: Layout, given: Mapping[str, str]) -> Path:

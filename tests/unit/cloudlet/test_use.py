@@ -137,6 +137,12 @@ def test_pulumi_itself_gets_the_selected_lab(run, monkeypatch, typed, started):
     assert run(f"pulumi {typed}").out == f"{started}\n"
 
 
+@pytest.mark.parametrize("line", ["env STACK=school", "env --stack school"])
+def test_the_shell_lines_name_the_lab_of_the_command_line(run, monkeypatch, line):
+    monkeypatch.setenv("STACK", "dev")
+    assert "export STACK=school\n" in run(line).out
+
+
 def test_the_shell_lines_name_the_selected_lab_and_not_the_public_passphrase(run):
     run("use school")
     lines = run("env").out

@@ -63,9 +63,9 @@ def test_the_users_own_path_is_known_after_ours_has_been_put_before_it(layout: L
     assert user_path(layout, {"PATH": f"{layout.bin}:/a:/b"}) == "/a:/b"
 
 
-def test_only_what_differs_is_printed_for_a_shell(layout: Layout) -> None:
+def test_only_the_lab_and_what_differs_is_printed_for_a_shell(layout: Layout) -> None:
     whole = pulumi_environment(layout, {"PATH": "/a", "HOME": "/h"})
-    assert difference(layout, {**whole, "STACK": "dev"}) == {}
+    assert difference(layout, {**whole, "STACK": "dev"}) == {"STACK": "dev"}
     assert "HOME" not in difference(layout, {"PATH": "/a", "HOME": "/h"})
 
 
