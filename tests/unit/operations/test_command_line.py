@@ -90,6 +90,20 @@ def test_what_pulumi_says_last_is_the_message(pulumi: Pulumi, said: str, sentenc
     assert str(caught.value) == sentence
 
 
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+@pytest.mark.parametrize("text", ["", "wrong"])
+def test_a_byte_order_mark_in_the_passphrases_file_is_named(
+    pulumi, monkeypatch, tmp_path, encoding, text
+):
+    (tmp_path / "passphrase").write_text("right\n", encoding=encoding)
+    monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE_FILE", str(tmp_path / "passphrase"))
+    monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", text)
+    pulumi.status, pulumi.stderr = 1, "error: incorrect passphrase\n"
+    with pytest.raises(OperationError) as caught:
+        PulumiStack(name="lab").configuration()
+    assert ("without BOM" in str(caught.value)) == (encoding != "utf-8" and not text)
+
+
 @pytest.fixture
 def lab_file(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
     file = tmp_path / "Pulumi.lab.yaml"
