@@ -5,12 +5,13 @@ import re
 import sys
 from collections.abc import Mapping, Sequence
 from contextlib import chdir
+from itertools import pairwise, takewhile
 from typing import Final
 
 import click
 
 from cloudlet.make import checks
-from cloudlet.make.targets import TARGETS, MakeCall, UsageError, command
+from cloudlet.make.targets import TARGETS, WITH_SHELL_LINE, MakeCall, UsageError, command
 from cloudlet.make.typos import intended_name
 from components.project import run_log
 from components.project.folder import lab_folder
@@ -19,6 +20,8 @@ from components.project.selection import default_lab
 _ASSIGNMENT: Final = re.compile(r"([A-Za-z_][\w-]*)=(.*)", re.DOTALL)
 # The first argument of these commands may be a path, and so may contain `=`.
 _WITH_PATH: Final = ("add", "cp", "restore")
+# Any text can be an argument of these commands, also one that looks like their own variables.
+_WITH_FREE_TEXT: Final = ("cp", "search", *WITH_SHELL_LINE)
 # The variables of docs/reference/environment.md. A prefix would also admit their misspellings.
 _SETTINGS: Final = frozenset(
     """
@@ -43,24 +46,64 @@ def translate(words: Sequence[str]) -> Sequence[str]:
     # The manual has `make -s` wherever a script reads the output.
     if words[0] == "-s" and any(word in TARGETS for word in words[1:]):
         words = words[1:]
-    variables = {match[1]: match[2] for word in words if (match := _ASSIGNMENT.fullmatch(word))}
     others = [word for word in words if not _ASSIGNMENT.fullmatch(word)]
     goals = others[:2] if others[:2] == ["refresh", "up"] else others[:1]
-    if not (goals and goals[0] in TARGETS and _begins_with_variable(words, goals)):
+    if not goals or goals[0] not in TARGETS:
+        return words
+    if not _begins_with_variable(words, goals):
+        _refuse_late_variable(goals[0], words)
         return words
     if "--help" in others or "-h" in others:
         return [goals[0], "--help"]
     try:
-        return _translate(goals, others[len(goals) :], variables)
+        return _translate(goals, others[len(goals) :], _variables(words))
     except UsageError as error:
         raise MakeFormError(_for_cloudlet(str(error))) from None
 
 
 def explain_extra_variable(error: click.UsageError) -> click.ClickException:
     """Returns a better error for `preview --stack school BASE=HEAD`, and any other unchanged."""
-    target = error.ctx.command.name if error.ctx else None
     is_variable = re.match(r"Got unexpected extra arguments? \([A-Z_]+=", error.message)
-    return MakeFormError(_one_form_advice(target)) if target and is_variable else error
+    if not is_variable or not error.ctx:
+        return error
+    target = error.ctx.find_root().invoked_subcommand or ""
+    if target in TARGETS:
+        return MakeFormError(_one_form_advice(target))
+    return MakeFormError(
+        f"`cloudlet {target}` takes no variables; `cloudlet {target} --help` lists its options"
+    )
+
+
+def _variables(words: Sequence[str]) -> dict[str, str]:
+    """Returns the variables of a line. make would silently drop the first of two values."""
+    variables: dict[str, str] = {}
+    for match in filter(None, map(_ASSIGNMENT.fullmatch, words)):
+        if variables.setdefault(match[1], match[2]) != match[2]:
+            raise UsageError(f"{match[1]} is given twice; write it once")
+    return variables
+
+
+def _refuse_late_variable(target: str, words: Sequence[str]) -> None:
+    """Refuses a variable that a line in cloudlet's own form would take for an argument. With it,
+    `shell phone-1 STACK=school -- reboot` would reboot a phone of the default lab."""
+    words = [word for word in takewhile(lambda word: word != "--", words) if word != "--debug"]
+    if target in WITH_SHELL_LINE:
+        # All later words belong to the command for the phone.
+        words = words[:3]
+    options = [variable.option for variable in TARGETS[target] if variable.kind == "option"]
+    for previous, word in pairwise(words):
+        if previous not in options and _is_variable(target, word):
+            raise MakeFormError(_one_form_advice(target))
+
+
+def _is_variable(target: str, word: str) -> bool:
+    match = _ASSIGNMENT.fullmatch(word)
+    if not match or os.path.lexists(word):
+        return False
+    if match[1] == "STACK":
+        return (lab_folder() / f"Pulumi.{match[2]}.yaml").exists()
+    names = [variable.name for variable in TARGETS[target]]
+    return match[1] in names and target not in _WITH_FREE_TEXT
 
 
 def _one_form_advice(target: str) -> str:
@@ -79,7 +122,7 @@ def _begins_with_variable(words: Sequence[str], goals: Sequence[str]) -> bool:
     if not match or words.index(first) > len(goals):
         return False
     if words[0] == "search":
-        return intended_name(match[1], ("WORD", "STACK", "DEBUG")) is not None
+        return intended_name(match[1], ("WORD", "APP", "STACK", "DEBUG")) is not None
     return not (words[0] in _WITH_PATH and os.path.lexists(first))
 
 

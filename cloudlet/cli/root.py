@@ -26,6 +26,8 @@ COMPLETE: Final = "_CLOUDLET_COMPLETE"
 HELP: Final = ["-h", "--help"]
 # The targets of make for work on cloudlet itself, by the first word of their names.
 _CLONE_TARGETS: Final = ("bench", "docs", "lint", "test")
+# These groups have no --stack themselves, but their commands do.
+_GROUPS_WITH_LAB: Final = ("cloudlet", "secret")
 echo: Callable[[str], None] = say
 
 
@@ -104,8 +106,8 @@ class LazyGroup(click.Group):
                 f"`{cmd_name}` is for work on cloudlet itself; run `make {cmd_name}` in a clone of "
                 "cloudlet's repository"
             )
-        if cmd_name == "version":
-            raise click.UsageError("`version` is an option: write `cloudlet --version`")
+        if cmd_name in ("help", "version"):
+            raise click.UsageError(f"`{cmd_name}` is an option: write `cloudlet --{cmd_name}`")
         # Click itself would suggest only commands that are loaded.
         raise click.exceptions.NoSuchCommand(cmd_name, possibilities=known, ctx=ctx)
 
@@ -209,24 +211,38 @@ def _with_better_advice(error: click.ClickException) -> click.ClickException:
     if isinstance(error, click.NoSuchOption) and error.option_name == "--unattended":
         # Click would suggest --update, which installs new releases.
         return click.NoSuchOption(error.option_name, ctx=error.ctx)
+    if isinstance(error, click.NoSuchOption) and _is_early_stack_option(error):
+        return click.UsageError("write --stack at the end, as in `cloudlet up --stack school`")
     if isinstance(error, click.UsageError) and "=" in error.message:
         from .make_form import explain_extra_variable
 
         return explain_extra_variable(error)
-    if isinstance(error, click.UsageError) and error.ctx and error.ctx.command.name == "down":
-        return _explain_word_after_down(error)
+    if isinstance(error, click.UsageError):
+        return _explain_extra_word(error)
     return error
 
 
-def _explain_word_after_down(error: click.UsageError) -> click.UsageError:
-    """Returns a better error for `down wiki` and `down school`, and any other unchanged."""
-    extra = re.match(r"Got unexpected extra arguments? \(([\w.-]+)[ )]", error.message)
-    if not extra or not error.ctx:
-        return error
-    from components.project.hints import hint
+def _is_early_stack_option(error: click.NoSuchOption) -> bool:
+    """Returns whether --stack stands before the name of the command that takes it."""
+    group = error.ctx.command if error.ctx else None
+    return error.option_name == "--stack" and group is not None and group.name in _GROUPS_WITH_LAB
 
-    word, lab = extra[1], error.ctx.params.get("stack")
-    if (lab_folder() / f"Pulumi.{word}.yaml").exists():
+
+def _explain_extra_word(error: click.UsageError) -> click.UsageError:
+    """Returns a better error for `up school` and `down wiki`, and any other unchanged."""
+    extra = re.match(r"Got unexpected extra arguments? \(([\w.-]+)[ )]", error.message)
+    if not extra or not error.ctx or "stack" not in error.ctx.params:
+        return error
+    if any(isinstance(parameter, click.Argument) for parameter in error.ctx.command.params):
+        return error
+    from components.project.hints import hint, option_hint
+
+    word, lab = extra[1], error.ctx.params["stack"]
+    is_lab = (lab_folder() / f"Pulumi.{word}.yaml").exists()
+    if error.ctx.command.name != "down":
+        advice = f"to choose the lab, write {option_hint('stack', word)}"
+        return click.UsageError(advice) if is_lab else error
+    if is_lab:
         return click.UsageError(f"to choose the lab, write `{hint('down', stack=word)}`")
     return click.UsageError(
         "`down` removes the whole lab, and takes no name. To remove one application, run "

@@ -94,16 +94,7 @@ def check(target: str, make: MakeCall) -> None:
     if target in REMOVING:
         _refuse_ignored_narrowing(target, make)
     if make.bare_words and target in _BARE_WORD_ADVICE:
-        word = make.bare_words[0]
-        advice = _BARE_WORD_ADVICE[target]
-        if target == "update" and word == "undo":
-            advice = "UNDO=1"
-        elif target == "test-long" and word.isdigit():
-            advice = "MINUTES={}"
-        quoting = ". A value with spaces needs quotes" if make.typed else ""
-        raise UsageError(
-            f"`make {target}` takes no bare word; write {advice.format(word)}{quoting}"
-        )
+        raise UsageError(_bare_word_message(target, make))
     if "DEBUG" in make.given:
         make.is_yes("DEBUG")
     if target in TARGETS:
@@ -126,6 +117,22 @@ def warnings(target: str, make: MakeCall) -> list[str]:
         for name in make.typed
         if not any(fnmatchcase(name, pattern) for pattern in expected)
     ]
+
+
+def _bare_word_message(target: str, make: MakeCall) -> str:
+    word = make.bare_words[0]
+    advice = _BARE_WORD_ADVICE[target]
+    if target == "update" and word == "undo":
+        advice = "UNDO=1"
+    elif target == "test-long" and word.isdigit():
+        advice = "MINUTES={}"
+    quoting = ". A value with spaces needs quotes" if make.typed else ""
+    if advice.removesuffix("={}") in make.typed:
+        return (
+            f"`make {target}` takes no bare word, such as {word}{quoting}. "
+            f"For a second value, write {advice.format(word)} in a command of its own"
+        )
+    return f"`make {target}` takes no bare word; write {advice.format(word)}{quoting}"
 
 
 def _check_lab(target: str, make: MakeCall) -> None:
@@ -183,10 +190,21 @@ def _refuse_ignored_narrowing(target: str, make: MakeCall) -> None:
         if intended_name(name, _NARROWING):
             raise UsageError(f"{has_no}; {_narrowing_advice(target)}")
         letters = re.sub("[^A-Z]", "", name.upper())
+        if letters == "NAME" and _lacks_argument(target, make):
+            raise UsageError(f"{has_no}; {_narrowing_advice(target)}")
         if re.fullmatch("(LAB|NAME|LABNAME)S?", letters):
             raise UsageError(f"{has_no}; {_lab_advice(target, make.value(name))}")
         if letters == "DRY" or "DRYRUN" in letters or intended_name(letters, ["DRYRUN"]):
             raise UsageError(f"{has_no} or anything like it; nothing was done")
+
+
+def _lacks_argument(target: str, make: MakeCall) -> bool:
+    """Returns whether the line does not name the application or volume that the target needs."""
+    return any(
+        variable.kind == "argument" and variable.name in _NARROWING
+        for variable in TARGETS[target]
+        if not make.value(variable.name)
+    )
 
 
 def _narrowing_advice(target: str) -> str:

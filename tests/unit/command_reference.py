@@ -27,10 +27,11 @@ unless the value also has a single `$`. A variable that the target does not take
 or an error.
 
 `cloudlet` also accepts make's form: `cloudlet move VOLUME=notes_db PHONE=phone-2 YES=1`. As with
-make, such a line takes further variables from the environment. It cannot also have options or a
-second command, except in `refresh up`, and `cloudlet` expands no `$`. Unlike make, `cloudlet`
-refuses an unknown variable after `down`, `clean`, `remove`, `delete-volume` and `restore`. These
-take only their own, and [the documented](environment.md) `CLOUDLET_*` and `PULUMI_*` variables.
+make, such a line takes further variables from the environment. It cannot also have arguments,
+options or a second command, except in `refresh up`, and `cloudlet` expands no `$`. Unlike make,
+`cloudlet` refuses two values for one variable. It also refuses an unknown variable after `down`,
+`clean`, `remove`, `delete-volume` and `restore`. These take only their own, and
+[the documented](environment.md) `CLOUDLET_*` and `PULUMI_*` variables.
 
 `--stack LAB` (make: `STACK=LAB`) [chooses the lab](../guides/lab.md#select-a-lab).
 
@@ -44,7 +45,7 @@ Where a command names them, `--yes` (`YES=1`) answers yes to every question, `--
 |---|---|
 | 0 | done |
 | 1 | an error, which the command printed |
-| 2 | an unknown command or option, or a wrong value |
+| 2 | a mistake in the form of the command line, such as an unknown option |
 | 130 | stopped by Ctrl-C |
 
 A command that runs Pulumi, or a program on a phone, ends with that program's exit code.

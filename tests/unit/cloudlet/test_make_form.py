@@ -127,6 +127,8 @@ def test_both_forms_reach_the_same_command(line, same):
         ("exec web -- PHONE=p -s", "cmd", ("PHONE=p", "-s")),
         ("exec up CMD=id", "cmd", ("CMD=id",)),
         ("shell shell CMD=1 env", "cmd", ("CMD=1", "env")),
+        ("shell phone-1 STACK=no-lab env", "cmd", ("STACK=no-lab", "env")),
+        ("shell phone-1 -- STACK=school env", "cmd", ("STACK=school", "env")),
         ("pulumi config set A=b", "arguments", ("config", "set", "A=b")),
         ("new-lab --ssid NAME=x school", "ssid", "NAME=x"),
         ("add --name APP=x notes", "name", "APP=x"),
@@ -159,6 +161,24 @@ def test_an_argument_with_an_equals_sign_stays_an_argument(project, line, name, 
         ("secret SET=NAME value", "shell's history"),
         ("secret GET=NAME --stack school", "in one form"),
         ("up YES=1 status", "one command at a time"),
+        ("shell phone-1 STACK=school -- sudo reboot", "in one form"),
+        ("shell --debug phone-1 STACK=school", "in one form"),
+        ("add miniflux NAME=rss", "in one form"),
+        ("add --yes APP=miniflux", "in one form"),
+        ("secret get password STACK=school", "`cloudlet secret` takes either"),
+        ("secret get password DEBUG=1", "`cloudlet secret` takes either"),
+        ("remove APP=notes APP=wiki", "APP is given twice"),
+        ("remove NAME=notes", "choose with APP"),
+        ("remove APP=notes NAME=school", "`cloudlet remove STACK=school`"),
+        ("delete-volume NAME=notes_data", "choose with VOLUME"),
+        ("search APP=wiki", "write WORD=wiki"),
+        ("search WORD=rss reader", "such as reader. A value with spaces needs quotes"),
+        ("new-lab NAME=x SSID=My Wifi", "such as Wifi. A value with spaces needs quotes"),
+        ("init UPGRADE=1", "takes no variables; `cloudlet init --help`"),
+        ("preview school", "to choose the lab, write --stack school"),
+        ("--stack school preview", "write --stack at the end"),
+        ("secret --stack school get password", "write --stack at the end"),
+        ("help", "write `cloudlet --help`"),
     ],
 )
 @pytest.mark.parametrize("level", ["", "2"], ids=["typed", "in a user's Makefile"])
@@ -174,6 +194,12 @@ def test_a_mistake_runs_nothing_in_any_folder_of_the_project(project, capsys, li
 def test_each_command_refuses_a_misspelled_lab(target, capsys):
     assert result(target, "stack=school") == REFUSED
     assert "STACK=school" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("target", TARGETS)
+def test_no_command_takes_the_lab_for_an_argument(target, capsys):
+    assert result(target, "word", "STACK=school") == REFUSED
+    assert "in one form" in capsys.readouterr().err
 
 
 def complete_line(target):
