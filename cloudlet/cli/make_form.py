@@ -21,7 +21,7 @@ _ASSIGNMENT: Final = re.compile(r"([A-Za-z_][\w-]*)=(.*)", re.DOTALL)
 # The first argument of these commands may be a path, and so may contain `=`.
 _WITH_PATH: Final = ("add", "cp", "restore")
 # Any text can be an argument of these commands, also one that looks like their own variables.
-_WITH_FREE_TEXT: Final = ("cp", "search", *WITH_SHELL_LINE)
+_WITH_FREE_TEXT: Final = ("cp", "search", "secret", *WITH_SHELL_LINE)
 # The variables of docs/reference/environment.md. A prefix would also admit their misspellings.
 _SETTINGS: Final = frozenset(
     """
@@ -48,10 +48,8 @@ def translate(words: Sequence[str]) -> Sequence[str]:
         words = words[1:]
     others = [word for word in words if not _ASSIGNMENT.fullmatch(word)]
     goals = others[:2] if others[:2] == ["refresh", "up"] else others[:1]
-    if not goals or goals[0] not in TARGETS:
-        return words
-    if not _begins_with_variable(words, goals):
-        _refuse_late_variable(goals[0], words)
+    if not (goals and goals[0] in TARGETS and _begins_with_variable(words, goals)):
+        _refuse_late_variable(words)
         return words
     if "--help" in others or "-h" in others:
         return [goals[0], "--help"]
@@ -83,33 +81,40 @@ def _variables(words: Sequence[str]) -> dict[str, str]:
     return variables
 
 
-def _refuse_late_variable(target: str, words: Sequence[str]) -> None:
+def _refuse_late_variable(words: Sequence[str]) -> None:
     """Refuses a variable that a line in cloudlet's own form would take for an argument. With it,
     `shell phone-1 STACK=school -- reboot` would reboot a phone of the default lab."""
-    words = [word for word in takewhile(lambda word: word != "--", words) if word != "--debug"]
-    if target in WITH_SHELL_LINE:
-        # All later words belong to the command for the phone.
-        words = words[:3]
+    leading = [word for word in takewhile(lambda word: word != "--", words) if word != "--debug"]
+    if not leading or (target := leading[0]) not in TARGETS:
+        return
+    if target == "exec":
+        # Like `docker exec`, it passes all words after the program's name on.
+        leading = leading[:3]
     options = [variable.option for variable in TARGETS[target] if variable.kind == "option"]
-    for previous, word in pairwise(words):
-        if previous not in options and _is_variable(target, word):
-            raise MakeFormError(_one_form_advice(target))
+    for previous, word in pairwise(leading):
+        is_value = previous.startswith("-") and previous in options
+        if is_value or not _is_variable(target, word, is_before_dashes="--" in words):
+            continue
+        advice = _one_form_advice(target)
+        if target in WITH_SHELL_LINE:
+            advice += f". If {word} is for the command that you run, write it after --"
+        raise MakeFormError(advice)
 
 
-def _is_variable(target: str, word: str) -> bool:
+def _is_variable(target: str, word: str, *, is_before_dashes: bool) -> bool:
     match = _ASSIGNMENT.fullmatch(word)
-    if not match or os.path.lexists(word):
+    if not match or (target in _WITH_PATH and os.path.lexists(word)):
         return False
-    if match[1] == "STACK":
-        return (lab_folder() / f"Pulumi.{match[2]}.yaml").exists()
+    if intended_name(match[1], ("STACK",)):
+        return is_before_dashes or (lab_folder() / f"Pulumi.{match[2]}.yaml").exists()
     names = [variable.name for variable in TARGETS[target]]
     return match[1] in names and target not in _WITH_FREE_TEXT
 
 
 def _one_form_advice(target: str) -> str:
     return (
-        f"`cloudlet {target}` takes either variables, such as STACK=school, or options, such "
-        "as --stack school; write the whole command in one form"
+        f"`cloudlet {target}` takes either variables, such as STACK=school, or arguments and "
+        "options, such as --stack school; write the whole command in one form"
     )
 
 
@@ -122,7 +127,8 @@ def _begins_with_variable(words: Sequence[str], goals: Sequence[str]) -> bool:
     if not match or words.index(first) > len(goals):
         return False
     if words[0] == "search":
-        return intended_name(match[1], ("WORD", "APP", "STACK", "DEBUG")) is not None
+        # The checks have advice for APP, which all commands around `search` take.
+        return match[1] == "APP" or intended_name(match[1], ("WORD", "STACK", "DEBUG")) is not None
     return not (words[0] in _WITH_PATH and os.path.lexists(first))
 
 

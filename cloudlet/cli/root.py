@@ -212,7 +212,10 @@ def _with_better_advice(error: click.ClickException) -> click.ClickException:
         # Click would suggest --update, which installs new releases.
         return click.NoSuchOption(error.option_name, ctx=error.ctx)
     if isinstance(error, click.NoSuchOption) and _is_early_stack_option(error):
-        return click.UsageError("write --stack at the end, as in `cloudlet up --stack school`")
+        return click.UsageError(
+            "write --stack right after the command's name, as in `cloudlet up --stack school` "
+            "or `cloudlet secret get --stack school NAME`"
+        )
     if isinstance(error, click.UsageError) and "=" in error.message:
         from .make_form import explain_extra_variable
 

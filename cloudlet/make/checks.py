@@ -129,8 +129,8 @@ def _bare_word_message(target: str, make: MakeCall) -> str:
     quoting = ". A value with spaces needs quotes" if make.typed else ""
     if advice.removesuffix("={}") in make.typed:
         return (
-            f"`make {target}` takes no bare word, such as {word}{quoting}. "
-            f"For a second value, write {advice.format(word)} in a command of its own"
+            f"`make {target}` takes no bare word, such as {word}{quoting}, "
+            "and a second value needs a second command"
         )
     return f"`make {target}` takes no bare word; write {advice.format(word)}{quoting}"
 

@@ -239,12 +239,13 @@ def salt_of(state: saved_state.State) -> str:
 
 def _passphrase_file_with_bom() -> Path | None:
     """Returns the passphrase's file, if Pulumi reads it and it begins with a byte order mark."""
-    text, name = (os.environ.get(variable, "") for variable in PASSPHRASES)
+    if PASSPHRASES[0] in os.environ:
+        return None
     marks = (codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
-    file = Path(name)
+    file = Path(os.environ.get(PASSPHRASES[1], ""))
     with suppress(OSError):
         # A pipe, as from `<(pass lab)`, can be read only once.
-        if not text and file.is_file() and file.read_bytes().startswith(marks):
+        if file.is_file() and file.read_bytes().startswith(marks):
             return file
     return None
 

@@ -246,8 +246,8 @@ def test_a_restore_of_one_volume_never_becomes_that_of_the_whole_lab(tmp_path: P
         ("preview json=1", "write JSON=1"),
         ("preview markdown=1", "write MARKDOWN=1"),
         ("add miniflux", "write APP=miniflux"),
-        ("add APP=miniflux gitea", "write APP=gitea"),
-        ("remove APP=notes wiki", "write APP=wiki"),
+        ("add APP=miniflux gitea", "no bare word, such as gitea"),
+        ("remove APP=notes wiki", "no bare word, such as wiki"),
         ("new-lab school", "write NAME=school"),
     ],
 )
