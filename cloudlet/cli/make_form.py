@@ -87,6 +87,9 @@ def _refuse_late_variable(words: Sequence[str]) -> None:
     leading = [word for word in takewhile(lambda word: word != "--", words) if word != "--debug"]
     if not leading or (target := leading[0]) not in TARGETS:
         return
+    if target == "shell" and "--stack" in leading:
+        # The lab is chosen, so STACK is for the command on the phone.
+        return
     if target == "exec":
         # Like `docker exec`, it passes all words after the program's name on.
         leading = leading[:3]
@@ -96,7 +99,7 @@ def _refuse_late_variable(words: Sequence[str]) -> None:
         if is_value or not _is_variable(target, word, is_before_dashes="--" in words):
             continue
         advice = _one_form_advice(target)
-        if target in WITH_SHELL_LINE:
+        if target == "shell":
             advice += f". If {word} is for the command that you run, write it after --"
         raise MakeFormError(advice)
 

@@ -27,7 +27,10 @@ HELP: Final = ["-h", "--help"]
 # The targets of make for work on cloudlet itself, by the first word of their names.
 _CLONE_TARGETS: Final = ("bench", "docs", "lint", "test")
 # These groups have no --stack themselves, but their commands do.
-_GROUPS_WITH_LAB: Final = ("cloudlet", "secret")
+_PLACE_OF_STACK: Final = {
+    "cloudlet": "right after the command's name, as in `cloudlet up --stack school`",
+    "secret": "after get or set, as in `cloudlet secret get NAME --stack school`",
+}
 echo: Callable[[str], None] = say
 
 
@@ -211,11 +214,9 @@ def _with_better_advice(error: click.ClickException) -> click.ClickException:
     if isinstance(error, click.NoSuchOption) and error.option_name == "--unattended":
         # Click would suggest --update, which installs new releases.
         return click.NoSuchOption(error.option_name, ctx=error.ctx)
-    if isinstance(error, click.NoSuchOption) and _is_early_stack_option(error):
-        return click.UsageError(
-            "write --stack right after the command's name, as in `cloudlet up --stack school` "
-            "or `cloudlet secret get --stack school NAME`"
-        )
+    if isinstance(error, click.NoSuchOption) and error.option_name == "--stack" and error.ctx:
+        place = _PLACE_OF_STACK.get(str(error.ctx.command.name))
+        return click.UsageError(f"write --stack {place}") if place else error
     if isinstance(error, click.UsageError) and "=" in error.message:
         from .make_form import explain_extra_variable
 
@@ -223,12 +224,6 @@ def _with_better_advice(error: click.ClickException) -> click.ClickException:
     if isinstance(error, click.UsageError):
         return _explain_extra_word(error)
     return error
-
-
-def _is_early_stack_option(error: click.NoSuchOption) -> bool:
-    """Returns whether --stack stands before the name of the command that takes it."""
-    group = error.ctx.command if error.ctx else None
-    return error.option_name == "--stack" and group is not None and group.name in _GROUPS_WITH_LAB
 
 
 def _explain_extra_word(error: click.UsageError) -> click.UsageError:
