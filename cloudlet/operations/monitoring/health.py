@@ -207,12 +207,15 @@ def _pages(seen: HealthReport) -> Iterable[Problem]:
     }
     faults = (*seen.service_faults, *seen.name_faults)
     broken = sorted({fault.subject for fault in faults if fault.kind in _OUTAGES})
+    services = page_problems.services_by_page(seen.lab, snapshot)
     causes = {
         title: [subject for subject in broken if stacks.get(subject) == stack]
-        for title, service in page_problems.services_by_page(seen.lab, snapshot).items()
+        for title, service in services.items()
         if (stack := stacks.get(service))
     }
-    return page_problems.of_pages(seen.lab.pages, seen.pages, snapshot, off, causes)
+    return page_problems.of_pages(
+        seen.lab.pages, seen.pages, snapshot, off, causes, services=services
+    )
 
 
 def _copies(seen: HealthReport) -> Iterable[Problem]:

@@ -83,11 +83,14 @@ def of_pages(
     running: SwarmSnapshot,
     off: Collection[str] = (),
     causes: Mapping[str, Sequence[str]] | None = None,
+    *,
+    services: Mapping[str, str] | None = None,
 ) -> Iterator[Problem]:
     """Yields a problem for each service's web UI that fails. ``pages`` maps a UI's title to its
     URL, and ``faults`` maps the title to its error. ``off`` has the phones that seem to be off.
-    ``causes`` maps the title to the services of its stack that are known not to work."""
-    services, causes = _labelled(running), causes or {}
+    ``causes`` maps the title to the services of its stack that are known not to work.
+    ``services`` maps the title to its service; by default, only the services' labels do."""
+    services, causes = services or _labelled(running), causes or {}
     for title, fault in faults.items():
         if fault == _NO_MANAGER:
             text = f'cloudlet cannot check the page "{title}" at {pages[title]}, because {fault}'
@@ -101,14 +104,14 @@ def of_pages(
 def _advice(
     fault: str, service: str, running: SwarmSnapshot, off: Collection[str], causes: Sequence[str]
 ) -> str:
-    """Returns what to do about a page's ``fault``. ``service`` is empty if it is not known."""
+    """Returns what to do about a page's ``fault``. ``service`` may be unknown, or not deployed."""
     tasks = running.of(service)
     phones = sorted({running.phone_of(task) for task in tasks})
     if phones and all(phone in off for phone in phones):
         return f"its service is on {' and '.join(phones)}"
     if causes:
         return f"first solve the problem of {' and '.join(causes)}"
-    if not service:
+    if service not in (other.name for other in running.services):
         advice = f"`{hint('ps')}` shows whether its service runs"
         return f"{advice}. If so, it {_MUST_LISTEN}" if fault in _NOBODY_LISTENS else advice
     advice = (

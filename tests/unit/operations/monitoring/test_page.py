@@ -280,4 +280,5 @@ def test_a_server_is_not_told_where_to_listen_while_its_own_database_is_down(
     )
     (text,) = [it.message for it in health.problems(looked) if it.kind == "page-silent"]
     assert ("must listen" in text) is (database == "wiki_db")
+    assert ("restart SERVICE=shop_web" in text) is (database == "wiki_db")
     assert (f"first solve the problem of {database}" in text) is (database == "shop_db")
