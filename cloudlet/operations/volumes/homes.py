@@ -86,7 +86,7 @@ def warnings(lab: DeployedLab, blank: str = "") -> list[str]:
         return []
     lab_homes = find_deployed_homes(lab, blank)
     explanations = (choosing.explain(group, lab_homes.scan) for group in lab_homes.groups)
-    next_steps = f"`{hint('up')}` shows the copies and the next steps."
+    next_steps = f"`{hint('up')}` shows the details and the next steps."
     return [
         *conflicts.unreachable_homes(lab_homes.groups, lab_homes.scan),
         *(f"{lines[0]} {next_steps}" for lines in explanations if lines),

@@ -164,7 +164,10 @@ def question(group: VolumeGroup, chosen: Mapping[str, Copy], phone: str, scan: V
     for volume, verdict in verdicts.items():
         copy = chosen.get(volume)
         if copy is None or copy.is_empty:
-            lines.append(f"- {volume}: starts EMPTY")
+            lines += [
+                f"- {volume}: starts EMPTY",
+                "  If it is a database, restart the services that use it, to create their tables",
+            ]
         else:
             lines.append(f"- {volume}: the data of {copy.phone} ({advice.describe(copy)})")
         lines += [
