@@ -32,10 +32,11 @@ CONNECT_TIMEOUT_SECONDS = 5.0
 # A busy phone accepts a connection at once, but its application may be slow.
 READ_TIMEOUT_SECONDS = 15.0
 _TIMED_OUT = "no answer in time"
+_HTTP_ERROR = "it reports the error"
 _NO_MANAGER = "no manager answers"
 # What the proxy, a published port, and a relay through SSH answer if a task's port is closed.
 _NOBODY_LISTENS = (
-    "it reports the error 502",
+    f"{_HTTP_ERROR} 502",
     "connection refused",
     "connection reset by peer",
     "remote end closed connection without response",
@@ -89,14 +90,18 @@ def of_pages(
     """Yields a problem for each service's web UI that fails. ``pages`` maps a UI's title to its
     URL, and ``faults`` maps the title to its error. ``off`` has the phones that seem to be off.
     ``causes`` maps the title to the services of its stack that are known not to work.
-    ``services`` maps the title to its service; by default, only the services' labels do."""
-    services, causes = services or _labelled(running), causes or {}
+    ``services`` maps the title to its service, also for a UI behind the proxy."""
+    labelled, services, causes = _labelled(running), services or {}, causes or {}
     for title, fault in faults.items():
         if fault == _NO_MANAGER:
             text = f'cloudlet cannot check the page "{title}" at {pages[title]}, because {fault}'
             yield Problem(kind="page-silent", subject=title, message=text)
         elif fault:
-            advice = _advice(fault, services.get(title, ""), running, off, causes.get(title, ()))
+            service = labelled.get(title, "")
+            # Without an HTTP answer at a hostname, the proxy may be at fault.
+            if fault.startswith(_HTTP_ERROR):
+                service = services.get(title, service)
+            advice = _advice(fault, service, running, off, causes.get(title, ()))
             text = f'the page "{title}" does not answer at {pages[title]}: {fault}; {advice}'
             yield Problem(kind="page-silent", subject=title, message=text)
 
@@ -180,7 +185,7 @@ def fault_of(
         return _TIMED_OUT
     except (OSError, http.client.HTTPException) as error:
         return (getattr(error, "strerror", "") or reason(error)).lower()
-    return f"it reports the error {status}" if status >= 500 else ""
+    return f"{_HTTP_ERROR} {status}" if status >= 500 else ""
 
 
 def _wrap_tls(plain: socket.socket, name: str | None) -> socket.socket:

@@ -313,6 +313,15 @@ def test_a_server_that_runs_but_cannot_be_reached_is_told_where_to_listen(labels
     assert ("must listen on 0.0.0.0" in problem.message) is (status == 502)
 
 
+@pytest.mark.parametrize("fault", ["it reports the error 500", "connection refused", "no route"])
+def test_a_hostnames_service_is_blamed_only_if_the_proxy_answers(fault) -> None:
+    web = service("shop_web")
+    (problem,) = page_problems.of_pages(
+        {"Shop": "url"}, {"Shop": fault}, swarm([web], [task(web)]), services={"Shop": "shop_web"}
+    )
+    assert ("restart SERVICE=shop_web" in problem.message) is ("500" in fault)
+
+
 def test_a_closed_page_is_named_with_the_service_to_look_at() -> None:
     web = service("shop_web", Labels={"cloudlet.page.80": "The shop"})
     with socket.socket() as closed:
