@@ -87,7 +87,7 @@ def _refuse_late_variable(words: Sequence[str]) -> None:
     leading = [word for word in takewhile(lambda word: word != "--", words) if word != "--debug"]
     if not leading or (target := leading[0]) not in TARGETS:
         return
-    if target == "shell" and "--stack" in leading:
+    if target == "shell" and any(word.partition("=")[0] == "--stack" for word in leading):
         # The lab is chosen, so STACK is for the command on the phone.
         return
     if target == "exec":
