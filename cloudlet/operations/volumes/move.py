@@ -166,7 +166,7 @@ def question(group: VolumeGroup, chosen: Mapping[str, Copy], phone: str, scan: V
         if copy is None or copy.is_empty:
             lines += [
                 f"- {volume}: starts EMPTY",
-                "  If it is a database, restart the services that use it, to create their tables",
+                "  If it is a database, restart its clients afterwards, to create their tables",
             ]
         else:
             lines.append(f"- {volume}: the data of {copy.phone} ({advice.describe(copy)})")

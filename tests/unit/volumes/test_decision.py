@@ -251,7 +251,7 @@ def test_the_question_of_a_move_without_a_copy_names_the_newer_writes():
         question = move.question(GROUP, move.choice_of(GROUP, VOLUME, phone, found), phone, found)
         assert f"- {VOLUME}: {expected}" in question
         assert "not have the newer writes of the volume on a" in question
-        assert ("restart the services that use it" in question) is (phone == "c")
+        assert ("restart its clients afterwards" in question) is (phone == "c")
 
 
 def test_volumes_lists_each_copy():
