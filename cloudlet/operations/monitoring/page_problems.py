@@ -91,23 +91,29 @@ def of_pages(
     URL, and ``faults`` maps the title to its error. ``off`` has the phones that seem to be off.
     ``causes`` maps the title to the services of its stack that are known not to work.
     ``services`` maps the title to its service, also for a UI behind the proxy."""
-    labelled, services, causes = _labelled(running), services or {}, causes or {}
+    labelled, causes = _labelled(running), causes or {}
+    services = services or labelled
     for title, fault in faults.items():
         if fault == _NO_MANAGER:
             text = f'cloudlet cannot check the page "{title}" at {pages[title]}, because {fault}'
             yield Problem(kind="page-silent", subject=title, message=text)
         elif fault:
-            service = labelled.get(title, "")
-            # Without an HTTP answer at a hostname, the proxy may be at fault.
-            if fault.startswith(_HTTP_ERROR):
-                service = services.get(title, service)
-            advice = _advice(fault, service, running, off, causes.get(title, ()))
+            service, is_proxied = services.get(title, ""), title not in labelled
+            advice = _advice(
+                fault, service, running, off, causes.get(title, ()), is_proxied=is_proxied
+            )
             text = f'the page "{title}" does not answer at {pages[title]}: {fault}; {advice}'
             yield Problem(kind="page-silent", subject=title, message=text)
 
 
 def _advice(
-    fault: str, service: str, running: SwarmSnapshot, off: Collection[str], causes: Sequence[str]
+    fault: str,
+    service: str,
+    running: SwarmSnapshot,
+    off: Collection[str],
+    causes: Sequence[str],
+    *,
+    is_proxied: bool,
 ) -> str:
     """Returns what to do about a page's ``fault``. ``service`` may be unknown, or not deployed."""
     tasks = running.of(service)
@@ -116,6 +122,8 @@ def _advice(
         return f"its service is on {' and '.join(phones)}"
     if causes:
         return f"first solve the problem of {' and '.join(causes)}"
+    if service and is_proxied and not fault.startswith(_HTTP_ERROR):
+        return f"`{hint('ps')}` shows whether the proxy and {service} run"
     if service not in (other.name for other in running.services):
         advice = f"`{hint('ps')}` shows whether its service runs"
         return f"{advice}. If so, it {_MUST_LISTEN}" if fault in _NOBODY_LISTENS else advice

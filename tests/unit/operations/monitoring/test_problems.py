@@ -320,6 +320,8 @@ def test_a_hostnames_service_is_blamed_only_if_the_proxy_answers(fault) -> None:
         {"Shop": "url"}, {"Shop": fault}, swarm([web], [task(web)]), services={"Shop": "shop_web"}
     )
     assert ("restart SERVICE=shop_web" in problem.message) is ("500" in fault)
+    assert ("whether the proxy" in problem.message) is ("500" not in fault)
+    assert "must listen" not in problem.message
 
 
 def test_a_closed_page_is_named_with_the_service_to_look_at() -> None:
