@@ -328,19 +328,28 @@ def test_a_docker_that_begins_to_hang_on_a_quiet_phone_gets_no_more_time(phone: 
     assert limits[-2:] == [5, 10]
 
 
+def signalled(daemon: str, signal: str, state: str) -> str:
+    """Shell text that ends only when the signal has had its effect. `kill` returns at once, but the
+    daemon's state changes only when the daemon gets a processor."""
+    return (
+        f"daemon=$(cat $STATE/{daemon}.pid); command kill -{signal} $daemon; "
+        f"until grep -q '^State:.{state}' /proc/$daemon/status; do :; done"
+    )
+
+
 def test_a_docker_that_waits_for_a_frozen_containerd_hangs(phone: FakePhone) -> None:
     """Docker still describes its networks then."""
     phone.program(
         "timeout", '[ "$3" != version ] || [ ! -e $STATE/frozen ] || exit 124\nshift; "$@"'
     )
-    freeze = "command kill -STOP $(cat $STATE/containerd.pid); touch $STATE/frozen"
+    freeze = f"{signalled('containerd', 'STOP', 'T')}; touch $STATE/frozen"
     found = restarts(phone, seconds=100, faults=f"[ $clock != 1060 ] || {{ {freeze}; }}")
     assert found == {100: "it could not reach its Docker"}
 
 
 def test_under_openrc_a_docker_that_has_crashed_since_the_last_check_does_not_hang(phone) -> None:
     phone.write("run/openrc/started/docker", "")
-    crash = "command kill -KILL $(cat $STATE/dockerd.pid); touch $STATE/hung"
+    crash = f"{signalled('dockerd', 'KILL', 'Z')}; touch $STATE/hung"
     phone.program("pidof", '[ ! -e $STATE/hung ] && cat "$STATE/$1.pid"\n')
     assert not restarts(phone, seconds=140, faults=f"[ $clock != 1060 ] || {{ {crash}; }}")
 
