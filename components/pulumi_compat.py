@@ -67,10 +67,15 @@ async def _await_outputs() -> None:
     """
     while outputs := _outputs():
         done, _ = await asyncio.wait([*outputs], return_when=asyncio.FIRST_EXCEPTION)
-        for output in done:
-            if output.cancelled() or not isinstance(output.exception(), _StepError | None):
-                return
-            outputs.discard(output)
+        harmless = {
+            output
+            for output in done
+            if not output.cancelled() and isinstance(output.exception(), _StepError | None)
+        }
+        # Also before it returns: of several errors, the SDK raises any one.
+        outputs.difference_update(harmless)
+        if done != harmless:
+            return
 
 
 def _outputs() -> set[asyncio.Future[Any]]:

@@ -183,3 +183,16 @@ def test_a_failed_resource_without_dependents_does_not_fail_the_program() -> Non
 def test_a_bug_in_the_program_keeps_its_traceback() -> None:
     done = continue_on_error("pulumi.Output.from_input(0).apply(lambda it: 1 / it)")
     assert "ZeroDivisionError" in done.stderr
+
+
+_BUG_AMONG_FAILED_OUTPUTS = """async def port(has_bug):
+        try:
+            return await db.port.future()
+        finally:
+            1 / (not has_bug)
+    for number in range(200):
+        pulumi.Output(set(), port(number == 100), pulumi.Output.from_input(1).is_known())"""
+
+
+def test_the_outputs_of_a_failed_resource_do_not_hide_a_bug_at_the_same_moment() -> None:
+    assert "ZeroDivisionError" in continue_on_error(_BUG_AMONG_FAILED_OUTPUTS).stderr
