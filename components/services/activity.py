@@ -15,10 +15,21 @@ from .startup_dependencies import may_need
 @dataclass(eq=False, kw_only=True)
 class Work:
     """A running rollout or image transfer. ``stuck`` marks a rollout whose tasks keep failing.
-    ``server`` is the spec of a starting service that others may connect to, as to a database."""
+    ``server`` is the spec of a starting service that others may connect to, as to a database.
+    ``is_ready`` says that the server has passed its health check, or listens on its ports."""
 
     stuck: bool = False
     server: ServiceSpec | None = None
+    is_ready: bool = False
+
+
+@dataclass(frozen=True, kw_only=True)
+class StartedServer:
+    """The server of a :class:`Work` that has ``ended`` at this monotonic time."""
+
+    spec: ServiceSpec
+    ended: float
+    is_ready: bool
 
 
 class _Activity:
@@ -27,7 +38,7 @@ class _Activity:
     def __init__(self) -> None:
         self.work: set[Work] = set()
         self.work_ended = float("-inf")
-        self.started_servers: list[tuple[ServiceSpec, float]] = []
+        self.started_servers: list[StartedServer] = []
 
 
 @contextmanager
@@ -42,7 +53,8 @@ def busy() -> Generator[Work]:
         if not work.stuck:
             activity.work_ended = clock.now()
             if work.server:
-                activity.started_servers.append((work.server, clock.now()))
+                server = StartedServer(spec=work.server, ended=clock.now(), is_ready=work.is_ready)
+                activity.started_servers.append(server)
 
 
 def idle_seconds(work: Work) -> float:
@@ -55,12 +67,22 @@ def idle_seconds(work: Work) -> float:
 
 def seconds_since_needed_server(work: Work, spec: ServiceSpec) -> float:
     """Works like :func:`idle_seconds`, but only for what a service with ``spec`` may need."""
-    activity = shared(_Activity)
-    for other in list(activity.work):
-        if other is work or other.stuck:
-            continue
-        # A database may still wait for its image or its files.
-        if other.server is None or may_need(spec, other.server):
-            return 0.0
-    ends = [end for server, end in list(activity.started_servers) if may_need(spec, server)]
+    if is_needed_server_starting(work, spec):
+        return 0.0
+    ends = [server.ended for server in started_servers(spec)]
     return clock.now() - max(ends, default=float("-inf"))
+
+
+def is_needed_server_starting(work: Work, spec: ServiceSpec) -> bool:
+    """Returns whether any operation but ``work`` starts what a service with ``spec`` may need."""
+    others = [other for other in list(shared(_Activity).work) if other is not work]
+    # Without a server, the operation may send a database's image or files.
+    return any(
+        other.server is None or may_need(spec, other.server) for other in others if not other.stuck
+    )
+
+
+def started_servers(spec: ServiceSpec) -> list[StartedServer]:
+    """Returns the servers that this run has started, and a service with ``spec`` may need."""
+    servers = list(shared(_Activity).started_servers)
+    return [server for server in servers if may_need(spec, server.spec)]

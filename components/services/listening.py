@@ -14,7 +14,8 @@ from .ports import AwaitedPorts, ContainerPort, describe_ports
 
 # Counted from the start of the task's process.
 LISTEN_TIMEOUT_SECONDS = 120.0
-# Some images set up their data with a temporary server on the loopback address.
+# Some images set up their data with a temporary server on the loopback address. Only an update
+# has so little time, because the old version's visitors are waiting.
 LOOPBACK_TIMEOUT_SECONDS = 15.0
 # A server that dies closes its port first.
 CLOSING_TIMEOUT_SECONDS = 15.0
@@ -70,12 +71,21 @@ def _parse_socket(text: str) -> ListeningSocket:
     return ListeningSocket(address, ContainerPort(int(port, 16), protocol or "tcp"))
 
 
+@dataclass(frozen=True, kw_only=True)
+class ListenTimeouts:
+    """How long a task may run without listening, and may listen only on a loopback address. With 0
+    ``seconds``, the user has declined the wait."""
+
+    seconds: float = LISTEN_TIMEOUT_SECONDS
+    loopback_seconds: float = LOOPBACK_TIMEOUT_SECONDS
+
+
 @dataclass(kw_only=True)
 class ServerStart:
     """The start of one task, which should listen on the ``awaited`` ports."""
 
     awaited: AwaitedPorts
-    timeout_seconds: float
+    timeouts: ListenTimeouts
     is_update: bool = False
     """Whether the task replaces an old one, so that it is observed from its start."""
     closed: AwaitedPorts = field(init=False)
@@ -86,6 +96,9 @@ class ServerStart:
     """How long the task needed to listen. On a slow phone, probes are seconds apart, so an update
     takes the age at the first successful one. Any other task may have listened long before the
     first probe, and takes the age at the last unsuccessful one."""
+    problem: str = ""
+    """What the last probe has shown of a task that must listen, and has had its time."""
+    is_on_loopback: bool = False
     warning: str = ""
     """Why the rollout has stopped waiting for a task that is not known to listen."""
     _has_report: bool = False
@@ -110,7 +123,7 @@ class ServerStart:
 
     def add_report(self, report: SocketReport) -> None:
         self._failed_probes, self._has_report, self.has_vanished = 0, True, False
-        was_listening = self.listens
+        self.problem, was_listening = "", self.listens
         self.closed = self.awaited.without(report.reachable_ports)
         if self.listens:
             if self.is_update and not was_listening:
@@ -119,32 +132,39 @@ class ServerStart:
             return
         self.loading_seconds = report.age
         matching = [socket for socket in report.sockets if socket.port in self.closed.ports]
+        self.is_on_loopback = bool(matching)
         if not matching:
             self._loopback_since = None
             if self._is_overdue(report):
-                self.warning = self._timeout_warning(report)
+                self._add_problem(self._describe_timeout(report))
             return
         if self._loopback_since is None:
             self._loopback_since = report.age
-        stays_on_loopback = report.age - self._loopback_since >= LOOPBACK_TIMEOUT_SECONDS
+        stays_on_loopback = report.age - self._loopback_since >= self.timeouts.loopback_seconds
         if stays_on_loopback or self._is_overdue(report):
-            self.warning = (
+            self._add_problem(
                 f"listens only on {matching[0].address} at port {matching[0].port}, which its "
-                "visitors cannot reach; let it listen on 0.0.0.0, unless it is still setting up "
-                "its data"
+                "visitors cannot reach; let it listen on 0.0.0.0"
             )
+
+    def _add_problem(self, problem: str) -> None:
+        if self.awaited.is_required and self.timeouts.seconds:
+            self.problem = problem
+        else:
+            self.warning = problem
 
     def add_missing_process(self, seconds: float) -> None:
         """Records that the phone has no process of the task, which Swarm has called running for
         ``seconds``. The task stays awaited, because Swarm reports its end late."""
-        self._failed_probes, self.closed = 0, self.awaited
+        self._failed_probes, self.closed, self.problem = 0, self.awaited, ""
         self.has_vanished = self._has_report
-        if not self._has_report and seconds >= self.timeout_seconds:
+        if not self._has_report and seconds >= self.timeouts.seconds:
             self._give_up("its phone shows no process of it")
 
     def add_failed_probe(self, error: str) -> None:
         """Records that the task's phone could not be asked, which says nothing about the task."""
         self._failed_probes += 1
+        self.problem = ""
         if self._failed_probes >= MAX_FAILED_PROBES and not self.listens and not self.has_vanished:
             self._give_up(error)
 
@@ -153,11 +173,11 @@ class ServerStart:
 
     def _is_overdue(self, report: SocketReport) -> bool:
         if self._listened_at is None:
-            return report.age >= self.timeout_seconds
-        return report.age >= max(self.timeout_seconds, self._listened_at + CLOSING_TIMEOUT_SECONDS)
+            return report.age >= self.timeouts.seconds
+        return report.age >= max(self.timeouts.seconds, self._listened_at + CLOSING_TIMEOUT_SECONDS)
 
-    def _timeout_warning(self, report: SocketReport) -> str:
-        problem = f"runs, but does not listen on {self.closed} after {self.timeout_seconds:.0f} s"
+    def _describe_timeout(self, report: SocketReport) -> str:
+        problem = f"runs, but does not listen on {self.closed} after {self.timeouts.seconds:.0f} s"
         numbers = {port.number for port in self.closed.ports}
         others = {
             port
@@ -167,4 +187,4 @@ class ServerStart:
         }
         if others:
             return f"{problem}; did you mean {describe_ports(others)}, on which it listens?"
-        return f"{problem}; read its log. If it needs more time, give it a healthcheck"
+        return problem

@@ -13,7 +13,7 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_objects import TaskObject
 
 from .convergence import Progress
-from .listening import ServerStart, SocketReport, parse_reports
+from .listening import ListenTimeouts, ServerStart, SocketReport, parse_reports
 from .ports import AwaitedPorts, ContainerPort
 from .task_records import container_id, created_at, is_serving
 from .verdict import Listeners
@@ -33,8 +33,8 @@ class PortProbe:
     A task that listens is probed again, because a busy phone reports its exit seconds late.
     """
 
-    def __init__(self, manager: Engine, ports: AwaitedPorts, timeout_seconds: float) -> None:
-        self._manager, self.ports, self._timeout_seconds = manager, ports, timeout_seconds
+    def __init__(self, manager: Engine, ports: AwaitedPorts, timeouts: ListenTimeouts) -> None:
+        self._manager, self.ports, self.timeouts = manager, ports, timeouts
         self._began = clock.now()
         # These three are by task id.
         self._starts: dict[str, ServerStart] = {}
@@ -46,7 +46,7 @@ class PortProbe:
     @property
     def has_waited_in_vain(self) -> bool:
         """Whether the rollout has waited for tasks to listen, and none of them ever has."""
-        if not self._starts or self._image_has_check or not self._timeout_seconds:
+        if not self._starts or self._image_has_check or not self.timeouts.seconds:
             return False
         return not any(start.has_listened for start in self._starts.values())
 
@@ -62,6 +62,7 @@ class PortProbe:
         if self._image_has_check:
             return Listeners()
         awaited = [start for start in starts if start.is_awaited]
+        late = [start for start in awaited if start.problem]
         return Listeners(
             awaited=len(awaited),
             vanished=sum(start.has_vanished for start in starts),
@@ -70,6 +71,8 @@ class PortProbe:
             loading_seconds=max(
                 (start.loading_seconds for start in starts if start.listens), default=0.0
             ),
+            problem=late[0].problem if late else "",
+            is_on_loopback=bool(late) and late[0].is_on_loopback,
             warnings=[start.warning for start in starts if start.warning],
         )
 
@@ -79,7 +82,7 @@ class PortProbe:
             if key not in self._starts:
                 self._starts[key] = ServerStart(
                     awaited=self.ports,
-                    timeout_seconds=self._timeout_seconds,
+                    timeouts=self.timeouts,
                     is_update=self._is_update,
                 )
                 self._first_seen[key] = self._due[key] = clock.now()
@@ -126,8 +129,7 @@ class PortProbe:
 def opened_ports(manager: Engine, name: str) -> frozenset[ContainerPort] | None:
     """Returns the ports on which the service's oldest running task listens; ``None`` if no task
     runs, or its phone cannot be asked."""
-    tasks: list[TaskObject] = manager.get("/tasks", filters={"service": [name]})
-    task = min(filter(is_serving, tasks), key=created_at, default=None)
+    task = oldest_task(manager, name)
     if task is None:
         return None
     try:
@@ -135,6 +137,12 @@ def opened_ports(manager: Engine, name: str) -> frozenset[ContainerPort] | None:
     except PhoneError:
         return None
     return report.reachable_ports if report else None
+
+
+def oldest_task(manager: Engine, name: str) -> TaskObject | None:
+    """Returns the service's oldest running task, if it has one."""
+    tasks: list[TaskObject] = manager.get("/tasks", filters={"service": [name]})
+    return min(filter(is_serving, tasks), key=created_at, default=None)
 
 
 def read_sockets(

@@ -5,7 +5,7 @@ open its port long before the server itself. So neither all ports nor any one of
 """
 
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from components.compose import Service
 
@@ -27,10 +27,12 @@ class ContainerPort:
 
 @dataclass(frozen=True, kw_only=True)
 class AwaitedPorts:
-    """A task has started when it listens on one of ``ports``, or on all if ``needs_all``."""
+    """A task has started when it listens on one of ``ports``, or on all if ``needs_all``.
+    Unless that ``is_required``, a task that does not listen in time causes only a warning."""
 
     ports: frozenset[ContainerPort] = frozenset()
     needs_all: bool = False
+    is_required: bool = True
 
     def __bool__(self) -> bool:
         return bool(self.ports)
@@ -39,7 +41,7 @@ class AwaitedPorts:
         """Returns what is still awaited of a task that listens on the ``opened`` ports."""
         if not self.needs_all and not self.ports.isdisjoint(opened):
             return AwaitedPorts()
-        return AwaitedPorts(ports=self.ports.difference(opened), needs_all=self.needs_all)
+        return replace(self, ports=self.ports.difference(opened))
 
     def __str__(self) -> str:
         return describe_ports(self.ports, "and" if self.needs_all else "or")
@@ -55,11 +57,6 @@ class ServerPorts:
 
     def __bool__(self) -> bool:
         return bool(self.tcp or self.udp)
-
-    @property
-    def depends_on_old_task(self) -> bool:
-        """Whether the result of :meth:`awaited` can depend on its argument."""
-        return not self.of_hostnames and (len(self.tcp) > 1 or bool(self.udp))
 
     def awaited(self, opened_before: Collection[ContainerPort] = ()) -> AwaitedPorts:
         """Returns the hostnames' ports, or else those that the old task had opened, or else any."""
@@ -77,6 +74,19 @@ class ServerPorts:
             return AwaitedPorts(ports=in_use, needs_all=True)
         # A VPN or a relay may bind its UDP port only when it has a peer.
         return AwaitedPorts(ports=published) if self.tcp else AwaitedPorts()
+
+
+def excusing(
+    new: AwaitedPorts, old: AwaitedPorts, opened_before: Collection[ContainerPort]
+) -> AwaitedPorts:
+    """Returns what to require of a new version, if the old one was deployed although it did not
+    listen on all of its ``old`` ports. An edit is not to blame for the ports that stay closed."""
+    required = new.ports - old.without(opened_before).ports
+    if required == new.ports:
+        return new
+    if not required:
+        return replace(new, is_required=False)
+    return replace(new, ports=required) if new.needs_all else replace(new, is_required=False)
 
 
 def _is_in_range(port: ContainerPort, published: frozenset[ContainerPort]) -> bool:

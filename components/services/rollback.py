@@ -28,7 +28,14 @@ from .ports import AwaitedPorts
 from .task_records import created_at, is_given_up, last_of_replicas, waits_for_unallocated
 from .verdict import ROLLOUT_POLL_SECONDS, STEADY_AFTER_FAILURE_SECONDS, Goal
 from .volume_data import restore_advice
-from .waiting import ServiceFailedError, listen_timeout, progress_of, wait_old_version
+from .waiting import (
+    ServiceFailedError,
+    Startup,
+    listen_timeout,
+    listen_timeouts,
+    progress_of,
+    wait_old_version,
+)
 
 # A service that changed within this time was changed by this run.
 FRESH_SECONDS = 20.0
@@ -98,7 +105,9 @@ def roll_back(
     is_forced = is_unallocated and _pass_unallocated_tasks(manager, name)
     if not ports or not listen_timeout():
         ports = AwaitedPorts()
-    probe = PortProbe(manager, ports, listen_timeout())
+    # Nothing is left to roll back to, so an old version that does not listen is only reported.
+    ports = replace(ports, is_required=False)
+    probe = PortProbe(manager, ports, listen_timeouts(Startup(rolls_back=True)))
 
     def state_of(service: ServiceObject) -> str:
         state = update_state(service)

@@ -4,10 +4,13 @@ Few compose files declare all of that, so these rules also go by the names in a 
 """
 
 import re
+from collections.abc import Set
 
 from components.compose import Service, StackSpec
 from components.compose.translation.run_time import mentions, settings_of
 from components.remote.swarm_objects import ServiceSpec
+
+from .ports import ContainerPort
 
 
 def later_names(service: Service, stack: StackSpec) -> list[str]:
@@ -62,8 +65,31 @@ def may_need(server: ServiceSpec, other: ServiceSpec) -> bool:
     if _image(server) == _image(other):
         # A worker beside its web service. A database has an image of its own.
         return False
+    if _has_host(_settings(other), _names(server)):
+        # A proxy or another client, which may turn healthy only after the server.
+        return False
     # The address may be in the server's code, or in a mounted file.
     return any(network in _networks(other) for network in _networks(server))
+
+
+def is_ready_for(
+    client: ServiceSpec,
+    server: ServiceSpec,
+    opened: Set[ContainerPort],
+    exposed: Set[ContainerPort],
+) -> bool:
+    """Returns whether ``client`` has no reason to wait for ``server``, which listens on the
+    ``opened`` ports, and whose image declares the ``exposed`` ones.
+
+    Any open port is not enough, because a server such as RabbitMQ opens a side port long before.
+    """
+    host = "|".join(map(re.escape, _names(server)))
+    numbers = re.findall(rf"(?<![\w-])(?:{host}):(\d+)\b(?![^\s/@,]*@)", _settings(client))
+    if needed := {ContainerPort(int(number)) for number in numbers} or exposed:
+        return needed <= opened
+    # A service that declares no port, and that the client does not name, is a worker.
+    is_server = has_in_settings(client, _addresses(server))
+    return any(port.protocol == "tcp" for port in opened) or not is_server
 
 
 def has_in_settings(spec: ServiceSpec, names: list[str]) -> bool:
@@ -74,11 +100,23 @@ def has_in_settings(spec: ServiceSpec, names: list[str]) -> bool:
     return mentions("\n".join(words), names)
 
 
+def _settings(spec: ServiceSpec) -> str:
+    """Returns the service's command and environment, with the variables' names."""
+    container = spec["TaskTemplate"]["ContainerSpec"]
+    command = " ".join([*(container.get("Command") or ()), *(container.get("Args") or ())])
+    return "\n".join([command, *(container.get("Env") or ())])
+
+
+def _names(spec: ServiceSpec) -> list[str]:
+    names = [spec["Name"]]
+    for attachment in spec["TaskTemplate"].get("Networks") or ():
+        names += attachment.get("Aliases") or ()
+    return names
+
+
 def _addresses(spec: ServiceSpec) -> list[str]:
     """Returns the names and published ports by which others can call the service."""
-    addresses = [spec["Name"]]
-    for attachment in spec["TaskTemplate"].get("Networks") or ():
-        addresses += attachment.get("Aliases") or ()
+    addresses = _names(spec)
     for port in (spec.get("EndpointSpec") or {}).get("Ports") or ():
         if "PublishedPort" in port:
             addresses.append(str(port["PublishedPort"]))

@@ -34,6 +34,9 @@ MAX_MISSING_ADDRESSES = 2
 # needs about a minute on a phone to create its files.
 MAX_CRASHES = 6
 QUIET_SECONDS = 90.0
+# A database may refuse its clients for a moment after it has opened its port. At Swarm's default
+# restart delay, a client has another try in this time.
+READY_SERVER_SECONDS = 10.0
 # Each of these tasks had all the time that its health check allows.
 MAX_UNHEALTHY_TASKS = 2
 # If the command is missing, waiting for other services does not help.
@@ -47,6 +50,8 @@ _START_ERROR = re.compile(
 STEADY_SECONDS = 1.0
 # A process that has failed before may run for some seconds each time.
 STEADY_AFTER_FAILURE_SECONDS = 10.0
+# Swarm watches the tasks of an update for this long, but not those of a service that was stopped.
+STEADY_AFTER_STOP_SECONDS = 5.0
 # A short one-time task has ended after this time, even on a busy phone.
 END_SECONDS = 5.0
 # A server such as gunicorn opens its port before it loads the application. So a server is watched
@@ -81,7 +86,9 @@ class RolloutState(Enum):
     CANNOT_START = auto()
     """The image cannot run the service's command, or that of its health check."""
     CRASHED = auto()
-    """A new task of an updated server has died during its start."""
+    """A new task of an updated service has died during its start."""
+    NOT_LISTENING = auto()
+    """A server's task runs, but has not opened its ports to its visitors in time."""
     KEEPS_FAILING = auto()
     """Task after task fails, and nothing else has started for a while."""
     UNALLOCATED = auto()
@@ -97,6 +104,7 @@ FAILED = frozenset(
         RolloutState.GIVEN_UP,
         RolloutState.CANNOT_START,
         RolloutState.CRASHED,
+        RolloutState.NOT_LISTENING,
         RolloutState.KEEPS_FAILING,
         RolloutState.UNALLOCATED,
         RolloutState.NO_PHONE,
@@ -128,7 +136,9 @@ class Goal:
     may_end: bool = False
     """The service may turn out to be a one-time task."""
     fails_at_first_crash: bool = False
-    """The service is a server without a health check, and an old version can take over."""
+    """An old version can take over."""
+    listen_seconds: float = 0.0
+    """How long a server may take to listen."""
     check_start_period: float = float("inf")
     """How long the health check's program may be missing, because the task may install it."""
 
@@ -152,7 +162,7 @@ class Listeners:
     """Whether the running tasks of a server without a health check listen (``listening.py``)."""
 
     awaited: int = 0
-    """How many tasks do not listen yet, and still have time to."""
+    """How many tasks do not listen yet."""
     vanished: int = 0
     """How many of the awaited tasks have lost their process."""
     listening: int = 0
@@ -160,6 +170,10 @@ class Listeners:
     """What an awaited task lacks, such as `port 80`."""
     loading_seconds: float = 0.0
     """The longest time that a task needed to listen."""
+    problem: str = ""
+    """What is wrong with an awaited task that has had its time to listen."""
+    is_on_loopback: bool = False
+    """Whether that task listens, but only on a loopback address."""
     warnings: Sequence[str] = ()
     """One line for each task that is no longer awaited, although it may not listen."""
 
@@ -176,7 +190,14 @@ class RolloutSample:
     idle_seconds: float = float("inf")
     """The time since the run's other work ended (``activity.py``)."""
     seconds_since_other_server: float = float("inf")
-    """The time since the run last started a service that this one may need."""
+    """The time since the run last started a service that this one may need. Used only if a task
+    has had its time to listen."""
+    servers_ready_since: float = float("-inf")
+    """Since when all such services have been ready (``needed_servers.py``)."""
+    failed_task_started: float = 0.0
+    """When the task started that has failed last."""
+    has_new_tasks: bool = False
+    """Whether a task had yet to start at one of the rollout's polls."""
     has_health_check: bool = False
     """Whether the service or its image has one. Used only if :func:`is_clean_start`."""
     has_full_network: bool = False
@@ -233,6 +254,8 @@ def _final_state(goal: Goal, verdict: Verdict, seen: RolloutSample) -> RolloutSt
         return RolloutState.CANNOT_START
     if _has_crashed(goal, seen):
         return RolloutState.CRASHED
+    if _does_not_listen(goal, seen):
+        return RolloutState.NOT_LISTENING
     if _keeps_failing(seen):
         return RolloutState.KEEPS_FAILING
     if lasted(verdict.no_phone_since) > SCHEDULING_TIMEOUT_SECONDS:
@@ -288,6 +311,8 @@ def _seconds_to_watch(goal: Goal, seen: RolloutSample) -> float:
         seconds = max(seconds, END_SECONDS)
     if not seen.progress.ended:
         seconds = max(seconds, goal.monitor_seconds)
+        if goal.fails_at_first_crash and seen.has_new_tasks and not seen.listeners.listening:
+            seconds = max(seconds, STEADY_AFTER_STOP_SECONDS - seen.progress.watched_seconds)
     return seconds + seen.progress.watched_seconds
 
 
@@ -309,15 +334,29 @@ def _cannot_start(failures: Failures) -> bool:
 
 
 def _has_crashed(goal: Goal, seen: RolloutSample) -> bool:
-    """Returns whether an updated server has died, and no starting service can be the reason."""
+    """Returns whether an updated service has died, and no starting service can be the reason."""
     if not goal.fails_at_first_crash or not seen.failures.errors:
         return False
     if has_only_restarted_itself(seen.progress, seen.failures):
         return False
-    if seen.seconds_since_other_server < QUIET_SECONDS:
+    if seen.failed_task_started < seen.servers_ready_since:
+        return False
+    if seen.at - seen.servers_ready_since < READY_SERVER_SECONDS:
         return False
     # After a tolerated failure, the current task may be the one that succeeds.
     return seen.failures.is_failing
+
+
+def _does_not_listen(goal: Goal, seen: RolloutSample) -> bool:
+    """Returns whether a server has had its time to listen. It may wait for its database first, so
+    that time also counts from the start of each service that it may need."""
+    if not seen.listeners.problem:
+        return False
+    if seen.listeners.is_on_loopback:
+        return True
+    # The task may be from an earlier `up`, and this one about to start the repaired database.
+    has_looked_around = seen.at >= min(READY_SERVER_SECONDS, goal.listen_seconds)
+    return has_looked_around and seen.seconds_since_other_server >= goal.listen_seconds
 
 
 def has_only_restarted_itself(progress: Progress, failures: Failures) -> bool:
@@ -339,6 +378,7 @@ def _deadline(goal: Goal, verdict: Verdict, seen: RolloutSample) -> float:
     limit = goal.timeout_seconds + goal.health_seconds
     # Pulls and jobs extend the deadline, but only up to their own timeout.
     latest = max(limit, JOB_TIMEOUT_SECONDS if _must_end(goal, seen) else PULL_TIMEOUT_SECONDS)
+    latest = max(latest, goal.listen_seconds + goal.timeout_seconds)
     return min(verdict.excused_until + limit, latest)
 
 

@@ -45,7 +45,8 @@ from .health_checks import (
     has_health_check,
     hidden_test,
 )
-from .listening import LISTEN_TIMEOUT_SECONDS
+from .listening import LISTEN_TIMEOUT_SECONDS, ListenTimeouts
+from .needed_servers import NeededServers
 from .one_time import has_ended_well, keep_ended
 from .port_probe import PROBE_POLL_SECONDS, PortProbe
 from .ports import AwaitedPorts
@@ -76,6 +77,10 @@ _SKIP_ADVICE = (
     "if it cannot listen until `up` has set up something later, such as another service's "
     f"hostname, run this one `up` with {_LISTEN_VARIABLE}=0"
 )
+_LISTEN_ADVICE = (
+    f"if it needs more time, give it a healthcheck, or set {_LISTEN_VARIABLE} to more seconds. If "
+    f"it is not meant to listen, remove the port, or run this one `up` with {_LISTEN_VARIABLE}=0"
+)
 # A server that still loads after this time is polled less often: it may share the manager's phone.
 _SLOW_START_SECONDS = 10.0
 # Part of the scheduler's error for a node that is not ready.
@@ -91,7 +96,7 @@ class ServiceFailedError(PhoneError):
 
 
 class ServerCrashedError(ServiceFailedError):
-    """A server without a health check has died during its start, which Swarm may not notice."""
+    """A task has died during its start, or does not listen. Swarm may not notice either."""
 
 
 class UnallocatedError(ServiceFailedError):
@@ -104,6 +109,8 @@ class Startup:
 
     ports: AwaitedPorts = field(default_factory=AwaitedPorts)
     """Unless its image has a health check, a task has started when it listens on these."""
+    listen_seconds: float = 0
+    """Replaces a shorter default time to listen, unless the user has set that time."""
     subnets: allocation.WantedSubnets = field(default_factory=dict[str, list[str]])
     rolls_back: bool = False
     """Whether the caller rolls back to an old version if this one fails."""
@@ -153,6 +160,17 @@ def listen_timeout() -> float:
     return _seconds_in(_LISTEN_VARIABLE, LISTEN_TIMEOUT_SECONDS)
 
 
+def listen_timeouts(startup: Startup) -> ListenTimeouts:
+    """Returns the times to listen for this start. Raises CloudletError for an invalid variable."""
+    seconds = listen_timeout()
+    if os.environ.get(_LISTEN_VARIABLE):
+        return ListenTimeouts(seconds=seconds, loopback_seconds=seconds)
+    if startup.listen_seconds > seconds:
+        # A loopback address is more often a mistake than a migration, so it gets no more time.
+        return ListenTimeouts(seconds=startup.listen_seconds, loopback_seconds=seconds)
+    return ListenTimeouts() if startup.rolls_back else ListenTimeouts(loopback_seconds=seconds)
+
+
 def _seconds_in(variable: str, default: float) -> float:
     text = os.environ.get(variable)
     with suppress(ValueError):
@@ -185,7 +203,7 @@ def wait_converged(
     """
     startup = startup or Startup()
     with busy() as work:
-        probe = PortProbe(manager, startup.ports, listen_timeout())
+        probe = PortProbe(manager, startup.ports, listen_timeouts(startup))
         observer = _Observer(manager, name, work, startup, probe)
         has_stopped = update_state(observer.service) in STOPPED_UPDATE_STATES
         observer.ignores_update = ignores_earlier_update and has_stopped
@@ -195,9 +213,8 @@ def wait_converged(
             monitor_seconds=first_start_seconds(observer.service),
             until_done=until_done,
             may_end=startup.may_end,
-            fails_at_first_crash=bool(startup.ports)
-            and startup.rolls_back
-            and not _tolerates_failures(observer.service),
+            fails_at_first_crash=startup.rolls_back and not _tolerates_failures(observer.service),
+            listen_seconds=probe.timeouts.seconds,
             check_start_period=startup.check_start_period,
         )
         for warning in _wait(observer, goal, echo, StatusLine(name, show)):
@@ -263,10 +280,12 @@ def _wait(
             keep_ended(observer.manager, name)
             echo(f"{name}: has completed, and does not run again until you change it")
             return []
-        if succeeded and seen.progress.resting and seen.failures.errors:
+        has_run_ended = succeeded or verdict.state is RolloutState.CRASHED
+        if has_run_ended and seen.progress.resting and seen.failures.errors:
             failed = replace(seen.progress, running=0)
             raise ServiceFailedError(f"{observer.failures.explain(failed)}\n{_FAILED_RUN}")
         if succeeded:
+            observer.work.is_ready = seen.has_health_check or bool(seen.listeners.listening)
             return list(dict.fromkeys(seen.listeners.warnings))
         if verdict.state in FAILED:
             raise _failure(observer, verdict.state, seen)
@@ -290,19 +309,30 @@ def _poll_seconds(verdict: Verdict, seen: RolloutSample) -> float:
 
 def _failure(observer: _Observer, state: RolloutState, seen: RolloutSample) -> ServiceFailedError:
     started = replace(seen.progress, running=seen.progress.running - seen.listeners.awaited)
+    if state is RolloutState.NOT_LISTENING:
+        return _not_listening(observer, started, seen.listeners.problem)
     reason = observer.failures.explain(seen.progress if seen.progress.stop_message else started)
     reason += _describe_down_phones(observer.manager, seen.progress)
     if state is RolloutState.UNALLOCATED:
         spec = observer.service["Spec"]
         cause = allocation.explain(observer.manager, spec, observer.startup.subnets)
         return UnallocatedError(f"{reason}\n{cause}")
-    if not observer.probe.ports or not (seen.failures.errors or seen.listeners.vanished):
+    has_died = bool(observer.probe.ports) and bool(seen.failures.errors or seen.listeners.vanished)
+    if not has_died and state is not RolloutState.CRASHED:
         return ServiceFailedError(reason)
     error = ServerCrashedError(reason)
     has_waited = state in (RolloutState.CRASHED, RolloutState.KEEPS_FAILING)
     has_run = not any(map(never_ran, seen.failures.errors))
     if has_waited and has_run and observer.probe.has_waited_in_vain:
         error.advice = _SKIP_ADVICE
+    return error
+
+
+def _not_listening(observer: _Observer, progress: Progress, problem: str) -> ServiceFailedError:
+    error = ServerCrashedError(
+        observer.failures.explain(replace(progress, stop_message=f"a task {problem}"))
+    )
+    error.advice = _LISTEN_ADVICE
     return error
 
 
@@ -330,7 +360,10 @@ class _Observer:
         self.probe = probe
         self.ignores_update = False
         self.outlasts_pause = False
-        self._work = work
+        self.work = work
+        self._needed = NeededServers(manager, work, self.service["Spec"])
+        self._task_starts: dict[str, float] = {}
+        self._has_new_tasks = False
         if startup.may_serve:
             work.server = self.service["Spec"]
         self._is_check_hidden = bool(hidden_test(self.service["Spec"]["TaskTemplate"]))
@@ -347,19 +380,31 @@ class _Observer:
         if progress.converged and self._runs_check:
             progress = self.failures.probe(progress)
         listeners = self.probe.observe(progress)
+        now = clock.now() - self._started
+        for key in (*progress.starting_tasks, *progress.running_tasks, *self.failures.errors):
+            self._task_starts.setdefault(key, now)
+        self._has_new_tasks |= progress.running < progress.desired
         seen = RolloutSample(
-            at=clock.now() - self._started,
+            at=now,
             progress=progress,
             failures=self.failures.summary(),
             listeners=listeners,
-            idle_seconds=idle_seconds(self._work),
+            idle_seconds=idle_seconds(self.work),
+            has_new_tasks=self._has_new_tasks,
         )
         if goal.fails_at_first_crash and seen.failures.errors:
-            seconds = seconds_since_needed_server(self._work, self.service["Spec"])
+            seen = replace(
+                seen,
+                servers_ready_since=self._needed.ready_since() - self._started,
+                failed_task_started=self._task_starts[[*self.failures.errors][-1]],
+            )
+        if listeners.problem:
+            seconds = seconds_since_needed_server(self.work, self.service["Spec"])
             seen = replace(seen, seconds_since_other_server=seconds)
         if missing_addresses(seen.failures):
             seen = replace(seen, has_full_network=self._has_full_network)
-        self._work.stuck = is_stuck(goal, seen)
+        # Otherwise, two servers that do not listen would wait for each other.
+        self.work.stuck = is_stuck(goal, seen) or bool(listeners.problem)
         # A task that exits with 0 before it is healthy has the state "running" for a moment.
         has_exited = any(lacks_process(progress.tasks[key]) for key in progress.running_tasks)
         if is_clean_start(goal, seen) and not has_exited:

@@ -6,6 +6,7 @@ from functools import partial
 from typing import Any
 
 from components.compose.identifiers import OWNER_STOPPED_LABEL
+from components.compose.units import whole_numbers
 from components.dynamic import echo_once, show
 from components.handover.services import ServiceHandover
 from components.images import pull_errors
@@ -14,6 +15,7 @@ from components.pulumi_compat import recorded_inputs
 from components.remote import host_cache
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
+from components.remote.swarm_api import inspect_service
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.services import (
     filled_folders,
@@ -24,10 +26,11 @@ from components.services import (
     one_time,
     stopping,
 )
+from components.services.drift import changed_keys, touches
 from components.services.early_start import EARLY_LABEL
 from components.services.health_checks import declares_health_check
 from components.services.port_probe import opened_ports
-from components.services.ports import AwaitedPorts, ServerPorts
+from components.services.ports import AwaitedPorts, ServerPorts, excusing
 from components.services.rollback import resume, roll_back
 from components.services.sending import replicas_of, wants_tasks
 from components.services.startup_dependencies import has_in_settings
@@ -43,7 +46,7 @@ from components.services.waiting import (
 )
 from components.volumes import downgrade_inputs, renewal
 
-from . import remount
+from . import remount, rollout_restarts
 from .rollout_props import RolloutInputs, RolloutOutputs
 
 
@@ -166,17 +169,31 @@ def choose_ports(
     new = old = ServerPorts()
     if not _has_check(props):
         new = _server_ports(props)
-    if before is not None and rolls_back and not _has_check(before):
+    if before is not None and not _has_check(before):
         # An unchanged rollout keeps its old outputs, but Pulumi stores its new inputs.
         old = _server_ports(recorded_inputs() or before)
     opened = None
-    is_edited = before is not None and before["spec_digest"] != props["spec_digest"]
-    if is_edited and (new.depends_on_old_task or old.depends_on_old_task):
+    if before is not None and (new or old):
         opened = handover.listened or opened_ports(manager, props["service"])
-    awaited = new.awaited(opened or ())
+    awaited, of_old = new.awaited(opened or ()), old.awaited(opened or ())
+    if before and opened is not None and of_old.without(opened):
+        if _runs_last_deployment(manager, before, props):
+            awaited = excusing(awaited, of_old, opened)
+        of_old = replace(of_old, ports=of_old.ports.intersection(opened))
     if awaited and _skips_wait(props, before):
         awaited = AwaitedPorts()
-    return VersionPorts(new=awaited, old=old.awaited(opened or ()))
+    return VersionPorts(new=awaited, old=of_old if rolls_back else AwaitedPorts())
+
+
+def _runs_last_deployment(manager: Engine, before: RolloutOutputs, props: RolloutInputs) -> bool:
+    """Returns whether the running tasks are those of the last successful rollout, and not those of
+    a failed one that was not rolled back. A restart for new files leaves no trace in the spec."""
+    if rollout_restarts.is_due(before, props):
+        return False
+    if "spec" not in before:
+        return True
+    running = inspect_service(manager, props["service"])["Spec"]
+    return not touches(changed_keys(whole_numbers(before["spec"]), running), "TaskTemplate")
 
 
 def _has_check(props: Mapping[str, Any]) -> bool:

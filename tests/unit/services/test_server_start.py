@@ -87,6 +87,8 @@ class Server(Manager):
     def read_sockets(self, _manager, _node, tasks):
         (task,) = tasks
         socket = ListeningSocket(ip_address(self.socket[0]), ContainerPort(self.socket[1]))
+        if self.is_rolled_back:
+            socket = ListeningSocket(ip_address("0.0.0.0"), ContainerPort(80))
         sockets = [socket] if task["age"] >= self.listens_after or self.is_rolled_back else []
         return {task["ID"]: SocketReport(age=task["age"], sockets=sockets)}
 
@@ -106,6 +108,7 @@ def server(clock, monkeypatch):
     made = Server(clock)
     monkeypatch.setattr(rollout, "manager_of", lambda _: nullcontext(made))
     monkeypatch.setattr(port_probe, "read_sockets", made.read_sockets)
+    monkeypatch.setattr(rollout_wait, "opened_ports", lambda *_: {ContainerPort(80)})
     return made
 
 
@@ -185,18 +188,18 @@ def test_crashes_are_tolerated_with(server, reason):
 
 
 @pytest.mark.parametrize(
-    ("socket", "seconds", "warning"),
+    ("socket", "seconds", "problem"),
     [
         (("127.0.0.1", 80), 15, "listens only on 127.0.0.1 at port 80"),
         (("::1", 80), 15, "listens only on ::1 at port 80"),
-        (("127.0.0.1", 81), 120, "runs, but does not listen on port 80 after 120 s; read its log"),
+        (("127.0.0.1", 81), 120, "runs, but does not listen on port 80 after 120 s\n"),
         (("::", 81), 120, "runs, but does not listen on port 80 after 120 s; did you mean port 81"),
     ],
 )
-def test_an_unreachable_server_gets_a_warning(server, capsys, socket, seconds, warning):
+def test_an_unreachable_server_is_rolled_back(server, socket, seconds, problem):
     server.socket = socket
-    server.up()
-    assert f"warning: s {warning}" in capsys.readouterr().out
+    with pytest.raises(PhoneError, match=f"(?s)a task {problem}.*the old version runs again"):
+        server.up()
     assert seconds <= server.seconds < seconds + 4
 
 
@@ -291,8 +294,9 @@ def test_the_rollout_gets_each_kind_of_port():
 
 def test_a_task_that_has_run_for_long_is_not_awaited(server):
     server.began, server.listens_after = server.began - 1000, NEVER
-    server.up()
-    assert server.seconds < 1002
+    with pytest.raises(PhoneError, match="does not listen"):
+        server.up(takes_back=False)
+    assert server.seconds < 1012
 
 
 def test_a_phone_that_cannot_be_asked_causes_no_rollback(server, monkeypatch, capsys):

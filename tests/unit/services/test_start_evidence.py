@@ -1,12 +1,13 @@
 """`up` calls a version started, whether new or old, only after it has seen that."""
 
 import pytest
+from fake_manager import ACCESS
 from updated_service import NEVER, Program, UpdatedService
 
 from components.compose.units import SECOND
 from components.remote.ssh import PhoneError
 from components.services import waiting
-from components.stacks import rollout_wait
+from components.stacks import rollout, rollout_wait
 
 RUNS, FAILS = "the old version runs again", "the old version does not start either"
 RESTORE = "`make restore FILE=<file> VOLUMES=shop` brings the old data back"
@@ -113,20 +114,15 @@ class TestPortsThatMatter:
         service.up(**inputs)
         assert (service.seconds < 6, capsys.readouterr().out) == (True, "")
 
-    def test_a_warning_names_only_the_port_that_stays_closed(self, service, capsys):
-        service.before = Program({80: 0, 443: 0})
-        service.up(ports=[80.0, 443.0])
-        assert "does not listen on port 443 after 120 s; read its log" in capsys.readouterr().out
+    def test_an_error_names_only_the_port_that_stays_closed(self, service):
+        service.before = service.restored = Program({80: 0, 443: 0})
+        error = error_of(service, ports=[80.0, 443.0])
+        assert "does not listen on port 443 after 120 s" in error
+        assert RUNS in error
 
-    @pytest.mark.parametrize("inputs", [{}, {"ports": [22.0, 80.0], "hostname_ports": [80.0]}])
-    def test_the_old_task_is_not_asked_if_there_is_no_choice(self, service, inputs):
-        service.up(**inputs)
-        assert service.probed == {"new"}
-
-    def test_the_old_task_is_not_asked_if_its_version_stays(self, service):
-        service.old_spec = service.new_spec | {"Mode": {"Replicated": {"Replicas": 2}}}
-        service.up(before={"spec_digest": "b", "replicas": 2}, ports=[80.0, 443.0])
-        assert (service.phase, "before" in service.probed) == ("new", False)
+    def test_no_task_is_asked_if_the_service_has_no_port(self, service):
+        service.up(ports=[])
+        assert not service.probed
 
     @pytest.mark.parametrize("before", [{"2456/udp": 0}, {}])
     def test_a_bound_udp_port_counts(self, service, capsys, before):
@@ -135,10 +131,10 @@ class TestPortsThatMatter:
         assert service.seconds < 6
         assert "warning" not in capsys.readouterr().out
 
-    def test_a_port_that_is_published_with_the_wrong_protocol_is_named(self, service, capsys):
+    def test_a_port_that_is_published_with_the_wrong_protocol_is_named(self, service):
         service.new = Program({"2456/udp": 0, "40001/udp": 0})
-        service.up(ports=[2456.0])
-        assert "did you mean port 2456/udp, on which it listens?" in capsys.readouterr().out
+        error = error_of(service, before={"ports": [80.0]}, ports=[2456.0])
+        assert "did you mean port 2456/udp, on which it listens?" in error
 
     def test_a_udp_server_is_awaited_if_its_old_task_had_the_port(self, service):
         service.before = service.restored = Program({"53/udp": 0})
@@ -149,6 +145,49 @@ class TestPortsThatMatter:
         service.before = service.new = Program({})
         service.up(ports=[], udp_ports=[51820.0])
         assert service.seconds < 6
+
+
+class TestAServerThatDoesNotListen:
+    @pytest.fixture(autouse=True)
+    def _new_version_is_silent(self, service):
+        service.new = Program({})
+
+    def test_it_is_rolled_back_and_the_error_names_the_ways_out(self, service):
+        error = error_of(service)
+        assert (service.phase, RUNS in error) == ("restored", True)
+        assert "give it a healthcheck, or set CLOUDLET_LISTEN_TIMEOUT" in error
+
+    def test_it_passes_if_the_user_declines_the_wait(self, service, monkeypatch):
+        monkeypatch.setenv("CLOUDLET_LISTEN_TIMEOUT", "0")
+        service.up()
+        assert service.seconds < 6
+
+    @pytest.mark.parametrize("inputs", [{}, {"ports": [80.0, 81.0]}, {"hostname_ports": [80.0]}])
+    def test_an_edit_is_not_blamed_if_the_old_version_did_not_listen(self, service, capsys, inputs):
+        service.before = Program({})
+        service.up(**inputs)
+        assert "warning: s runs, but does not listen" in capsys.readouterr().out
+
+    def test_a_port_that_was_always_closed_excuses_no_other(self, service):
+        error = error_of(service, ports=[80.0, 81.0], hostname_ports=[80.0, 81.0])
+        assert "does not listen on port 80 after" in error
+        assert RUNS in error
+
+    def test_a_closed_port_does_not_excuse_the_one_that_replaces_it(self, service):
+        service.before = service.restored = Program({})
+        assert RUNS in error_of(service, before={"ports": [81.0]})
+
+    def test_the_next_up_fails_too_if_the_version_was_not_rolled_back(self, service):
+        for _ in range(2):
+            assert "does not listen" in error_of(service, takes_back=False)
+
+    def test_its_first_deployment_fails_each_time(self, service):
+        service.enter("new")
+        props = {"service": "s", "service_id": "s", "spec": service.new_spec, "ports": [80.0]}
+        props |= {"spec_digest": "b", "replicas": 1, "start_seconds": 0, "takes_back": True}
+        for _ in range(2):
+            with pytest.raises(PhoneError, match="does not listen on port 80 after 120 s"):
+                rollout.RolloutProvider().create(props | ACCESS)
 
 
 class TestLateReports:

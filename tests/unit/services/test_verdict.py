@@ -29,6 +29,7 @@ JOB_RUNS = replace(RUNS, job=True)
 SERVER = Goal()
 UPDATED_SERVER = Goal(fails_at_first_crash=True)
 LOADS = Listeners(awaited=1)
+SILENT = Listeners(awaited=1, problem="does not listen")
 NO_CURL = Failures(check_lacks_program=True)
 
 
@@ -165,12 +166,12 @@ CASES = [
         "an updated server may crash while its database starts",
         (
             9,
-            look(NONE_RUNS, failures=failed(1), idle_seconds=0, seconds_since_other_server=0),
+            look(NONE_RUNS, failures=failed(1), idle_seconds=0, servers_ready_since=9),
             RolloutState.WAITING_FOR_OTHERS,
         ),
         (
             99,
-            look(NONE_RUNS, failures=failed(2), seconds_since_other_server=89),
+            look(NONE_RUNS, failures=failed(2), servers_ready_since=60),
             RolloutState.STARTING,
         ),
         (
@@ -180,6 +181,16 @@ CASES = [
         ),
         (120, look(NONE_RUNS, failures=failed(3)), RolloutState.CRASHED),
         goal=UPDATED_SERVER,
+    ),
+    case(
+        "a server's time to listen also counts from the start of its database",
+        (120, look(RUNS, listeners=SILENT, seconds_since_other_server=20), RolloutState.LOADING),
+        (
+            220,
+            look(RUNS, listeners=SILENT, seconds_since_other_server=120),
+            RolloutState.NOT_LISTENING,
+        ),
+        goal=Goal(listen_seconds=120),
     ),
     case(
         "a health check's program may be missing only during the start period",
