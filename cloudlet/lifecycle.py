@@ -74,8 +74,7 @@ def up(
 
     saved = lab.resources()
     old_definitions.remove(lab, saved)
-    after_up.show(lab, recorded.parse(saved))
-    return 0
+    return after_up.show(lab, recorded.parse(saved))
 
 
 def deploy(

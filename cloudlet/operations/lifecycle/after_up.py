@@ -1,8 +1,4 @@
-"""Prints the summary of `up`, and checks that the services run.
-
-Pulumi compares its state only with the lab's configuration and compose files, so it misses a
-service that has failed or was removed since the last `up`.
-"""
+"""Prints the summary of `up`, and the result of its last check."""
 
 import json
 import shutil
@@ -12,47 +8,47 @@ from contextlib import suppress
 from functools import partial
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.monitoring import service_problems, task_reports
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.recorded import RecordedState
-from cloudlet.operations.services import failed_tasks, running
 from cloudlet.toolchain import terminal
 from cloudlet.toolchain.layout import current_layout
-from components.project.hints import hint
 from components.remote import logins
 from components.remote.parallel import query_all
 from components.remote.ssh import Host, HostKeyError
 
-from . import checked_lab, last_screen, stand_ins, summary
+from . import checked_lab, last_check, last_screen, stand_ins, summary
 from .checked_lab import CheckedLab
 from .summary import Row
 
-TIMEOUT_SECONDS = 5.0
 # Each `up` waits this long for a phone that is off.
 _LOGIN_TIMEOUT_SECONDS = 3.0
 
 
-def show(stack: PulumiStack, state: RecordedState) -> None:
-    """Prints the lab's URLs and phones. Warnings come last, so that they stay on the screen."""
+def show(stack: PulumiStack, state: RecordedState) -> int:
+    """Prints the lab's URLs and phones, and returns the exit code of `up`. Problems come last, so
+    that they stay on the screen."""
     try:
         lab = checked_lab.read(stack, state)
     except OperationError as error:
-        check = partial(_unchecked, error)
+        check = partial(last_check.unchecked, error)
     else:
         refuse_replaced_phones(lab)
-        check = partial(warnings, lab)
+        check = partial(last_check.run, lab)
     outputs = state.outputs
     whole = summary.of(outputs, stack.name)
     replaced = stand_ins.summary(current_layout(), stack.name)
     known = _remember(stack, str(outputs.get("swarmId")), last_screen.facts(whole, replaced))
     if terminal.is_live(sys.stdout):
         screen = shutil.get_terminal_size()
-        lines = last_screen.lines(whole, replaced, check(), known, screen)
+        result = check()
+        lines = last_screen.lines(whole, replaced, result.lines, known, screen)
     else:
         print(*summary.summary(outputs, stack.name), sep="\n")
-        lines = [*replaced, *check()]
+        result = check()
+        lines = [*replaced, *result.lines]
     for line in lines:
         terminal.say(line)
+    return 1 if result.errors else 0
 
 
 def _remember(stack: PulumiStack, swarm: str, facts: Sequence[Row]) -> list[Row]:
@@ -84,32 +80,3 @@ def _log_in(host: Host) -> None:
     # Not only a handshake, because sshd penalizes clients that leave without a login.
     with logins.connect(host):
         pass
-
-
-def warnings(lab: CheckedLab) -> list[str]:
-    """Returns warnings about services that do not run. A failed query is only a warning, too."""
-    if not lab.recorded.stacks:
-        return []
-    try:
-        _, snapshot = running.ask_manager(lab.managers, TIMEOUT_SECONDS, phones=lab.hosts)
-        if not any(service_problems.of_services(snapshot, lab.recorded)):
-            return []
-        # Only the phones have the tasks' errors, and a healthy lab should not wait for their logs.
-        failures = task_reports.failures(task_reports.collect(lab.hosts, snapshot), snapshot)
-        snapshot = failed_tasks.with_causes(lab.hosts, snapshot, failed_tasks.newest(snapshot))
-        lines = [
-            problem.message
-            for problem in service_problems.of_services(snapshot, lab.recorded, failures)
-        ]
-    except OperationError as error:
-        return _unchecked(error)
-    return _as_warnings(*lines)
-
-
-def _unchecked(error: OperationError) -> list[str]:
-    return _as_warnings(f"cloudlet cannot check the services: {error}")
-
-
-def _as_warnings(*lines: str) -> list[str]:
-    more = f"`{hint('status')}` checks the whole lab."
-    return ["", *(f"warning: {line}" for line in lines), more]

@@ -34,7 +34,7 @@ def commands(monkeypatch: pytest.MonkeyPatch) -> Commands:
     monkeypatch.setattr(lifecycle, "pulumi", made.pulumi)
     monkeypatch.setattr(simulator, "up", lambda *_: made.run.append("lab up"))
     monkeypatch.setattr(simulator, "down", lambda *_, **__: made.run.append("lab down"))
-    monkeypatch.setattr(after_up, "show", lambda *_: print(OUTPUTS))
+    monkeypatch.setattr(after_up, "show", lambda *_: print(OUTPUTS) or 0)
     monkeypatch.setattr(lifecycle.PulumiStack, "resources", lambda _: [])
     monkeypatch.delenv("PULUMI_BACKEND_URL", raising=False)
     return made
@@ -45,6 +45,11 @@ def test_the_dev_lab_has_its_phones_first_and_others_have_real_ones(commands: Co
     assert commands.run == ["lab up", "up"]
     assert lifecycle.up("school") == 0
     assert commands.run == ["lab up", "up", "up"]
+
+
+def test_up_fails_if_its_last_check_does(commands: Commands, monkeypatch) -> None:
+    monkeypatch.setattr(after_up, "show", lambda *_: 1)
+    assert lifecycle.up("school") == 1
 
 
 def test_an_up_ends_with_where_to_look_and_a_failed_one_with_its_error(

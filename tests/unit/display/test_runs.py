@@ -66,7 +66,7 @@ SUCCEEDS = [step("resourcePreEvent", "update"), step("resOutputsEvent", "update"
 @pytest.fixture
 def up(tmp_path, monkeypatch):
     scripted_pulumi.install(tmp_path, monkeypatch, f"#!{sys.executable}{PULUMI}")
-    monkeypatch.setattr(after_up, "show", lambda *_: None)
+    monkeypatch.setattr(after_up, "show", lambda *_: 0)
     monkeypatch.setattr(lifecycle.PulumiStack, "resources", lambda _: [])
 
     def run(*outcomes, live=False, **options):

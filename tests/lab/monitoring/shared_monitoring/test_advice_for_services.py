@@ -47,7 +47,7 @@ def change(lab, name, options):
 
 def test_a_removed_service_is_named_in_the_text_on_the_page_and_by_up(lab, deploy):
     name = deploy(pad=service("phone-4"), page=PAGE)
-    assert "warning" not in end_of_up(lab)
+    assert not re.search("warning|error:", end_of_up(lab))
     first = lab.operations("status", "--check").ok().output.splitlines()[0]
     assert first == "The lab dev is healthy: 4 phones, 8 services, 1 page."
 
@@ -57,7 +57,7 @@ def test_a_removed_service_is_named_in_the_text_on_the_page_and_by_up(lab, deplo
     lines = lab.operations("status", "--html", str(page)).ok().output.splitlines()
     assert lines[:2] == ["The lab dev has 1 problem:", f"- {message}"]
     assert message in unescape(re.sub("</?code>", "`", page.read_text()))
-    assert f"warning: {message}" in end_of_up(lab)
+    assert f"error: {message}" in end_of_up(lab)
     # A refresh takes the service out of the state, which must not hide the problem.
     lab.pulumi("refresh", "--yes", "--skip-preview").ok()
     assert ("service-missing", name) in problems(lab)
@@ -94,7 +94,7 @@ class TestFaultsOfOneStack:
         name = f"{stack}_store"
         change(lab, name, "--entrypoint nope")
         named(lab, "service-restarts", name, '"nope": executable file not found')
-        assert f"warning: {name} keeps restarting" in end_of_up(lab)
+        assert f"error: {name} keeps restarting" in end_of_up(lab)
         fix(lab, "service-restarts", name)
 
     def test_a_service_that_swarm_has_given_up(self, lab, stack):

@@ -1,6 +1,7 @@
 """`status --check` gives no false alarm, and sees a service that runs only now and then."""
 
 import os
+import re
 
 import pytest
 import yaml
@@ -19,7 +20,7 @@ class TestAStackWithAPageAVolumeAndAJob:
         services = SERVICES | {"loop": service("phone-3")}
         own_stack.write(yaml.safe_dump({"services": services, "volumes": {"data": {}}}))
         lab.up().ok()
-        assert "warning" not in end_of_up(lab)
+        assert not re.search("warning|error:", end_of_up(lab))
         for _ in range(RUNS):
             first = lab.operations("status", "--check").ok().output.splitlines()[0]
             assert first == "The lab dev is healthy: 4 phones, 12 services, 1 page."

@@ -17,8 +17,6 @@ from cloudlet.cli import prepare
 from cloudlet.operations.configuration import lab_secrets
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import RecordedLab
-from cloudlet.operations.lifecycle import after_up
-from cloudlet.operations.monitoring import task_reports
 from cloudlet.operations.phones import ssh_command
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.recorded import RecordedState
@@ -26,7 +24,7 @@ from cloudlet.operations.services import forward, logs, memory, running
 from components.config.keys import SECRET_KEYS
 from components.project import hints
 from tests.unit.operations_samples import lab
-from tests.unit.swarm_answers import NOW, service, swarm, task, time
+from tests.unit.swarm_answers import service, swarm, task
 
 ROOT = Path(__file__).parents[4]
 WEB, DB, WIKI = service("shop_web", 2), service("shop_db"), service("wiki_web")
@@ -180,16 +178,6 @@ def test_forward_takes_a_free_port_unless_the_user_chose_the_taken_one() -> None
             assert listener.getsockname()[1] != taken
         with pytest.raises(OperationError, match=f"port {taken} of this computer cannot be opened"):
             forward.listen(taken, 80)
-
-
-def test_up_warns_of_each_service_that_does_not_run_with_its_error(monkeypatch) -> None:
-    log = f'now {NOW:.0f}\ntime="{time(3)}" error="exit (7)" service.id=id-shop_web'
-    reports = {"phone-1": task_reports.parse("phone-1", log)}
-    monkeypatch.setattr(task_reports, "collect", lambda *_: reports)
-    lines = after_up.warnings(prepare.reach("lab"))
-    warned = [line.split()[1] for line in lines if line.startswith("warning: ")]
-    assert warned == ["shop_cache", "shop_web", "wiki_web"]
-    assert "its last task failed with: exit (7)" in lines[2]
 
 
 @pytest.mark.parametrize(
