@@ -238,5 +238,9 @@ def _describe(manager: Engine, name: str, progress: Progress, message: str) -> s
 
 
 def _can_roll_back(service: ServiceObject) -> bool:
-    before = service.get("PreviousSpec")
-    return bool(before) and before["TaskTemplate"] != service["Spec"]["TaskTemplate"]
+    """Returns whether the last update has replaced the tasks, as it also does for new ports."""
+    before, spec = service.get("PreviousSpec"), service["Spec"]
+    if not before:
+        return False
+    has_new_ports = before.get("EndpointSpec") != spec.get("EndpointSpec")
+    return has_new_ports or before["TaskTemplate"] != spec["TaskTemplate"]

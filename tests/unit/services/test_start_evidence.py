@@ -190,6 +190,15 @@ class TestAServerThatDoesNotListen:
                 rollout.RolloutProvider().create(props | ACCESS)
 
 
+@pytest.mark.parametrize("program", [DIES_WHILE_LOADING, Program({})])
+def test_a_failure_after_an_edit_of_only_ports_is_rolled_back(service, program):
+    port = {"Protocol": "tcp", "TargetPort": 80, "PublishedPort": 8080, "PublishMode": "host"}
+    service.new_spec = service.old_spec | {"EndpointSpec": {"Mode": "vip", "Ports": [port]}}
+    service.new = program
+    assert RUNS in error_of(service)
+    assert service.phase == "restored"
+
+
 class TestLateReports:
     @pytest.mark.parametrize(
         "program",
