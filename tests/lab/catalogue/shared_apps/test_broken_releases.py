@@ -79,9 +79,10 @@ class TestBrokenReleases:
         last_screen = "\n".join(output.splitlines()[-SCREEN_LINES:])
         assert [text for _, text in MISTAKES.values() if text in last_screen] == [cause], output
 
-    def test_a_server_on_the_loopback_address_gets_a_warning(self, lab, app):
+    def test_a_server_on_the_loopback_address_is_rolled_back(self, app):
         app.write("new", command="gunicorn --bind=127.0.0.1:8000 web:app")
-        assert f"{app.name}_web listens only on 127.0.0.1" in lab.up().ok().output
+        assert "listens only on 127.0.0.1" in app.failed_up().output
+        assert wait_for(lambda: app.answers("old"), 60)
 
     def test_a_slow_version_answers_as_soon_as_up_has_succeeded(self, lab, app):
         app.write("new", first="time.sleep(20)")

@@ -43,13 +43,35 @@ def stack(lab, own_stack):
 
 
 class TestServerStarts:
-    def test_only_servers_that_do_not_listen_get_a_warning(self, stack):
-        output = stack.up().ok().output
+    @pytest.mark.parametrize("attempt", ["first", "second"])
+    def test_only_servers_that_do_not_listen_fail(self, stack, attempt):
+        failed = stack.up("--continue-on-error")
+        assert failed.status
         for service in ("late", "on-host"):
-            assert f"warning: {stack.name}_{service} " not in output
-        assert "_wrong-port runs, but does not listen on port 80 after 30 s" in output
-        assert "did you mean port 81, on which" in output
-        assert "_port-taken runs, but does not listen on port 8304 after 30 s; read" in output
+            assert f"{stack.name}_{service}: 0 of" not in failed.output
+        wrong_port = report(failed, f"{stack.name}_wrong-port")
+        assert "does not listen on port 80 after 30 s; did you mean port 81" in wrong_port
+        assert "not listen on port 8304 after 30 s" in report(failed, f"{stack.name}_port-taken")
+
+    def test_the_corrected_servers_pass(self, stack):
+        stack.edit("wrong-port", "-p 81", "-p 80")
+        stack.edit("port-taken", '\n    ports: ["8304:8304"]', "")
+        stack.up().ok()
+
+    @pytest.mark.parametrize(
+        ("old", "new", "problem"),
+        [
+            ("-p 80", "-p 127.0.0.1:80", "listens only on 127.0.0.1"),
+            ("8302:80", "8302:82", "does not listen on port 82"),
+        ],
+    )
+    def test_a_version_that_cannot_be_reached_is_rolled_back(self, stack, old, new, problem):
+        stack.edit("wrong-port", old, new)
+        failed = stack.up()
+        stack.edit("wrong-port", new, old)
+        error = report(failed, f"{stack.name}_wrong-port")
+        assert problem in error
+        assert "the old version runs again" in error
 
     def test_a_late_crash_is_rolled_back(self, stack):
         stack.edit("late", "httpd", "htpd")
