@@ -10,6 +10,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Sequence
+from contextlib import ExitStack
 from dataclasses import asdict, dataclass, replace
 from importlib.util import find_spec
 from pathlib import Path
@@ -20,7 +21,7 @@ from cloudlet import requirement
 from cloudlet.operations import plain_file
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.pulumi_run.process import SIGNALLED
-from cloudlet.toolchain.file_lock import exclusive
+from cloudlet.toolchain.file_lock import LockTimeoutError, exclusive
 from cloudlet.toolchain.layout import Layout
 from components.project import atomic_file
 from components.project.dial_file import DIAL
@@ -33,6 +34,10 @@ from .clone import Clone
 # A phone may stay off for weeks, and each attempt may restart a service whose edit is at fault.
 QUICK_ATTEMPTS: Final = 6
 SLOW_RETRY_SECONDS: Final = 3600
+TURN_TIMEOUT_SECONDS: Final = 3600
+# The shell has the lock as its stdin for as long as the command runs, and passes it to no process:
+# Pulumi's plugins outlive a killed run, and would keep the lock from the round that ends them.
+_HOLDING_LOCK: Final = ("/bin/sh", "-c", 'trap : HUP INT TERM; "$@" </dev/null; exit $?', "sh")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -81,9 +86,12 @@ class Follower:
     def run(self, *, update: bool, retry: bool) -> RoundResult:
         """Does one round. Raises OperationError if git refuses a step."""
         clone = Clone.around(self.layout.root)
-        # All labs of the folder share the clone.
-        file = self.layout.generated / "follow.lock"
-        with exclusive(file, lambda: self.echo("waiting until the last round has ended")) as mutex:
+        with ExitStack() as turn:
+            try:
+                mutex = self._await_turn(turn, update=update, retry=retry)
+            except LockTimeoutError:
+                summary = f"{self.stack.name}: an earlier round still runs; a later one tries again"
+                return RoundResult(status=os.EX_TEMPFAIL, summary=summary)
             last = self._load()
             # Only a killed round has left more than a lock file that somebody's `update` wrote.
             clone.commit(self._own_files() if last.status is None else [self._lock_file()])
@@ -105,6 +113,19 @@ class Follower:
                 self._save(replace(last, commit=clone.head()))
             clone.push()
         return self._result(commit, last, update_status)
+
+    def _await_turn(self, turn: ExitStack, *, update: bool, retry: bool) -> int:
+        """Locks the clone until ``turn`` ends, and returns the lock's file descriptor. Raises
+        LockTimeoutError after a long wait, or at once if a round with the same job waits."""
+        job = quote(self.stack.name, safe="") + "+update" * update + "+retry" * retry
+        with exclusive(self.layout.generated / f"follow-{job}.waiting.lock", seconds=0):
+            # All labs of the folder share the clone.
+            lock = exclusive(
+                self.layout.generated / "follow.lock",
+                lambda: self.echo("waiting until the last round has ended"),
+                seconds=TURN_TIMEOUT_SECONDS,
+            )
+            return turn.enter_context(lock)
 
     def _up(self, running: LastRun, mutex: int) -> LastRun:
         file = self.layout.root / requirement.FILE
@@ -136,7 +157,7 @@ class Follower:
     def _call(self, command: Sequence[str], mutex: int) -> int:
         # If only this process is killed, the next round must still wait for the command.
         return subprocess.run(
-            command, cwd=self.layout.root, stdin=subprocess.DEVNULL, pass_fds=[mutex], check=False
+            [*_HOLDING_LOCK, *command], cwd=self.layout.root, stdin=mutex, check=False
         ).returncode
 
     def _result(self, commit: str, last: LastRun, update_status: int) -> RoundResult:

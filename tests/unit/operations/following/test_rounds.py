@@ -14,6 +14,8 @@ import pytest
 from cloudlet import cli
 from cloudlet.operations import pulumi_cli
 from cloudlet.operations.following import rounds
+from cloudlet.toolchain.file_lock import exclusive
+from components.project import polling
 
 pytestmark = pytest.mark.integration
 
@@ -155,6 +157,44 @@ def test_the_round_after_a_kill_waits_for_the_command_and_keeps_what_it_wrote(si
     assert done.returncode == -signal.SIGKILL
     site.does(up=f"grep -q trying {LOCK}")
     assert (site.round(), site.pushed()) == ((0, ["1 up"]), "trying")
+
+
+def test_a_process_that_outlives_a_killed_command_does_not_hold_up_the_next_round(
+    site, monkeypatch
+):
+    monkeypatch.setattr(rounds, "TURN_TIMEOUT_SECONDS", 1)
+    site.does(up="sleep 60 >/dev/null 2>&1 & echo $! >~/orphan; kill -9 $PPID")
+    site.push()
+    assert site.round() == (75, ["2 up"])
+    try:
+        site.does()
+        assert site.round() == (0, ["2 up"])
+    finally:
+        os.kill(int((site.home / "orphan").read_text()), signal.SIGKILL)
+
+
+def test_a_round_reports_an_earlier_one_that_does_not_end(site, clock):
+    site.push()
+    with exclusive(site.clone / ".cloudlet/follow.lock"):
+        assert site.round() == (75, [])
+    assert "school: an earlier round still runs" in site.printed
+    assert site.round() == (0, ["2 up"])
+
+
+def test_only_one_round_with_the_same_job_waits(site, clock, monkeypatch):
+    waited = {}
+
+    def start_more_rounds(_seconds):
+        monkeypatch.setattr(polling.clock, "sleep", clock.sleep)
+        for options in ((), ("--update",)):
+            began = clock.now
+            assert site.round(*options) == (75, [])
+            waited[options] = clock.now > began
+
+    monkeypatch.setattr(polling.clock, "sleep", start_more_rounds)
+    with exclusive(site.clone / ".cloudlet/follow.lock"):
+        site.round()
+    assert waited == {(): False, ("--update",): True}
 
 
 def test_a_push_during_the_deployment_is_merged_by_the_next_round(site):
