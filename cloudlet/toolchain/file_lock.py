@@ -6,10 +6,11 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from components.project import ignored_folders
+from components.project.errors import CloudletError
 from components.project.polling import wait_until
 
 
-class LockTimeoutError(Exception):
+class LockTimeoutError(CloudletError):
     """A different process has kept the lock for the whole wait."""
 
 
