@@ -19,6 +19,9 @@ IGNORED: Final = (
     "auth",
     "mode.replicated.replicas",
 )
+# Swarm cannot change a service's mode in place. After a refresh, the provider keeps an old
+# ``global: true`` as if it were the default, so only the new ``replicated`` shows the change.
+REPLACING: Final = ("mode.global", "mode.replicated")
 
 
 def service_args(stack: str, service: Service, image: pulumi.Input[str]) -> dict[str, Any]:

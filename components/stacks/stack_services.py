@@ -25,7 +25,7 @@ from components.services.docker_spec import (
 from components.services.early_start import EarlyStart, EarlyStarts, may_start_early
 from components.services.fingerprints import first_spec_digest, spec_digest, spec_parts
 from components.services.ports import server_ports
-from components.services.service_args import IGNORED, service_args
+from components.services.service_args import IGNORED, REPLACING, service_args
 from components.services.stack_order import in_dependency_order
 from components.services.start_order import when_started
 from components.services.startup_dependencies import later_names
@@ -143,8 +143,7 @@ class StackServices:
             ignore_changes=[*IGNORED],
             # A refresh reads what the rollout wrote, which may contain secrets.
             additional_secret_outputs=["taskSpec", "labels"],
-            # Swarm cannot change a service's mode in place.
-            replace_on_changes=["mode.global"],
+            replace_on_changes=[*REPLACING],
             delete_before_replace=True,
         )
         inputs = partial(

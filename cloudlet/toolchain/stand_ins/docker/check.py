@@ -43,14 +43,15 @@ def check(
     """Validates a Docker resource's new Pulumi inputs; returns them with secrets marked."""
     result = Checked()
     result.inputs = _object(resource.attrs, news, (), result.failures)
+    if resource.title == "service":
+        _check_conflicts(result)
+    _keep_old_defaults(resource.attrs, result.inputs, news, olds)
     _name(result, olds, naming)
     if resource.exactly_one_of:
         given = [key for key in resource.exactly_one_of if key in news]
         if len(given) != 1:
             allowed = " and ".join(resource.exactly_one_of)
             result.failures.append((resource.exactly_one_of[0], f"give exactly one of {allowed}"))
-    if resource.title == "service":
-        _check_conflicts(result)
     result.inputs = mark_secrets(resource.attrs, result.inputs)
     return result
 
@@ -65,6 +66,28 @@ def mark_secrets(attrs: Block, values: dict[str, Any]) -> dict[str, Any]:
         elif attr.block is not None and isinstance(value, dict):
             marked[key] = mark_secrets(attr.block, cast("dict[str, Any]", value))
     return marked
+
+
+def _keep_old_defaults(block: Block, inputs: Any, news: Any, olds: Any) -> None:
+    """Gives each omitted property that has a default its old value, if that was a default too.
+
+    A refresh drops an empty list of defaults, and the official plugin then takes every old value
+    for a default: ``applyDefaults`` in
+    https://github.com/pulumi/pulumi-terraform-bridge/blob/master/pkg/tfbridge/schema.go
+    """
+    if all(isinstance(value, list) for value in (inputs, news, olds)):
+        for item, new, old in zip(inputs, news, olds, strict=False):
+            _keep_old_defaults(block, item, new, old)
+    if not all(isinstance(value, dict) for value in (inputs, news, olds)):
+        return
+    for key, attr in block.items():
+        if key in news:
+            _keep_old_defaults(attr.block or {}, inputs.get(key), news[key], olds.get(key))
+            continue
+        was_default = olds.get(key) is not None and key in olds.get(DEFAULTS, [key])
+        if attr.default is not None and was_default:
+            inputs[key] = olds[key]
+            inputs[DEFAULTS] = sorted({*inputs[DEFAULTS], key})
 
 
 def _name(result: Checked, olds: dict[str, Any], naming: Naming) -> None:

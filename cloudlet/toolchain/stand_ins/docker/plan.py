@@ -106,6 +106,9 @@ def same_value(attr: Attr, old: Any, new: Any) -> bool:
     """Returns whether Terraform's plugin SDK treats two values of a property as equal."""
     if has_unknown(new) or has_unknown(old):
         return False
+    if attr.one and (old, new) == (None, {}):
+        # A new block is a change, even if all of its properties are ignored.
+        return False
     if is_zero(old) or is_zero(new):
         return is_zero(old) and is_zero(new)
     if attr.ratio:
