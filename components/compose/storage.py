@@ -11,7 +11,8 @@ from .labels import is_on
 from .model import Mount, Service
 from .system_paths import is_system
 
-_OF_ONE_SERVICE = (".Service.", ".Task.ID", ".Task.Name")
+_OF_ONE_TASK = (".Task.ID", ".Task.Name")
+_OF_ONE_SERVICE = (".Service.", *_OF_ONE_TASK)
 
 
 def is_remote(driver: str | None, options: Mapping[str, str]) -> bool:
@@ -42,6 +43,12 @@ def writable_sources(service: Service) -> list[str]:
 def is_private_name(volume: str) -> bool:
     """Whether a template in the volume's name gives each service a different volume."""
     return "{{" in volume and any(template in volume for template in _OF_ONE_SERVICE)
+
+
+def is_name_of_one_task(volume: str) -> bool:
+    """Whether a template in the volume's name gives each task a new volume. A slot does not: the
+    task that replaces another one has its slot."""
+    return "{{" in volume and any(template in volume for template in _OF_ONE_TASK)
 
 
 def has_host_port(service: Service) -> bool:

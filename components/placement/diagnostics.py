@@ -17,14 +17,7 @@ from components.compose.report import one_line
 
 from .constraints import NODE_LABEL, Node, candidates, suggest_constraint
 from .groups import meets, volume_groups
-from .pipeline import (
-    Ingress,
-    is_single_task,
-    mounts_volume,
-    needs_guard,
-    tasks_overlap,
-    wants_one_writer,
-)
+from .pipeline import Ingress, is_single_task, mounts_volume, wants_one_writer
 
 
 def errors(stacks: Collection[StackSpec], ingress: Ingress, nodes: Sequence[Node]) -> list[str]:
@@ -48,7 +41,6 @@ def warnings(spec: StackSpec, ingress: Ingress, nodes: Sequence[Node]) -> list[s
         *_unschedulable(spec, nodes, reported=few),
         *_without_effect(spec, nodes),
         *_too_many_replicas(spec, nodes),
-        *_concurrent_writers(spec),
         *_unpinned_data(spec, nodes),
         *_duplicate_host_ports(spec),
         *_jobs_that_may_fill_a_disk(spec),
@@ -80,17 +72,17 @@ def with_notes(stacks: Mapping[str, StackSpec], nodes: Collection[Node]) -> dict
             )
             note = f"stacks.{spec.name}: {users} run on one phone, because of {names}"
             noted[group.stack] = replace(spec, notes=(*spec.notes, one_line(note)))
-            if any(_may_be_only_read(folder, spec) for folder in folders.values()):
+            if any(may_be_only_read(folder, spec) for folder in folders.values()):
                 crowded.add(group.stack)
     for name in crowded:
         spec = noted[name]
-        read = (folder for folder in spec.data_folders if _may_be_only_read(folder, spec))
+        read = (folder for folder in spec.data_folders if may_be_only_read(folder, spec))
         advice = sorted(_unpinning_note(name, folder) for folder in read)
         noted[name] = replace(spec, notes=(*spec.notes, *advice))
     return noted
 
 
-def _may_be_only_read(folder: DataFolder, spec: StackSpec) -> bool:
+def may_be_only_read(folder: DataFolder, spec: StackSpec) -> bool:
     """Returns whether a mirror could be a release, and nothing shows that a service writes it."""
     if folder.role is not FolderRole.MIRROR or not folder.may_be_release or folder.is_chosen:
         return False
@@ -207,21 +199,6 @@ def _jobs_that_may_fill_a_disk(spec: StackSpec) -> Iterator[str]:
                 f"stacks.{spec.name}: services.{service.name}: if this job keeps failing, it fills "
                 "the phone's disk, because Swarm keeps the container of every attempt; write "
                 "deploy.restart_policy.max_attempts"
-            )
-
-
-def _concurrent_writers(spec: StackSpec) -> Iterator[str]:
-    for service in spec.services.values():
-        if needs_guard(service) and tasks_overlap(service):
-            asked, remedy = "order: start-first", "order: stop-first"
-            if storage.shares_a_phone(service):
-                asked = f"replicas: {service.replicas}"
-                remedy = "replicas: 1, or max_replicas_per_node: 1 for separate data on each phone"
-            yield (
-                f"stacks.{spec.name}: services.{service.name}: with {asked}, two tasks can write "
-                f"to {', '.join(storage.writable_sources(service))} at the same time, also after a "
-                f"wifi drop. That destroys a database. Write {remedy}; or, if the service is made "
-                f'for this, write {ONE_WRITER_LABEL}: "false" under deploy.labels'
             )
 
 

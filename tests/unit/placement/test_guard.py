@@ -1,10 +1,13 @@
 """A service that writes local data gets a guard, without a line in its file."""
 
+from dataclasses import replace
+
 import pytest
 
 from components import compose
+from components.compose.data_folders import DataFolder, FolderRole
 from components.dynamic import plan_words
-from components.placement import diagnostics
+from components.placement import diagnostics, writers
 from components.placement.constraints import Node
 from components.placement.pipeline import Ingress, add_guards, place
 from components.services.fingerprints import first_spec_digest, spec_parts
@@ -14,6 +17,8 @@ volumes:
   data:
   nas: {driver_opts: {type: nfs, device: ":/data"}}
   memory: {driver_opts: {type: tmpfs, device: tmpfs}}
+  slot: {name: "data-{{.Task.Slot}}"}
+  task: {name: "data-{{.Task.ID}}"}
 """
 
 
@@ -25,6 +30,10 @@ def stack(**services):
 
 def warnings(spec):
     return diagnostics.warnings(spec, Ingress(), [Node(name="one", role="manager")])
+
+
+def refusals(spec):
+    return writers.refusals(place({"s": spec}, Ingress())["s"])
 
 
 def ports(spec, reserved=()):
@@ -51,7 +60,7 @@ PORT = 63428
 )
 def test_a_writer_of_local_data_gets_the_same_guard_in_every_release(keys):
     assert ports(stack(db=keys)) == {"db": PORT}
-    assert not any("two tasks" in line for line in warnings(stack(db=keys)))
+    assert refusals(stack(db=keys)) == []
 
 
 @pytest.mark.parametrize(
@@ -76,19 +85,63 @@ def test_a_port_of_the_phone_is_guard_enough():
     assert placed.services["db"].guard_port == 0
 
 
+@pytest.mark.parametrize("data", ["data", "/srv/notes", "slot"])
 @pytest.mark.parametrize(
-    ("deploy", "named"),
+    ("deploy", "named", "remedy"),
     [
-        ("replicas: 2", "replicas: 2"),
-        ("update_config: {order: start-first}", "order: start-first"),
-        ("rollback_config: {order: start-first}", "order: start-first"),
+        ("replicas: 2", "replicas: 2", "replicas: 1"),
+        ("update_config: {order: start-first}", "update_config.order: start-first", "stop-first"),
+        ("rollback_config: {order: start-first}", "rollback_config.order: start", "stop-first"),
+        ("mode: global, update_config: {order: start-first}", "update_config", "stop-first"),
+        ("replicas: 2, update_config: {order: start-first}", "update_config", "first and replicas"),
     ],
 )
-def test_a_file_that_asks_for_two_tasks_gets_them_and_a_warning(deploy, named):
-    spec = stack(db=f"{DATA}, deploy: {{{deploy}}}")
-    assert ports(spec) == {"db": 0}
-    (line,) = warnings(spec)
-    assert f"with {named}, two tasks can write to s_data" in line
+def test_two_tasks_on_the_same_data_are_refused_until_a_label_consents(data, deploy, named, remedy):
+    keys = f"volumes: ['{data}:/d'], deploy: {{{deploy}"
+    (line,) = refusals(stack(db=keys + "}"))
+    assert line.startswith(f"stacks.s: services.db.deploy: with {named}")
+    assert remedy in line.partition("Write")[2]
+    assert not any("two tasks" in line for line in warnings(stack(db=keys + "}")))
+
+    allowed = stack(db=keys + ", labels: {cloudlet.one-writer: 'false'}}")
+    assert refusals(allowed) == []
+    assert ports(allowed) == {"db": 0}
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        "volumes: ['data:/d:ro', /scratch, 'nas:/n', 'memory:/m'], deploy: {replicas: 2}",
+        "volumes: ['/var/run/docker.sock:/s'], deploy: {update_config: {order: start-first}}",
+        "volumes: ['task:/d'], deploy: {replicas: 2}",
+        f"{DATA}, deploy: {{replicas: 0, update_config: {{order: start-first}}}}",
+        f"{DATA}, deploy: {{update_config: {{order: start-first}}}}, "
+        "ports: [{target: 80, published: 80, mode: host}]",
+    ],
+)
+def test_tasks_that_share_no_written_data_are_not_refused(keys):
+    assert refusals(stack(db=keys)) == []
+
+
+def test_a_refused_stack_can_still_be_stopped():
+    spec = stack(db=f"{DATA}, deploy: {{replicas: 2}}")
+    assert (
+        refusals(replace(spec, services={"db": replace(spec.services["db"], stopped=True)})) == []
+    )
+
+
+@pytest.mark.parametrize(
+    ("role", "path", "is_refused"),
+    [
+        (FolderRole.IMPORT, "./data", True),
+        (FolderRole.MIRROR, ".", True),
+        (FolderRole.MIRROR, "./html", False),
+    ],
+)
+def test_replicas_may_share_a_folder_of_code_but_not_one_of_data(role, path, is_refused):
+    folder = DataFolder(volume="s_data", path=path, role=role, may_be_release=True)
+    spec = replace(stack(db=f"{DATA}, deploy: {{replicas: 2}}"), data_folders=(folder,))
+    assert [f"write to {path} at" in line for line in refusals(spec)] == [True] * is_refused
 
 
 def test_no_guard_takes_a_port_that_something_else_needs():

@@ -1,0 +1,58 @@
+"""Finds the services whose own tasks would write to the same local files. Does no I/O.
+
+Every service counts, not only the images of database servers: any application may keep a SQLite
+file in its volume, and nothing in a compose file shows that.
+"""
+
+from components.compose import Service, StackSpec, storage
+from components.compose.identifiers import ONE_WRITER_LABEL
+from components.compose.secret_places import masked
+
+from .diagnostics import may_be_only_read
+from .pipeline import needs_guard, tasks_overlap
+
+
+def refusals(spec: StackSpec) -> list[str]:
+    """Returns a line for each service that the stack must not start as it is written, because two
+    of its tasks would share local data. ``spec`` comes from ``place`` or ``add_guards``."""
+    lines = [
+        _refusal(spec.name, service, data)
+        for service in spec.services.values()
+        if _runs_two_tasks(service) and (data := _shared_data(service, spec))
+    ]
+    return [*masked(lines, [spec])]
+
+
+def _runs_two_tasks(service: Service) -> bool:
+    # A mistake in the file must not keep its owner from stopping the service.
+    is_off = service.stopped or (service.mode != "global" and not service.replicas)
+    return needs_guard(service) and tasks_overlap(service) and not is_off
+
+
+def _shared_data(service: Service, spec: StackSpec) -> list[str]:
+    """Returns the service's written data, with a mounted folder under its path in the file."""
+    paths = {folder.volume: folder.path for folder in spec.data_folders}
+    code = {folder.volume for folder in spec.data_folders if may_be_only_read(folder, spec)}
+    return [
+        paths.get(source, source)
+        for source in storage.writable_sources(service)
+        if source not in code and not storage.is_name_of_one_task(source)
+    ]
+
+
+def _refusal(stack: str, service: Service, data: list[str]) -> str:
+    policies = {"update_config": service.update, "rollback_config": service.rollback}
+    first = [key for key, policy in policies.items() if policy.order == "start-first"]
+    asked = [f"{key}.order: start-first" for key in first]
+    remedies = [f"{key}.order: stop-first" for key in first]
+    if storage.shares_a_phone(service):
+        asked.append(f"replicas: {service.replicas}")
+        remedies.append(
+            "replicas: 1 (or placement.max_replicas_per_node: 1, for separate data on each phone)"
+        )
+    return (
+        f"stacks.{stack}: services.{service.name}.deploy: with {' and '.join(asked)}, two tasks "
+        f"can write to {', '.join(data)} at the same time, also after a wifi drop. That destroys a "
+        f"database. Write {' and '.join(remedies)}; or add :ro to a mount that is only read; or, "
+        f'if the service is made for this, write {ONE_WRITER_LABEL}: "false" under deploy.labels'
+    )
