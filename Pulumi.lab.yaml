@@ -16,7 +16,7 @@ config:
     portainer: {file: stacks/portainer.yml}
     # The original shop is stacks/go_coffee.yml. cloudlet's shop is stacks/shop/stack.yml,
     # and needs the registry.
-    go_coffee: {file: stacks/go_coffee.yml}
+    go_coffee: {file: stacks/shop/stack.yml}
   # Phones back up each volume to other phones, encrypted with the secret backupPassword.
   # cloudlet:backup: {every: 6h, keep: 14}
   # The managers share this address, so that the ingress phone may die. Before you
@@ -24,7 +24,7 @@ config:
   # cloudlet:floatingAddress: 192.168.8.10
   # With a registry on a phone, stacks may have build:, and the lab downloads each image
   # of Docker Hub once for all phones.
-  # cloudlet:registry: {phone: phone-1}
+  cloudlet:registry: {phone: phone-1}
   # mesh: published ports are open on every phone. Kernels without ip_vs need host: then
   # they are open on the first manager only.
   cloudlet:routing: mesh

@@ -54,7 +54,7 @@ class Answers:
     forget: tuple[str, ...] = ()
     user: str = "cloudlet"
     key_file: str = "~/.ssh/id_ed25519"
-    shop: str = "original"
+    shop: str = "cloudlet"
     # `new-lab` does not ask for these.
     has_maintained_tags: bool = False
     has_portainer: bool = True
@@ -92,9 +92,9 @@ QUESTIONS = {
     "user": ("User on the phones?", "cloudlet"),
     "key_file": ("Your SSH key?", "~/.ssh/id_ed25519"),
     "shop": (
-        "Which coffee shop: original (32-bit ARM only, loses items), cloudlet (your computer "
-        "builds it, with buildx or buildah), or none?",
-        "original, cloudlet or none",
+        "Which coffee shop: cloudlet (your computer builds it, with buildx or buildah), original "
+        "(32-bit ARM only, loses items), or none?",
+        "cloudlet, original or none",
     ),
 }
 EXAMPLE = Answers(forget=("ut-public",))

@@ -132,7 +132,8 @@ def make(stack: PulumiStack, given: Mapping[str, str] | None = None) -> str:
 def test_where_nobody_can_be_asked_the_defaults_and_the_environment_answer(stack: Stack) -> None:
     told = make(stack, {"phones": "30", "gateway": "none"})
     kept: dict[str, Any] = stack.__dict__["kept"]
-    assert stack.file.read_text() == lab_file.text(Answers(phones=30, gateway=""), "school")
+    answers = Answers(phones=30, gateway="", has_maintained_tags=True)
+    assert stack.file.read_text() == lab_file.text(answers, "school")
     assert kept["cloudlet:password"] == "1234"
     assert kept["cloudlet:wifiPassword"] == "my-secure-password"
     made_up = {kept[f"cloudlet:secrets.{name}"] for name in new_lab.GENERATED_SECRETS}
@@ -239,7 +240,7 @@ def test_a_script_selects_no_lab(stack):
 def test_flags_give_the_same_lab_on_a_terminal_as_in_a_script(stack, monkeypatch):
     asked = press_enter(monkeypatch)
     make(stack, {"shop": "original"})
-    assert stack.file.read_text() == lab_file.text(Answers(), "school")
+    assert stack.file.read_text() == lab_file.text(Answers(shop="original"), "school")
     assert asked[0] == "How many phones? [4] "
 
 
@@ -339,8 +340,9 @@ def test_a_lab_that_runs_without_its_file_is_left_alone(
     assert not stack.file.exists()
 
 
-def test_a_new_lab_with_cloudlets_shop_builds_it(stack: Stack) -> None:
-    make(stack, {"shop": "cloudlet", "phones": "2"})
+@pytest.mark.parametrize("given", [{"shop": "cloudlet"}, {}])
+def test_a_new_lab_builds_cloudlets_shop_also_if_a_script_names_none(stack: Stack, given) -> None:
+    make(stack, {"phones": "2", **given})
     lab = config.load(values(stack.file.read_text()) | SECRETS, root=ROOT)
     assert lab.registry is not None
     assert list(lab.stacks["go_coffee"].files) == [ROOT / "stacks" / "shop" / "stack.yml"]
@@ -375,7 +377,7 @@ def test_a_lab_without_the_shop_has_nothing_of_it(stack: Stack) -> None:
 @pytest.mark.parametrize("shop", ["tea", ""])
 def test_an_unknown_shop_is_refused_with_the_choices(stack: Stack, shop: str) -> None:
     with pytest.raises(
-        OperationError, match=f"'{shop}' is not a shop; write original, cloudlet or none"
+        OperationError, match=f"'{shop}' is not a shop; write cloudlet, original or none"
     ):
         make(stack, {"shop": shop})
     assert not stack.file.exists()
