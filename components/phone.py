@@ -68,7 +68,8 @@ class PhoneArgs:
     wifi: Wifi | None = None
     """The wifi that the phone joins. ``None`` leaves its network as it is, as for a cable."""
     cleanup: tuple[Cleanup, ...] = ()
-    """What `pulumi destroy` also removes: unused ``images``, and the ``volumes`` of stacks."""
+    """What `cloudlet down` also removes: unused ``images``, and the ``volumes`` of stacks. Plain
+    `pulumi` deletes volumes only if the variable ``CLOUDLET_CLEANUP`` names the phone."""
     exchange_names: bool = False
     """Whether phones resynchronize Swarm's DNS records as soon as one of them reconnects."""
     watchdog: bool | None = None

@@ -119,7 +119,7 @@ class ContactProvider(Provider):
     def delete(self, _id: str, _props: _Outputs) -> None:
         host = Host.from_inputs(_props["phone"]).with_host_key(_props["host_key"])
         originals = [_props["found"][key] for key in FOUND]
-        cleanup = cleanup_setting.in_force(_props["cleanup"], ownership.lab_name())
+        cleanup = cleanup_setting.in_force(_props["cleanup"], ownership.lab_name(), host.name)
         try:
             with connect(host) as session:
                 printed = run_script(

@@ -13,6 +13,8 @@ FORCE: Final = "CLOUDLET_FORCE"
 PRUNE: Final = "CLOUDLET_PRUNE"
 # Likewise, the stacks and services whose anonymous volumes are filled from their images again.
 RENEW: Final = "CLOUDLET_RENEW"
+# Likewise, the phones of an own program whose `cleanup` may delete their volumes.
+CLEANUP: Final = "CLOUDLET_CLEANUP"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -60,6 +62,11 @@ class RunOptions:
 def pruned() -> list[str]:
     """Returns the volumes that ``up --prune`` has named."""
     return os.environ.get(PRUNE, "").replace(",", " ").split()
+
+
+def cleaned() -> list[str]:
+    """Returns the phones of an own program that may lose their volumes when they are removed."""
+    return os.environ.get(CLEANUP, "").replace(",", " ").split()
 
 
 def current() -> RunOptions:

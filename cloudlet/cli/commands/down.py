@@ -21,7 +21,7 @@ def run(yes: bool, verbose: bool, stack: str) -> int:
         from cloudlet.operations.lifecycle import outdated_cleanup, protection, unfinished_down
 
         protection.refuse_removal(prepared)
-        outdated_cleanup.refuse_removal(prepared)
+        outdated_cleanup.confirm(prepared)
         questions.before_down(prepared, yes=yes)
         backup_passwords.keep_deployed(prepared)
         unfinished_down.begin(prepared)

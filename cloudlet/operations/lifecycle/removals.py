@@ -71,7 +71,7 @@ def _listed(
         phone_name(contact)
         for contact in state_edits.resources_of_type(state, "Contact")
         if phone_name(contact) in phones
-        and "volumes" in cleanup.in_force(contact["outputs"]["cleanup"], lab)
+        and "volumes" in cleanup.in_force(contact["outputs"]["cleanup"], lab, phone_name(contact))
     )
     if cleaned:
         lines.append(f"- all volumes on {', '.join(cleaned)}, with their data (cloudlet:cleanup)")

@@ -1,6 +1,6 @@
 """Describes the changes that `up` would make to phones, from Pulumi's preview. Does no I/O."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 from cloudlet.pulumi_run.events import section
@@ -25,9 +25,9 @@ _QUIET_PARTS: Final = ("contact", "facts", "condition", "membership", "wifi-join
 _Settings = Mapping[str, str | None]
 
 
-def items(steps: Sequence[PreviewStep], *, may_delete_volumes: bool) -> Iterator[Item]:
+def items(steps: Sequence[PreviewStep], *, cleaned: Collection[str]) -> Iterator[Item]:
     """Yields an entry of the `up` preview for each phone that is added, changed or removed.
-    ``may_delete_volumes`` is false if the ``cleanup`` of the last `up` no longer counts."""
+    ``cleaned`` has the phones for which the ``cleanup`` of the last `up` still counts."""
     parts: dict[str, dict[str, PreviewStep]] = {
         step.name: {} for step in steps if step.type == "Phone"
     }
@@ -41,7 +41,7 @@ def items(steps: Sequence[PreviewStep], *, may_delete_volumes: bool) -> Iterator
     for phone in (step for step in steps if step.type == "Phone"):
         if phone.action is PlanAction.REMOVE:
             old = _old_settings(phone.name, parts[phone.name], swarm)
-            yield _removed(phone.name, old, may_delete_volumes=may_delete_volumes)
+            yield _removed(phone.name, old, may_delete_volumes=phone.name in cleaned)
         elif item := _item(phone, parts[phone.name], swarm):
             yield item
 

@@ -73,8 +73,12 @@ def from_events(
         )
         return secret_names.masked(failed, steps)
     count = sum(bool(step.action) and step.is_custom for step in steps)
-    may_delete_volumes = bool(cleanup.in_force(["volumes"], lab))
-    of_phones = [*phones.items(steps, may_delete_volumes=may_delete_volumes)] if count else []
+    cleaned = {
+        step.name
+        for step in steps
+        if step.type == "Phone" and cleanup.in_force(["volumes"], lab, step.name)
+    }
+    of_phones = [*phones.items(steps, cleaned=cleaned)] if count else []
     items = (
         *of_phones,
         *stacks.items(steps),

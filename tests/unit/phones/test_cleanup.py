@@ -37,6 +37,7 @@ FILES = {
 def project(tmp_path, monkeypatch):
     (tmp_path / "Pulumi.yaml").write_text("name: home\n")
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("CLOUDLET_CLEANUP", "")
     return tmp_path
 
 
@@ -97,39 +98,73 @@ def test_the_prompt_says_what_happens_to_the_volumes(remaining):
     assert ("Volumes stay" in question) == ("volumes" not in remaining)
 
 
-def test_the_plan_says_what_happens_to_the_volumes(remaining, monkeypatch):
+def effects_of_removal(monkeypatch):
     steps = [
         step("Phone", "p1", PlanAction.REMOVE, {}, {}),
         step("Contact", "p1-contact", PlanAction.REMOVE, {"cleanup": BOTH}, {}),
     ]
     monkeypatch.setattr(events, "steps", lambda _: steps)
     (item,) = preview.from_events("school", []).items
-    assert (Effect.DATA_DELETED if "volumes" in remaining else Effect.DATA_STAYS) in item.effects
+    return item.effects
 
 
-def test_an_own_program_needs_no_setting_in_a_file(own_program, monkeypatch):
-    assert removed_by_destroy(monkeypatch, BOTH) == BOTH
+def test_the_plan_says_what_happens_to_the_volumes(remaining, monkeypatch):
+    effect = Effect.DATA_DELETED if "volumes" in remaining else Effect.DATA_STAYS
+    assert effect in effects_of_removal(monkeypatch)
 
 
 @pytest.mark.parametrize(
-    ("recorded", "in_code", "status", "refusal"),
-    [
-        (BOTH, BOTH, 0, ""),
-        (BOTH, ["images"], 0, "the program no longer has"),
-        (BOTH, ["images"], 1, "the program no longer has"),
-        (BOTH, BOTH, 1, ""),
-        (BOTH, None, 1, "the program now fails"),
-        (["images"], None, 1, ""),
-    ],
+    ("named", "removed"), [("", BOTH[:1]), ("p2 p10", BOTH[:1]), ("p2 p1", BOTH), ("p1,p2", BOTH)]
 )
-def test_down_refuses_if_an_own_program_may_want_its_volumes_again(
-    own_program, monkeypatch, recorded, in_code, status, refusal
+def test_plain_pulumi_deletes_an_own_programs_volumes_only_on_the_named_phones(
+    own_program, monkeypatch, capsys, named, removed
 ):
-    """``in_code`` is None if the program fails before it declares the phone."""
+    monkeypatch.setenv("CLOUDLET_CLEANUP", named)
+    assert removed_by_destroy(monkeypatch, BOTH) == removed
+    assert ("CLOUDLET_CLEANUP" in capsys.readouterr().out) == (removed != BOTH)
+    assert (Effect.DATA_DELETED in effects_of_removal(monkeypatch)) == (removed == BOTH)
+
+
+def test_the_variable_deletes_nothing_that_the_last_up_kept(own_program, monkeypatch):
+    monkeypatch.setenv("CLOUDLET_CLEANUP", "p1")
+    assert removed_by_destroy(monkeypatch, []) == []
+
+
+def test_the_variable_does_not_override_a_labs_file(remaining, monkeypatch):
+    monkeypatch.setenv("CLOUDLET_CLEANUP", "p1")
+    assert removed_by_destroy(monkeypatch, BOTH) == remaining
+
+
+def confirm(monkeypatch, recorded, in_code, status):
+    """``in_code`` is None if the program does not declare the phone."""
     declared = step("Contact", "p1-contact", None, {"cleanup": recorded}, {"cleanup": in_code})
     steps = [] if in_code is None else [declared]
     monkeypatch.setattr(preview, "events_of", lambda *_: ([], "", status))
     monkeypatch.setattr(events, "steps", lambda _: steps)
-    stack = SimpleNamespace(name="school", resources=lambda: resources(recorded))
-    with pytest.raises(OperationError, match=refusal) if refusal else nullcontext():
-        outdated_cleanup.refuse_removal(stack)
+    outdated_cleanup.confirm(SimpleNamespace(name="school", resources=lambda: resources(recorded)))
+
+
+@pytest.mark.parametrize(
+    ("recorded", "in_code", "status", "removed"),
+    [
+        (BOTH, BOTH, 0, BOTH),
+        (BOTH, BOTH, 1, BOTH),
+        (BOTH, ["images"], 0, ["images"]),
+        (BOTH, ["images"], 1, ["images"]),
+        (BOTH, None, 0, ["images"]),
+        (["images"], BOTH, 0, ["images"]),
+        (["images"], None, 1, ["images"]),
+    ],
+)
+def test_down_deletes_the_volumes_only_if_the_program_still_says_so(
+    own_program, monkeypatch, recorded, in_code, status, removed
+):
+    confirm(monkeypatch, recorded, in_code, status)
+    state = {"deployment": {"resources": resources(recorded)}}
+    assert ("all volumes on p1" in removals.removed_by_down("school", state)) == (removed == BOTH)
+    assert removed_by_destroy(monkeypatch, recorded) == removed
+
+
+def test_down_refuses_if_the_program_fails_before_it_declares_the_phone(own_program, monkeypatch):
+    with pytest.raises(OperationError, match="the program now fails"):
+        confirm(monkeypatch, BOTH, None, 1)
