@@ -193,10 +193,13 @@ def _without_volume_constraints(spec: StackSpec) -> StackSpec:
     """Returns the stack without the constraints that pin services to their volumes' phones. No
     phone satisfies them if ``StackArgs.volume_labels`` is not set."""
     for key, service in spec.services.items():
-        if service.pinned_volumes and not service.placement.constraints:
+        if (service.pinned_volumes or service.pinned_folders) and not service.placement.constraints:
             pulumi.warn(
                 f"stacks.{spec.name}: services.{key}: without StackArgs.volume_labels, Swarm may "
                 "move the service away from its volume; write a constraint for its phone"
             )
-    services = {key: replace(service, pinned_volumes=()) for key, service in spec.services.items()}
+    services = {
+        key: replace(service, pinned_volumes=(), pinned_folders=())
+        for key, service in spec.services.items()
+    }
     return replace(spec, services=services)

@@ -33,6 +33,7 @@ _WORDS: Final = {
     "KnownManagers": ("recording the managers",) * 2 + ("",),
     "Volumes": ("finding the volumes",) * 2 + ("",),
     "VolumeLabels": ("labelling the volumes' phones",) * 2 + ("",),
+    "FolderLabels": ("labelling the folders' phones",) * 2 + ("",),
     "Failover": ("installing failover",) * 2 + ("removing failover",),
     "Standby": ("preparing a standby",) * 2 + ("",),
     "Registry": ("starting the registry",) * 2 + ("removing the registry",),

@@ -13,5 +13,5 @@ def read(lab: LabConfig) -> last_deployment.LastDeployment:
 
 def of_stack(stack: PulumiStack, lab: LabConfig) -> last_deployment.LastDeployment:
     """Like :func:`read`, for a command that has the lab's Pulumi stack."""
-    saved = stack.resources() if lab.compose_stacks else ()
+    saved = stack.resources() if lab.all_stacks else ()
     return last_deployment.parse(saved)

@@ -261,9 +261,7 @@ def _wifi(wifi: config.WifiConfig | None, address: str) -> Wifi | None:
     return Wifi(ssid=wifi.ssid, password=_secret(wifi.password), forget=wifi.forget, static=static)
 
 
-def _image_mounts(lab: config.LabConfig, root: Path) -> ImageMounts | None:
-    if not lab.compose_stacks:
-        return None
+def _image_mounts(lab: config.LabConfig, root: Path) -> ImageMounts:
     login = partial(registry_login.login_for, logins=lab.logins)
     return planning.image_mounts(root, lab.engine.registry_mirror, login)
 

@@ -53,6 +53,8 @@ PHONE_LABEL = "cloudlet.phone"
 ARCHITECTURE_LABEL = "cloudlet.arch"
 # The node that has a volume has the label VOLUME_LABEL + VOLUME.
 VOLUME_LABEL = "cloudlet.volume."
+# The node that has the data of a service's bind mounts has the label FOLDERS_LABEL + SERVICE.
+FOLDERS_LABEL = "cloudlet.folders."
 # drain_phones.sh drains a phone temporarily, and sets this label to the reason.
 DRAINED_LABEL = "cloudlet.drained"
 

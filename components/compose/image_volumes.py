@@ -16,7 +16,7 @@ from .storage import leaves_volume
 def keeps_image_volumes(service: Service) -> bool:
     """Returns whether the service gets such volumes. Several tasks must not share one."""
     is_single = service.mode == "replicated" and service.replicas <= 1
-    return service.as_compose and is_single and not leaves_volume(service.labels)
+    return is_single and not leaves_volume(service.labels)
 
 
 def volume_for(stack: str, service: Service, path: str) -> str:
@@ -32,17 +32,22 @@ def uncovered(service: Service, declared: Iterable[str]) -> list[str]:
 
 def with_volumes(stack: str, service: Service, paths: Iterable[str]) -> Service:
     """Returns the service with a named volume at each path."""
-    labels = {NAMESPACE_LABEL: stack}
-    mounts = (
-        Mount(
-            type="volume",
-            source=volume_for(stack, service, path),
-            target=path,
-            volume_labels=labels,
-        )
-        for path in paths
-    )
+    mounts = (_named(stack, service, Mount(type="volume", target=path)) for path in paths)
     return replace(service, mounts=(*service.mounts, *mounts))
+
+
+def without_anonymous(stack: str, service: Service) -> Service:
+    """Returns the service with a name for each volume that its file lists as a bare path."""
+    mounts = (
+        _named(stack, service, mount) if mount.type == "volume" and not mount.source else mount
+        for mount in service.mounts
+    )
+    return replace(service, mounts=tuple(mounts))
+
+
+def _named(stack: str, service: Service, mount: Mount) -> Mount:
+    source = volume_for(stack, service, mount.target)
+    return replace(mount, source=source, volume_labels={NAMESPACE_LABEL: stack})
 
 
 def _normalize(path: str) -> str:

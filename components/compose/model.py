@@ -234,8 +234,8 @@ class Service:
     is ``labels``; both include ``com.docker.stack.namespace``. With ``build``, the service runs the
     built image, and ``image`` is only its name. ``dependencies.py`` explains ``depends_on_*``.
 
-    ``placement/`` sets ``guard_port``, ``pinned_volumes`` and ``default_sysctls``; no compose file
-    does.
+    ``placement/`` sets ``guard_port``, ``pinned_volumes``, ``pinned_folders`` and
+    ``default_sysctls``; no compose file does.
     """
 
     name: str
@@ -302,6 +302,7 @@ class Service:
     """The original values of the fields that :func:`with_defaults` has changed."""
     guard_port: int = 0
     pinned_volumes: tuple[str, ...] = ()
+    pinned_folders: tuple[str, ...] = ()
     default_sysctls: Mapping[str, str] = field(default_factory=dict[str, str])
     own_hosts: tuple[tuple[str, str], ...] = ()
     """Hosts entries that cloudlet adds for the lab's hostnames; excluded from the fingerprint."""

@@ -6,7 +6,7 @@ Placement, draining, upgrades, backups and restore all follow these rules.
 from collections.abc import Iterable, Mapping
 
 from .data_folders import is_release
-from .identifiers import LEAVES_VOLUME_LABEL, VOLUME_LABEL
+from .identifiers import FOLDERS_LABEL, LEAVES_VOLUME_LABEL, VOLUME_LABEL
 from .labels import is_on
 from .model import Mount, Service
 from .system_paths import is_system
@@ -97,6 +97,21 @@ def volumes_to_pin(service: Service) -> tuple[str, ...]:
     return tuple(sorted(names))
 
 
+def phone_folders(service: Service) -> dict[str, bool]:
+    """Returns the sources of the service's bind mounts of data, and whether it may write each."""
+    written = writable_sources(service)
+    binds = (mount for mount in service.mounts if mount.type == "bind" and is_local_data(mount))
+    return {mount.source: mount.source in written for mount in binds}
+
+
+def folders_to_pin(service: Service) -> tuple[str, ...]:
+    """Returns the written bind mounts that pin the service to one phone. Several replicas are not
+    pinned, because each may have its own data on a different phone."""
+    if service.mode != "replicated" or service.replicas > 1 or leaves_volume(service.labels):
+        return ()
+    return tuple(sorted(path for path, is_written in phone_folders(service).items() if is_written))
+
+
 def _is_spread(service: Service) -> bool:
     placement = service.placement
     is_limited = 0 < placement.max_replicas_per_node < service.replicas
@@ -108,10 +123,17 @@ def home_constraint(volume: str) -> str:
     return f"node.labels.{VOLUME_LABEL}{volume} == true"
 
 
+def folders_constraint(service: str) -> str:
+    """Returns the placement constraint that selects the phone with a service's bind mounts."""
+    return f"node.labels.{FOLDERS_LABEL}{service} == true"
+
+
 def strip_home_constraints(constraints: Iterable[str]) -> tuple[str, ...]:
-    """Removes the constraints that cloudlet added to pin a service to its volumes."""
+    """Removes the constraints that cloudlet added to pin a service to its data."""
     return tuple(
         constraint
         for constraint in constraints
-        if not constraint.startswith(f"node.labels.{VOLUME_LABEL}")
+        if not constraint.startswith(
+            (f"node.labels.{VOLUME_LABEL}", f"node.labels.{FOLDERS_LABEL}")
+        )
     )

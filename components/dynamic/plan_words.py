@@ -28,6 +28,7 @@ _ADDED = {
     "as_compose": "may restart once to behave as with docker compose",
     "guard_port": "restarts once to get a guard against two tasks on its data",
     "pinned_volumes": "stays on the phone that has its volumes",
+    "pinned_folders": "stays on the phone that has the data of its bind mounts",
     "default_sysctls": "restarts once to keep idle or interrupted database connections open",
 }
 

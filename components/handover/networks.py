@@ -34,7 +34,7 @@ class Lab:
     removed: Collection[str]
     services: Collection[str]
     staying: Collection[str]
-    compose_stacks: Collection[str]
+    guarded_stacks: Collection[str]
 
 
 class _Turn:
@@ -57,7 +57,7 @@ def clear_for(network: Network, lab: Lab) -> None:
             raise PhoneError(_in_use(network, blockers, ", ".join(foreign)))
         host_cache.remember_all(lab.hosts)
         staying = [name for name in users if name in lab.staying]
-        predecessors.refuse_data_loss(manager, staying, lab.compose_stacks)
+        predecessors.refuse_data_loss(manager, staying, lab.guarded_stacks)
 
         names_by_id = {old["Id"]: [old["Name"], network.name] for old in blockers}
         try:

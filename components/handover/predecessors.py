@@ -27,7 +27,7 @@ _PORT_PAUSES = (0.2, 0.5, 1, 2, 4, 8)
 
 def refuse_data_loss(manager: Engine, services: Collection[str], stacks: Collection[str]) -> None:
     """Raises PhoneError if a stop would delete data that the services' own rollouts would save.
-    ``stacks`` are those under ``compose:``."""
+    ``stacks`` are those whose images' volumes get names."""
     if services and stacks:
         anonymous_volumes.refuse_stop(manager, host_cache.all_hosts(manager), services, stacks)
 

@@ -33,7 +33,7 @@ class HandoverProps(TypedDict, total=False):
     may_stop: list[str]  # those that stop if Swarm finds no room for this service
     volumes: list[str]  # those that it takes from them
     staying: list[str]  # the predecessors that are still in the files
-    compose_stacks: list[str]
+    guarded_stacks: list[str]
     stops_first: bool  # whether this service is a predecessor itself
     leaves: held_spec.OldNetworks  # the networks that are deleted, if it may be in one
     pauses: bool  # for the plan: whether it stops first, or its network is deleted
@@ -109,7 +109,7 @@ class ServiceHandover:
         with self._run.lock(service):
             self._leave_old_networks()
             if self._props.get("stops_first"):
-                predecessors.refuse_data_loss(manager, [service], self._compose_stacks)
+                predecessors.refuse_data_loss(manager, [service], self._guarded_stacks)
                 predecessors.stop(manager, service, ())
             elif self._is_successor and _only_waits(progress_of(manager, service)):
                 # Swarm gives up a waiting task of an earlier spec, even if that task is up to date:
@@ -145,15 +145,15 @@ class ServiceHandover:
         return bool(self._props.get("stops") or self._props.get("may_stop"))
 
     @property
-    def _compose_stacks(self) -> Sequence[str]:
-        return self._props.get("compose_stacks", ())
+    def _guarded_stacks(self) -> Sequence[str]:
+        return self._props.get("guarded_stacks", ())
 
     def _leave_old_networks(self) -> None:
         """Does what the new network's hook may be doing just now. A spec that is sent during that
         stop would start a task beside the old one, which still has its ports and volumes."""
         manager, service, networks = self._manager, self._service, self._props.get("leaves")
         if networks and held_spec.is_attached(inspect_service(manager, service)["Spec"], networks):
-            predecessors.refuse_data_loss(manager, [service], self._compose_stacks)
+            predecessors.refuse_data_loss(manager, [service], self._guarded_stacks)
             predecessors.detach(manager, service, networks)
 
     def _give_back(self) -> Iterator[str]:
@@ -181,7 +181,7 @@ class ServiceHandover:
 
     def _stop(self, names: Sequence[str]) -> None:
         staying = [name for name in names if name in self._props.get("staying", ())]
-        predecessors.refuse_data_loss(self._manager, staying, self._compose_stacks)
+        predecessors.refuse_data_loss(self._manager, staying, self._guarded_stacks)
         for name in names:
             with self._run.lock(name):
                 if name in self._run.sent:

@@ -33,7 +33,7 @@ from components.remote.swarm_api import (
 )
 from components.remote.swarm_objects import NodeObject, NodeSpec
 from components.services.settling import await_tasks
-from components.volumes.in_swarm import volume_labels
+from components.volumes.in_swarm import data_labels
 
 from . import joining, leaving, portainer_agents, unlisted
 
@@ -135,7 +135,7 @@ class MembershipProvider(Provider):
         labels: dict[str, str] = spec.get("Labels") or {}
         # A phone's own programs drained the node temporarily, which is not drift.
         drained = DRAINED_LABEL in labels
-        unmanaged = {DRAINED_LABEL, *volume_labels(spec)}
+        unmanaged = {DRAINED_LABEL, *data_labels(spec)}
         seen: dict[str, Any] = {
             # The actual role: an interrupted run may have changed only the role in the spec.
             "role": "manager" if node.get("ManagerStatus") else "worker",
@@ -230,7 +230,7 @@ def _remove(manager: Engine, node_id: str, host: Host, props: _Props) -> None:
 def _set_spec(manager: Engine, node_id: str, name: str, props: _Props) -> None:
     def change(spec: NodeSpec) -> None:
         before: dict[str, str] = spec.get("Labels") or {}
-        labels = {**props["labels"], **volume_labels(spec)}
+        labels = {**props["labels"], **data_labels(spec)}
         spec.update(Availability=props["availability"], Labels=labels)
         if DRAINED_LABEL in before and props["availability"] == "active":
             spec["Availability"] = "drain"

@@ -1,7 +1,8 @@
 """Decides which services get a named volume for their image's ``VOLUME`` paths, and when.
 
-Only a new or edited service gets one, because it starts anyway. So an upgrade restarts nothing,
-and an unchanged `up` queries only a registry that has not answered yet.
+A new or edited service gets one, because it starts anyway; an unchanged `up` queries only a
+registry that has not answered yet. A running service under ``file:`` whose image was never read
+gets one at once, and restarts for it.
 """
 
 from collections.abc import Callable, Mapping
@@ -33,18 +34,21 @@ _DockerfileReader = Callable[[str, str, Mapping[str, str]], tuple[str, list[str]
 @dataclass(frozen=True, kw_only=True)
 class ImageMounts:
     """``query`` and ``cached`` return an image's paths, or ``None`` if they are unknown. Only
-    ``query`` may ask a registry, and does so with ``asks_registries``."""
+    ``query`` may ask a registry, and does so with ``asks_registries``. A preview has
+    ``query_unread``, which asks for running services whose images were never read, so that the plan
+    names their restarts."""
 
     last: LastDeployment = NOTHING
     query: Lookup = lambda _: None
     cached: Lookup = lambda _: None
     asks_registries: bool = False
+    query_unread: Lookup | None = None
 
     def add(self, spec: StackSpec, lock: image_lock.Lock, folder: Path) -> StackSpec:
         """Returns the stack with the volumes. ``folder`` has its first compose file."""
         helpers = {data_folder.volume for data_folder in spec.data_folders}
         services = {
-            key: service
+            key: image_volumes.without_anonymous(spec.name, service)
             for key, service in spec.services.items()
             if image_volumes.keeps_image_volumes(service) and f"{spec.name}_{key}" not in helpers
         }
@@ -72,6 +76,13 @@ class ImageMounts:
             warnings=(*spec.warnings, *sorted(warnings)),
         )
 
+    def _is_unread(self, name: str, service: Service) -> bool:
+        """Returns whether a running service gets its volumes without an edit. Host routing may have
+        made it global: a volume would change its mode, which deletes the tasks with their data."""
+        last = self.last.services.get(name)
+        is_deferred = service.as_compose or name in self.last.global_services
+        return bool(last and not last.definition and not is_deferred)
+
     def _choose(
         self,
         spec: StackSpec,
@@ -84,16 +95,23 @@ class ImageMounts:
         (image, added_paths, now), is_same_image = _choose_reading(
             spec, service, lock, folder, last
         )
-        if last and last.definition in ("", now.definition):
+        is_unread = self._is_unread(f"{spec.name}_{service.name}", service)
+        if last and last.definition in ("", now.definition) and not is_unread:
             # A failed `up` may have moved the data, without recording the service's new mount.
             name = partial(image_volumes.volume_for, spec.name, service)
             known = image_volumes.uncovered(service, [*added_paths, *(self.cached(image) or ())])
             paths = [*last.paths, *(path for path in known if name(path) in self.last.volumes)]
         else:
-            declared = self.query(image) if image else []
+            query = self.query_unread if is_unread and self.query_unread else self.query
+            declared = query(image) if image else []
             paths = [*added_paths, *(declared or ())]
             if declared is None:
                 now = replace(now, definition=_UNKNOWN)
+            if declared is None and is_unread and self.query_unread:
+                warn(
+                    f"stacks.{spec.name}: services.{service.name}: its registry does not answer; "
+                    "if `up` finds a VOLUME without a mount in its image, the service restarts once"
+                )
             # The tag may have moved, while the service keeps its digest.
             if last and (declared is None or is_same_image):
                 paths += last.paths

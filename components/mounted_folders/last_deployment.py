@@ -19,15 +19,18 @@ from components.compose.data_folders import (
 from components.compose.model import ImageVolumes
 from components.project.saved_state import SavedResource, of_type, plain
 
+IMAGE_VOLUMES = "image_volumes"
+
 
 @dataclass(frozen=True, kw_only=True)
 class LastDeployment:
     """``folders`` is keyed by volume, and ``services`` by the name in Swarm. ``volumes`` has each
-    volume that has got a phone."""
+    volume that has got a phone, and ``global_services`` each service that runs on every phone."""
 
     folders: Mapping[str, KnownFolder] = field(default_factory=dict[str, KnownFolder])
     services: Mapping[str, ImageVolumes] = field(default_factory=dict[str, ImageVolumes])
     volumes: frozenset[str] = frozenset()
+    global_services: frozenset[str] = frozenset()
 
 
 NOTHING = LastDeployment()
@@ -54,9 +57,20 @@ def storage_of(
         if folder.volume in mounted and folder.place
     }
     storage: dict[str, Any] = {"folders": folders} if folders else {}
-    if image_volumes := spec.image_volumes.get(key):
-        storage["image"] = asdict(image_volumes) | {"paths": [*image_volumes.paths]}
+    if key in spec.image_volumes:
+        storage["image"] = image_record(spec.image_volumes[key])
     return storage
+
+
+def image_record(volumes: ImageVolumes) -> dict[str, Any]:
+    """Returns the volumes of a service's image as a rollout stores them."""
+    return asdict(volumes) | {"paths": [*volumes.paths]}
+
+
+def image_record_in(inputs: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Returns a rollout's :func:`image_record`; empty if it has none. Under ``file:``, it is an
+    input of its own, because the input ``storage`` marks a service under ``compose:``."""
+    return _mapping(inputs, "storage", "image") or _mapping(inputs, IMAGE_VOLUMES)
 
 
 def parse(resources: Iterable[SavedResource]) -> LastDeployment:
@@ -65,8 +79,9 @@ def parse(resources: Iterable[SavedResource]) -> LastDeployment:
     inferred: dict[str, KnownFolder] = {}
     folders: dict[str, KnownFolder] = {}
     services: dict[str, ImageVolumes] = {}
-    for inputs in (_mapping(rollout, "inputs") for rollout in of_type(resources, "Rollout")):
-        image = _mapping(inputs, "storage", "image")
+    rollouts = [_mapping(rollout, "inputs") for rollout in of_type(resources, "Rollout")]
+    for inputs in rollouts:
+        image = image_record_in(inputs)
         services[str(inputs.get("service"))] = ImageVolumes(
             paths=tuple(image.get("paths", ())),
             image=image.get("image", ""),
@@ -96,7 +111,10 @@ def parse(resources: Iterable[SavedResource]) -> LastDeployment:
         volume: replace(known, file_configs=configs)
         for volume, known in (inferred | folders).items()
     }
-    return LastDeployment(folders=folders, services=services, volumes=volumes)
+    everywhere = (str(inputs["service"]) for inputs in rollouts if inputs.get("replicas") == -1)
+    return LastDeployment(
+        folders=folders, services=services, volumes=volumes, global_services=frozenset(everywhere)
+    )
 
 
 def _file_configs(resources: Sequence[SavedResource]) -> frozenset[str]:

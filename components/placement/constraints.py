@@ -48,6 +48,12 @@ def candidates(placement: Placement, nodes: Iterable[Node]) -> list[Node] | None
     return allowed
 
 
+def names_one_phone(constraint: str) -> bool:
+    """Returns whether the constraint selects a phone by its name, hostname or node id."""
+    key, sign, _ = _parts(constraint)
+    return sign == "==" and key in (NODE_LABEL + PHONE_LABEL, "node.hostname", "node.id")
+
+
 def suggest_constraint(constraint: str, nodes: Iterable[Node]) -> str:
     """Returns a correction for a constraint whose property or value no phone has; empty if there is
     none. ``constraint`` may also be only a property name."""

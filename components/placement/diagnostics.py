@@ -17,7 +17,7 @@ from components.compose.report import one_line
 
 from .constraints import NODE_LABEL, Node, candidates, suggest_constraint
 from .groups import meets, volume_groups
-from .pipeline import Ingress, is_single_task, mounts_volume, wants_one_writer
+from .pipeline import Ingress, has_data, is_single_task, wants_one_writer
 
 
 def errors(stacks: Collection[StackSpec], ingress: Ingress, nodes: Sequence[Node]) -> list[str]:
@@ -158,8 +158,9 @@ def _misses_floating_address(spec: StackSpec, ingress: Ingress) -> Iterator[str]
     if not ingress.entry_moves:
         return
     for service in _on_entry_phone(spec, ingress):
-        if mounts_volume(service):
-            reason = f"its volume is on {ingress.entry_phone}"
+        if has_data(service):
+            data = "folder" if service.pinned_folders else "volume"
+            reason = f"its {data} is on {ingress.entry_phone}"
         elif is_single_task(service):
             reason = f"it runs on one manager only, because of its label {ONE_TASK_LABEL}"
         else:
@@ -223,7 +224,7 @@ def _conflicting_constraints(stacks: Iterable[StackSpec], nodes: Sequence[Node])
 
 def _unpinned_data(stack: StackSpec, nodes: Sequence[Node]) -> Iterator[str]:
     for service in stack.services.values():
-        if service.pinned_volumes or not storage.needs_its_data(service):
+        if service.pinned_volumes or service.pinned_folders or not storage.needs_its_data(service):
             continue
         data = storage.writable_sources(service)
         if data and len(candidates(service.placement, nodes) or ()) > max(service.replicas, 1):

@@ -1,9 +1,9 @@
 """Finds the volumes and services that must be on one phone. Does no I/O."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
-from components.compose import Placement, StackSpec
+from components.compose import Placement, Service, StackSpec, secret_marks, storage
 from components.compose.identifiers import NAMESPACE_LABEL
 
 from .constraints import Node, candidates
@@ -16,6 +16,7 @@ class VolumeGroup:
     ``volumes`` has each volume's Docker labels, and ``services`` each service's constraints.
     ``has_replicas``: a service has several tasks, so its data may already be on several phones.
     ``failover``: these are all the volumes of a stack that can fail over to a standby phone.
+    ``folders`` has the sources of the services' bind mounts, and whether a service writes each.
     """
 
     stack: str
@@ -23,6 +24,7 @@ class VolumeGroup:
     services: Mapping[str, Sequence[str]]
     has_replicas: bool = False
     failover: bool = False
+    folders: Mapping[str, bool] = field(default_factory=dict[str, bool])
 
     @property
     def label(self) -> str:
@@ -78,12 +80,39 @@ def volume_groups(
                 services={f"{stack.name}_{key}": list(service.placement.constraints)},
                 has_replicas=service.replicas > 1,
                 failover=stack.name in protected,
+                folders=_public_folders(service, hidden),
             )
             for linked in [other for other in groups if _are_linked(other, group)]:
                 groups.remove(linked)
                 group = _merge(linked, group)
             groups.append(group)
     return groups
+
+
+def folder_groups(stacks: Iterable[StackSpec]) -> list[VolumeGroup]:
+    """Returns a group without volumes for each service that only its bind mounts pin. Its
+    paths may contain secrets."""
+    return [
+        VolumeGroup(
+            stack=stack.name,
+            volumes={},
+            services={f"{stack.name}_{key}": list(service.placement.constraints)},
+            folders=storage.phone_folders(service),
+        )
+        for stack in sorted(stacks, key=lambda stack: stack.name)
+        for key, service in sorted(stack.services.items())
+        if service.pinned_folders
+    ]
+
+
+def _public_folders(service: Service, secrets: Collection[str]) -> dict[str, bool]:
+    """Leaves out each path with a secret, because the volumes' groups are stored in plain text."""
+    hidden = {*secrets, *secret_marks.marked_values([service], "volumes")} - {""}
+    return {
+        path: is_written
+        for path, is_written in storage.phone_folders(service).items()
+        if not any(secret in path for secret in hidden)
+    }
 
 
 def _are_linked(one: VolumeGroup, other: VolumeGroup) -> bool:
@@ -101,4 +130,8 @@ def _merge(one: VolumeGroup, other: VolumeGroup) -> VolumeGroup:
         services={**one.services, **other.services},
         has_replicas=one.has_replicas or other.has_replicas,
         failover=one.failover or other.failover,
+        folders={
+            path: one.folders.get(path, False) or other.folders.get(path, False)
+            for path in {**one.folders, **other.folders}
+        },
     )

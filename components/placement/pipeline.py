@@ -23,6 +23,7 @@ from components.compose.model import services_by_name
 from components.config.model import Routing
 
 from .connections import keep_connections
+from .constraints import names_one_phone
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -59,7 +60,7 @@ def place(
             placed = _route_on_host(placed, ingress)
             if name in proxied:
                 placed = _keep_on_entry_phone(placed, ingress)
-        services[name] = _pin_to_volumes(placed)
+        services[name] = _pin_to_data(placed, service.placement.constraints)
     return add_guards(_with_services(stacks, services), reserved_ports)
 
 
@@ -100,17 +101,19 @@ def _route_on_host(service: Service, ingress: Ingress) -> Service:
     service = _stop_first(replace(service, ports=ports))
     if service.mode != "replicated":
         return service
-    if not ingress.entry_moves or not service.replicas or mounts_volume(service):
+    if not ingress.entry_moves or not service.replicas or has_data(service):
         return _constrain(service, _on_phone(ingress.entry_phone))
     if not is_single_task(service):
         service = replace(service, mode="global")
     return _constrain(service, "node.role == manager")
 
 
-def mounts_volume(service: Service) -> bool:
-    """Returns whether the service has a volume. If so, host routing must not run it on every
-    manager: each task would have its own data, or all would write to the same remote volume."""
-    return any(mount.type == "volume" and not is_release(mount.source) for mount in service.mounts)
+def has_data(service: Service) -> bool:
+    """Returns whether the service has a volume, or writes to a bind mount. If so, host routing must
+    not run it on every manager: each task would have its own data, or all would write to the same
+    remote volume."""
+    volumes = (mount.source for mount in service.mounts if mount.type == "volume")
+    return not all(map(is_release, volumes)) or bool(storage.folders_to_pin(service))
 
 
 def is_single_task(service: Service) -> bool:
@@ -119,7 +122,7 @@ def is_single_task(service: Service) -> bool:
 
 
 # Step 2: behind the proxy, a service has no ports that keep it on the ingress phone. It stays there
-# if it writes data that step 3 does not cover, such as a bind mount.
+# if it writes data outside of the volumes of step 3, such as a bind mount.
 
 
 def _keep_on_entry_phone(service: Service, ingress: Ingress) -> Service:
@@ -131,14 +134,18 @@ def _keep_on_entry_phone(service: Service, ingress: Ingress) -> Service:
 
 # Step 3: a service with a local volume runs on the phone that stores it. Each of `pinned_volumes`
 # becomes the constraint `node.labels.cloudlet.volume.NAME == true`; only that phone has the label.
+# Without a volume, `pinned_folders` become one such constraint, unless the file names the phone.
 
 
-def _pin_to_volumes(service: Service) -> Service:
+def _pin_to_data(service: Service, written_constraints: Iterable[str]) -> Service:
     has_named = any(mount.type == "volume" and mount.source for mount in service.mounts)
     if has_named and not any(map(storage.is_local_data, service.mounts)):
         # drain_phones.sh keeps every other service with a volume on its phone.
         return replace(service, labels={LEAVES_VOLUME_LABEL: "yes", **service.labels})
-    return replace(service, pinned_volumes=storage.volumes_to_pin(service))
+    volumes = storage.volumes_to_pin(service)
+    is_placed = volumes or any(map(names_one_phone, written_constraints))
+    folders = () if is_placed else storage.folders_to_pin(service)
+    return replace(service, pinned_volumes=volumes, pinned_folders=folders)
 
 
 # Step 4: a new task starts on local data only after the old task has ended. When a phone returns to

@@ -11,7 +11,7 @@ from typing import Any, TypeVar, cast
 from components.compose import Attachment, FileReference, Mount, Port, Service, UpdatePolicy
 from components.compose.identifiers import PERIODIC_LABEL
 from components.compose.model import Healthcheck, RestartPolicy
-from components.compose.storage import home_constraint, is_remote
+from components.compose.storage import folders_constraint, home_constraint, is_remote
 from components.compose.units import SECOND
 from components.remote.swarm_objects import (
     AttachmentSpec,
@@ -68,7 +68,7 @@ def service_spec(
     service = as_deployed(service)
     task = TaskSpec(
         ContainerSpec=_container(service, image, around),
-        Placement={"Platforms": platforms, **_placement(service)},
+        Placement={"Platforms": platforms, **_placement(service, around.stack)},
         LogDriver=_log_driver(service, around),
         RestartPolicy=_restart(service.restart),
         Networks=[_network(item, around) for item in service.attachments],
@@ -284,11 +284,13 @@ def _port(port: Port) -> PortSpec:
     return {**spec, "PublishedPort": port.published} if port.published else spec
 
 
-def _placement(service: Service) -> PlacementSpec:
-    placement = service.placement
+def _placement(service: Service, stack: str) -> PlacementSpec:
+    placement, pins = service.placement, [*map(home_constraint, service.pinned_volumes)]
+    if service.pinned_folders:
+        pins.append(folders_constraint(f"{stack}_{service.name}"))
     return _omit_empty(
         PlacementSpec(
-            Constraints=[*placement.constraints, *map(home_constraint, service.pinned_volumes)],
+            Constraints=[*placement.constraints, *pins],
             Preferences=[
                 {"Spread": {"SpreadDescriptor": descriptor}} for descriptor in placement.spread
             ],

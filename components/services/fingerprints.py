@@ -101,7 +101,8 @@ def first_spec_digest(service: Service, contents: Iterable[str]) -> str:
     as default sysctls, gets today's hash, and so counts as changed.
     """
     is_idle = service.schedule or service.stopped
-    if is_idle or service.guard_port or service.pinned_volumes or service.default_sysctls:
+    is_pinned = service.pinned_volumes or service.pinned_folders
+    if is_idle or service.guard_port or is_pinned or service.default_sysctls:
         return spec_digest(service, contents)
     return _spec_digest(service, contents, _first_fields)
 

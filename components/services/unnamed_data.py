@@ -29,7 +29,7 @@ def advice(data: UnnamedData) -> str:
     return one_line(
         f"{data.service} has data in {data.path}, which each restart deletes, because no named "
         f"volume is mounted there. Add `- {data.path}` to the service's volumes; `{hint('up')}` "
-        "then moves the data into one. If the data may be lost, add the path under tmpfs"
+        "then moves the data into one. If the data may be lost, mount a tmpfs there"
     )
 
 

@@ -16,7 +16,7 @@ from components.dynamic import program_state
 from components.images import lab_images, registry_login
 from components.images.registry import Registry
 from components.mounted_folders.app_folder import AppFolder
-from components.mounted_folders.image_mounts import ImageMounts
+from components.mounted_folders.image_mounts import ImageMounts, Lookup
 from components.mounted_folders.stack_paths import StackPaths
 from components.mounted_folders.stack_source import StackSource
 from components.names import name_variables
@@ -221,8 +221,6 @@ def _source(
 def _image_mounts(
     component: str, given: Mapping[str, Any], placeholders: Placeholders
 ) -> ImageMounts:
-    if "compose" not in given:
-        return ImageMounts()
     logins = {
         host: login
         for host, login in given.get("logins", {}).items()
@@ -236,10 +234,11 @@ def _image_mounts(
         component,
     )
 
-    def query(image: str) -> list[str] | None:
-        return None if placeholders.used_in(image) else mounts.query(image)
+    def if_known(query: Lookup) -> Lookup:
+        return lambda image: None if placeholders.used_in(image) else query(image)
 
-    return replace(mounts, query=query)
+    query_unread = mounts.query_unread and if_known(mounts.query_unread)
+    return replace(mounts, query=if_known(mounts.query), query_unread=query_unread)
 
 
 def _files(given: Mapping[str, Any]) -> list[Path]:

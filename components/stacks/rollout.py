@@ -21,6 +21,7 @@ from components.dynamic.props import DRIFT, UNSETTLED
 from components.handover.service_plan import CLAIMS
 from components.handover.services import ServiceHandover
 from components.images import arrivals
+from components.mounted_folders.last_deployment import image_record_in
 from components.project import run_log
 from components.project.errors import CloudletError
 from components.project.plan_data import SERVICE_PLAN
@@ -363,7 +364,7 @@ def _move_unnamed_data(
     changed = changed_keys(spec, running["Spec"])
     is_replaced = touches(changed, "TaskTemplate") or "ports" in changed or not props["replicas"]
     is_new = EARLY_LABEL in running["Spec"].get("Labels", {}) or image_of(running["Spec"]) == "none"
-    has_image = props.get("storage", {}).get("image", {}).get("image")
+    has_image = image_record_in(props).get("image")
     if is_new or not (is_replaced or restarts) or not has_image:
         return False
     return anonymous_volumes.carry_over(manager, host_cache.all_hosts(manager), spec, echo_once)

@@ -16,6 +16,7 @@ from components.dynamic import lab_lock
 from components.handover.claims import Claims
 from components.handover.service_plan import CLAIMS
 from components.handover.services import HandoverProps
+from components.mounted_folders.last_deployment import IMAGE_VOLUMES
 from components.remote.swarm_api import Access
 from components.remote.swarm_objects import ServiceSpec
 from components.services import spec_secrets
@@ -74,6 +75,8 @@ class RolloutArgs:
     updating: str = ""
     storage: pulumi.Input[dict[str, Any]] | None = None
     """For the next plan; see ``mounted_folders/last_deployment.py``."""
+    image_volumes: pulumi.Input[dict[str, Any]] | None = None
+    """Likewise, for a service under ``file:``."""
     ports: ServerPorts = field(default_factory=ServerPorts)
     subnets: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
     """The fixed subnets of the service's networks, by the network's name in Docker."""
@@ -180,6 +183,8 @@ def _optional_inputs(args: RolloutArgs) -> dict[str, Any]:
         inputs["attempt"] = args.handover.apply(_attempt_if_forced)
     if args.storage is not None:
         inputs["storage"] = args.storage
+    if args.image_volumes is not None:
+        inputs[IMAGE_VOLUMES] = args.image_volumes
     if args.check_start_period is not None:
         inputs["check_start_period"] = args.check_start_period
     if args.late_texts:

@@ -50,6 +50,7 @@ class RolloutInputs(_CommonProps):
     check_start_period: NotRequired[float]
     updating: NotRequired[str]
     storage: NotRequired[dict[str, Any]]
+    image_volumes: NotRequired[dict[str, Any]]
     built: NotRequired[bool]
     in_code: NotRequired[bool]
     image_name: NotRequired[str]

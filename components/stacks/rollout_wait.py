@@ -17,7 +17,6 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.services import (
     filled_folders,
-    image_volumes,
     job_runs,
     jobs,
     missed_stops,
@@ -121,9 +120,6 @@ def wait_or_roll_back(
             raise PhoneError("\n".join(filter(None, lines))) from None
         raise
     for line in filled_folders.report(manager, props["spec"]):
-        echo_once(line)
-    declared = image_volumes.declared_by(manager, name)
-    if line := image_volumes.warning(props["spec"], declared, as_compose="storage" in props):
         echo_once(line)
 
 

@@ -12,7 +12,7 @@ from pulumi.output import UNKNOWN
 from components.compose import Service, secret_marks
 from components.handover.claims import Claims
 from components.images.update_record import Stage, Update
-from components.mounted_folders.last_deployment import storage_of
+from components.mounted_folders.last_deployment import image_record, storage_of
 from components.project.own_program import is_in_code
 from components.remote.swarm_objects import ServiceSpec
 from components.services import holds, idle, spec_changes, spec_secrets, updating
@@ -102,7 +102,7 @@ class StackServices:
             )
 
     def _needs(self, service: Service) -> list[_Dependency]:
-        labels = self._volume_labels if service.pinned_volumes else None
+        labels = self._volume_labels if service.pinned_volumes or service.pinned_folders else None
         return [
             *self._images.cached(service, self._objects.before_services),
             *([] if labels is None else [labels]),
@@ -214,6 +214,7 @@ class StackServices:
             later_names=later_names(service, scope.spec) if server_ports(service) else (),
             subnets={network.name: network.subnets for network in networks if network.subnets},
             storage=self._storage(service),
+            image_volumes=self._image_volumes(service),
             image_name=self._images.shown_name(service),
             legend=spec_changes.legend(
                 service,
@@ -252,6 +253,13 @@ class StackServices:
         return passed.apply(
             lambda _: storage_of(scope.spec, service.name, gates.roles, gates.edits)
         )
+
+    def _image_volumes(self, service: Service) -> dict[str, Any] | None:
+        volumes = self._scope.spec.image_volumes.get(service.name)
+        if service.as_compose or volumes is None:
+            return None
+        # Only `up` is sure to read the image, and a saved plan must allow any answer.
+        return cast("Any", UNKNOWN) if pulumi.runtime.is_dry_run() else image_record(volumes)
 
     def _swarm_name(self, service: Service) -> str:
         return f"{self._scope.spec.name}_{service.name}"

@@ -47,9 +47,9 @@ class _Plans:
     """The services of those networks."""
 
     @property
-    def compose_stacks(self) -> list[str]:
-        services = services_by_name(self.specs).values()
-        return sorted({spec.name for spec, service in services if service.as_compose})
+    def guarded_stacks(self) -> list[str]:
+        """The stacks whose images' volumes get names."""
+        return sorted(spec.name for spec in self.specs.values() if spec.image_volumes)
 
 
 class _Cache(dict[Swarm, dict[int, asyncio.Future[_Plans]]]):
@@ -156,7 +156,7 @@ class Succession:
             removed=removed,
             services={*plans.services.known, *staying},
             staying=staying,
-            compose_stacks=plans.compose_stacks,
+            guarded_stacks=plans.guarded_stacks,
         )
         try:
             await in_thread(networks.clear_for, network, lab)
@@ -268,7 +268,7 @@ def _props(plans: _Plans, service: str) -> HandoverProps | None:
         may_stop=[step.predecessor for step in steps if step.may_stay],
         volumes=sorted({volume for step in steps for volume in step.volumes}),
         staying=[step.predecessor for step in steps if step.predecessor in declared],
-        compose_stacks=plans.compose_stacks,
+        guarded_stacks=plans.guarded_stacks,
         stops_first=stops_first,
         pauses=stops_first or service in plans.detached,
         is_forced=service in plans.forced,

@@ -48,7 +48,9 @@ class DeclaredStacks:
             "that waits for the swarm. Its arguments may be Outputs"
         )
         services, late = spec.services.values(), f"the stack {spec.name} is created too late"
-        if guard_data and any(service.pinned_volumes for service in services):
+        if guard_data and any(
+            service.pinned_volumes or service.pinned_folders for service in services
+        ):
             raise ArgumentValueError(f"{late} to tie its volumes to phones; {advice}")
         if any(service.schedule or service.host_ports for service in services):
             pulumi.warn(f"{late} to schedule its jobs, or open its ports; {advice}")

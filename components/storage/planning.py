@@ -22,7 +22,7 @@ def image_mounts(
     login: Callable[[str], tuple[str, str] | None],
     component: str = "",
 ) -> ImageMounts:
-    """Reads Pulumi's state. Only `up` queries registries, because a preview must work offline.
+    """Reads Pulumi's state. A preview must work offline, so it needs no registry's answer.
     If two swarms have a service of one name, that of the Stack ``component`` counts."""
     if pulumi_compat.is_mocked() or not settings.get_monitor():
         return ImageMounts()
@@ -41,4 +41,5 @@ def image_mounts(
         query=declared.cached if pulumi.runtime.is_dry_run() else declared.query,
         cached=declared.cached,
         asks_registries=not pulumi.runtime.is_dry_run(),
+        query_unread=declared.query if pulumi.runtime.is_dry_run() else None,
     )

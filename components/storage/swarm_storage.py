@@ -7,21 +7,24 @@ changes.
 import asyncio
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from typing import Any
 
 import pulumi
 
 from components.compose import StackSpec
+from components.compose.secret_marks import marked_values
 from components.dynamic import aliases
 from components.images.image_facts import Registries
 from components.images.lock_file import LockFile
 from components.phones.copy_places import are_external, commands, declared
-from components.placement.groups import VolumeGroup, volume_groups
+from components.placement.groups import VolumeGroup, folder_groups, volume_groups
 from components.project import identities
 from components.project.identities import Saved
 from components.pulumi_compat import without_source_positions
 from components.services.stack_order import StackOrder
 from components.volumes.copies import Copies, CopiesArgs
 from components.volumes.copy_passwords import BackupPasswords
+from components.volumes.folder_labels import FolderLabels
 from components.volumes.volume_homes import Volumes
 from components.volumes.volume_labels import VolumeLabels
 
@@ -60,6 +63,7 @@ class Storage:
         self._prefix = f"{name}-" if args.prefix is None else args.prefix
         self._swarm, self._args, self._parent = swarm, args, parent
         self._specs: dict[str, StackSpec] = {}
+        self._folder_labels: list[FolderLabels] = []
         self.homes = asyncio.ensure_future(self._create())
         self.gates = Gates(swarm, args.plan or StackOrder(), args.lock, self.homes, args.registries)
 
@@ -70,7 +74,8 @@ class Storage:
         self._specs[spec.name], self.gates.stacks[spec.name] = spec, stack
 
         async def labels() -> pulumi.Resource:
-            return homes.labels if (homes := await self.homes) else self._swarm.end
+            homes = await self.homes
+            return homes.labels if homes else next(iter(self._folder_labels), self._swarm.end)
 
         return pulumi.Output.from_input(labels()), self.gates.add(spec)
 
@@ -82,6 +87,7 @@ class Storage:
         with without_source_positions():
             self.gates.backups = copies = self._copies()
             passwords = self._passwords(copies)
+            self._folder_labels = self._label_folders()
             if not (groups := volume_groups(self._specs.values(), protected=self._args.stores)):
                 return None
             volumes = self._volumes(groups, [*copies, *passwords])
@@ -99,18 +105,47 @@ class Storage:
 
         return aliases.from_state(noun, name, self._parent, find)
 
+    def _phone_props(self) -> list[dict[str, Any]]:
+        phones = self._swarm.phones
+        return [
+            {
+                "host": phones[node["name"]].host,
+                "address": phones[node["name"]].address,
+                **{key: node[key] for key in ("name", "role", "labels", "availability")},
+            }
+            for node in sorted(self._swarm.nodes, key=lambda node: node["name"])
+        ]
+
+    def _label_folders(self) -> list[FolderLabels]:
+        swarm, name = self._swarm, f"{self._prefix}folder-labels"
+        if not (groups := folder_groups(self._specs.values())):
+            return []
+        paths = " ".join(path for group in groups for path in group.folders)
+        secrets = {
+            secret
+            for spec in self._specs.values()
+            for secret in (*spec.secret_values, *marked_values(spec.services.values(), "volumes"))
+            if secret and secret in paths
+        }
+        return [
+            FolderLabels(
+                name,
+                phones=self._phone_props(),
+                groups=groups,
+                nodes=[swarm.node_ids[phone] for phone in sorted(swarm.node_ids)],
+                secrets=secrets,
+                access=swarm.access,
+                opts=self._after(swarm.component).merge(
+                    self._following_swarm("FolderLabels", name)
+                ),
+            )
+        ]
+
     def _volumes(self, groups: Sequence[VolumeGroup], copies: Sequence[pulumi.Resource]) -> Volumes:
         phones, backup = self._swarm.phones, self._args.backup
         return Volumes(
             resource_name := f"{self._prefix}volumes",
-            phones=[
-                {
-                    "host": phones[node["name"]].host,
-                    "address": phones[node["name"]].address,
-                    **{key: node[key] for key in ("name", "role", "labels", "availability")},
-                }
-                for node in sorted(self._swarm.nodes, key=lambda node: node["name"])
-            ],
+            phones=self._phone_props(),
             groups=groups,
             copies=bool(backup),
             away=any(are_external(args.places) for args in backup.values()),
@@ -133,7 +168,7 @@ class Storage:
             users=sorted(service for group in groups for service in group.services),
             access=swarm.access,
             protected=sorted(name for group in groups if group.failover for name in group.volumes),
-            opts=self._after(swarm.component, *standbys).merge(
+            opts=self._after(swarm.component, *standbys, *self._folder_labels).merge(
                 self._following_swarm("VolumeLabels", resource_name)
             ),
         )

@@ -31,7 +31,7 @@ def refuse_stop(
     manager: Engine, hosts: Mapping[str, Host], services: Collection[str], stacks: Collection[str]
 ) -> None:
     """Raises PhoneError if stopping these services would delete data that a volume could keep.
-    Only the services of ``stacks`` count, which are those under ``compose:``."""
+    Only the services of ``stacks`` count, because `up` names no others' volumes."""
     if not stacks:
         return
     for spec in (

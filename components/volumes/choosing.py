@@ -13,7 +13,7 @@ from components.placement.groups import VolumeGroup
 from components.project.hints import hint
 from components.project.program_terms import lab_source
 
-from . import advice
+from . import advice, folder_choice
 from .decision import DataState, VolumeVerdict, decide
 from .scan_model import HomeError, Kind, VolumeScan
 
@@ -196,7 +196,8 @@ def best_phone(
     taken: Mapping[str, int],
 ) -> list[str]:
     """Returns the phones that last held the volumes in ``group``, or else the phone with the most
-    free disk and memory. ``phones_by_volume`` lists the phones that have each volume. ``taken``
+    free disk and memory, among those to which the services' other mounts tie them.
+    ``phones_by_volume`` lists the phones that have each volume. ``taken``
     counts the sets of volumes just assigned to each phone, whose services may not run yet."""
     if group.failover:
         for copy in scan.in_stores(group.stack):
@@ -210,10 +211,13 @@ def best_phone(
         ]
         if earlier:
             return earlier if phones else earlier[:1]
+    tied = folder_choice.phones_for(group, scan)
+    eligible = _eligible_phones(group, scan.nodes)
+    # A drained phone counts only if no other has the folders that the services write.
+    if not folder_choice.written_folders(group) or {*tied} & {*eligible}:
+        tied = [phone for phone in tied if phone in eligible]
     free = {
-        phone: scan.inventories[phone]
-        for phone in _eligible_phones(group, scan.nodes)
-        if phone in scan.inventories
+        phone: scan.inventories[phone] for phone in tied or eligible if phone in scan.inventories
     }
     most_disk = max([1, *(inventory.free_disk_mb for inventory in free.values())])
     most_memory = max([1, *(inventory.free_memory_mb for inventory in free.values())])

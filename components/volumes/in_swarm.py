@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 from http import HTTPStatus
 
-from components.compose.identifiers import VOLUME_LABEL
+from components.compose.identifiers import FOLDERS_LABEL, VOLUME_LABEL
 from components.compose.storage import home_constraint
 from components.failover.record import Record
 from components.remote.engine_api import Engine, suppress_status
@@ -23,12 +23,13 @@ class RecordChangedError(PhoneError):
     """The phones have changed a stack's primary or standby phone since cloudlet last read them."""
 
 
-def homes(manager: Engine) -> dict[str, list[str]]:
-    """Returns, for each volume, the phones whose node has the volume's label."""
+def homes(manager: Engine, prefix: str = VOLUME_LABEL) -> dict[str, list[str]]:
+    """Returns, for each volume, the phones whose node has the volume's label. With the ``prefix``
+    ``FOLDERS_LABEL``, this and the functions below concern services' bind mounts instead."""
     phones_by_volume: dict[str, list[str]] = {}
     for node in sorted(nodes_by_id(manager).values(), key=name_of):
-        for key in volume_labels(node["Spec"]):
-            phones_by_volume.setdefault(key.removeprefix(VOLUME_LABEL), []).append(name_of(node))
+        for key in volume_labels(node["Spec"], prefix):
+            phones_by_volume.setdefault(key.removeprefix(prefix), []).append(name_of(node))
     return phones_by_volume
 
 
@@ -40,13 +41,18 @@ def phones_down(manager: Engine) -> set[str]:
     }
 
 
-def volume_labels(node_spec: NodeSpec) -> dict[str, str]:
+def volume_labels(node_spec: NodeSpec, prefix: str = VOLUME_LABEL) -> dict[str, str]:
     """Returns the Swarm node's labels that mark it as the phone that stores a volume."""
     labels: dict[str, str] = node_spec.get("Labels") or {}
-    return {key: value for key, value in labels.items() if key.startswith(VOLUME_LABEL)}
+    return {key: value for key, value in labels.items() if key.startswith(prefix)}
 
 
-def label(manager: Engine, wanted: Mapping[str, Sequence[str]]) -> bool:
+def data_labels(node_spec: NodeSpec) -> dict[str, str]:
+    """Returns all the Swarm node's labels that pin services to their data."""
+    return volume_labels(node_spec) | volume_labels(node_spec, FOLDERS_LABEL)
+
+
+def label(manager: Engine, wanted: Mapping[str, Sequence[str]], prefix: str = VOLUME_LABEL) -> bool:
     """Moves each volume's node label to the ``wanted`` phones. Returns whether a node changed.
 
     Other volumes keep their labels, or Swarm would stop their services at once, in arbitrary order.
@@ -55,11 +61,11 @@ def label(manager: Engine, wanted: Mapping[str, Sequence[str]]) -> bool:
     # Removing comes first, so that a volume never has an old and a new primary phone at one time.
     for adding in (False, True):
         for node_id, node in nodes_by_id(manager).items():
-            has = volume_labels(node["Spec"])
+            has = volume_labels(node["Spec"], prefix)
             keys = [
-                VOLUME_LABEL + volume
+                prefix + volume
                 for volume, home in wanted.items()
-                if (name_of(node) in home) is adding and (VOLUME_LABEL + volume in has) != adding
+                if (name_of(node) in home) is adding and (prefix + volume in has) != adding
             ]
             if keys:
                 update_node(manager, node_id, partial(_relabel, keys, adding=adding))

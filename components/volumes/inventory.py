@@ -191,7 +191,8 @@ def read(
         "node.platform.arch": info["Architecture"],
         **{f"engine.labels.{one.partition('=')[0]}": one.partition("=")[2] for one in labels},
     }
-    return replace(parse(host.name, printed, users), facts=facts)
+    services = frozenset(service for names in users.values() for service in names)
+    return replace(parse(host.name, printed, users), facts=facts, services=services)
 
 
 def parse(phone: str, text: str, users: Mapping[str, Collection[str]]) -> Inventory:
@@ -238,6 +239,21 @@ def parse(phone: str, text: str, users: Mapping[str, Collection[str]]) -> Invent
             case _:
                 pass
     return replace(inventory, copies=copies, records=records["record"], agreed=records["agreed"])
+
+
+def with_folders(
+    scan: VolumeScan, hosts: Mapping[str, Host], groups: Iterable[VolumeGroup]
+) -> VolumeScan:
+    """Adds which phones have the sources of the groups' bind mounts, and with files or without."""
+    if not (paths := sorted({path for group in groups for path in group.folders})):
+        return scan
+
+    def ask(host: Host) -> dict[str, bool]:
+        states = zip(paths, on_phones.run(host, "phone_folders.sh", *paths).split(), strict=True)
+        return {path: state == "filled" for path, state in states if state != "missing"}
+
+    answering = {phone: hosts[phone] for phone in scan.inventories if phone in hosts}
+    return replace(scan, folders=query_reachable(ask, answering))
 
 
 def with_ages(scan: VolumeScan, hosts: Mapping[str, Host], volumes: Collection[str]) -> VolumeScan:

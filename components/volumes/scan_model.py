@@ -87,7 +87,8 @@ class Inventory:
     """The scan result of one phone. ``records`` has each failover stack's primary and standby as
     this phone stores them, and ``agreed`` as Swarm does (on a manager). ``known_as`` is its name in
     these records. ``facts`` are node attributes like ``node.id``. ``fault`` says why Docker does
-    not respond. ``unmounted`` has, by stack, each btrfs image file that cannot be mounted."""
+    not respond. ``unmounted`` has, by stack, each btrfs image file that cannot be mounted.
+    ``services`` are those with a running container that has any mount."""
 
     copies: Sequence[Copy] = ()
     records: Mapping[str, Record] = field(default_factory=dict[str, Record])
@@ -99,6 +100,7 @@ class Inventory:
     fault: str = ""
     unmounted: Mapping[str, str] = field(default_factory=dict[str, str])
     awaited: Mapping[str, Awaited] = field(default_factory=dict[str, Awaited])
+    services: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -121,7 +123,8 @@ class VolumeScan:
     ``inventories`` and ``silent`` (the unreachable phones) also include phones just removed from
     that file. ``replaced`` lists new phones that took an old phone's name. ``faults`` has the error
     of each phone that answered but could not be scanned. ``archived`` lists backups, and
-    ``unreadable`` has the error of each volume whose backups could not be listed."""
+    ``unreadable`` has the error of each volume whose backups could not be listed. ``folders`` has,
+    by phone, the sources of bind mounts that exist there, and whether each has files."""
 
     nodes: Mapping[str, Node]
     inventories: Mapping[str, Inventory]
@@ -131,6 +134,7 @@ class VolumeScan:
     faults: Mapping[str, str] = field(default_factory=dict[str, str])
     archived: Sequence[Copy] = ()
     unreadable: Mapping[str, str] = field(default_factory=dict[str, str])
+    folders: Mapping[str, Mapping[str, bool]] = field(default_factory=dict[str, Mapping[str, bool]])
 
     def why_silent(self, *phones: str) -> str:
         """Explains why the phones were not scanned. Names those that do not answer together."""

@@ -135,12 +135,12 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
         )
         inputs = {
             "phones": [dict(phone) for phone in phones],
-            # Omits the key for a stack without failover, so that its plan stays empty.
+            # Omits these keys while they are unused, so that the plan stays empty.
             "groups": [
                 {
                     key: setting
                     for key, setting in asdict(group).items()
-                    if setting or key != "failover"
+                    if setting or key not in ("failover", "folders")
                 }
                 for group in groups
             ],
@@ -191,6 +191,7 @@ def _assign_homes(
     # The phones keep their backup repositories until the end of the `up` that disables backups.
     away = props["away"] if has_backups else stored.get("away", False)
     scan = inventory.complete(scan, hosts, volumes, copies=has_backups, away=away)
+    scan = inventory.with_folders(scan, hosts, groups)
 
     choices = choosing.choose(groups, scan)
     scan = _retire_outdated_stores(groups, choices, scan, hosts)

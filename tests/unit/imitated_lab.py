@@ -359,6 +359,7 @@ class ImitatedLab:
             logins={},
             stores={},
             compose_stacks=[*self.stacks],
+            all_stacks=[*self.stacks],
             backup=None,
             program_stacks=(),
             secret_values=frozenset(),

@@ -177,7 +177,7 @@ def _services(seen: HealthReport) -> Iterator[Problem]:
             if not is_by_update or stack not in updating:
                 yield problem
         yield from task_reports.unhealthy_services(seen.answered)
-        stacks = seen.lab.configured.compose_stacks
+        stacks = seen.lab.configured.all_stacks
         yield from task_reports.endangered_data(seen.running, seen.answered, stacks)
         yield from foreign.unpinned_volumes(seen.running, seen.recorded)
 

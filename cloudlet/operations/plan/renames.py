@@ -45,7 +45,7 @@ def _former(
         for new, old in renamed("Phone"):
             if rest == f"-{name_of(new)}":
                 yield urn(before, f"{name_of(before)}-{name_of(old)}")
-    if step.kind in ("Volumes", "VolumeLabels"):
+    if step.kind in ("Volumes", "VolumeLabels", "FolderLabels"):
         for new, old in renamed("Swarm"):
             suffix = step.name.removeprefix(name_of(new))
             yield old.replace("cloudlet:index:Swarm", step.type) + suffix

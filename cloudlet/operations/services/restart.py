@@ -41,7 +41,7 @@ def restart(lab: RecordedLab, name: str, echo: Callable[[str], None]) -> None:
                 run_job.run_once(client, service.name, echo, replaces=True)
                 continue
             anonymous_volumes.refuse_stop(
-                client, lab.hosts, [service.name], lab.configured.compose_stacks
+                client, lab.hosts, [service.name], lab.configured.all_stacks
             )
             update_spec(client, f"/services/{service.id}", force_update)
             wait_restarted(client, service.name, lab.hosts)

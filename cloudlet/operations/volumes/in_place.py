@@ -41,7 +41,7 @@ def replace_contents(
     with homes.locked(lab, echo):
         lab_homes = homes.find_deployed_homes(lab)
         _refuse_former_homes(lab_homes, holders)
-        downtime.refuse_unnamed_data(lab_homes, holders, lab.configured.compose_stacks)
+        downtime.refuse_unnamed_data(lab_homes, holders, lab.configured.all_stacks)
         generations = _new_generations(lab_homes, replacements, holders)
         services = _VolumeServices(
             lab=lab, lab_homes=lab_homes, holders=holders, generations=generations, echo=echo

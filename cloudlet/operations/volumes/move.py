@@ -10,7 +10,7 @@ from components.compose.spelling import nearest
 from components.placement.groups import VolumeGroup
 from components.project.hints import hint
 from components.project.program_terms import lab_source, phone_setting
-from components.volumes import advice, choosing, inventory
+from components.volumes import advice, choosing, folder_choice, inventory
 from components.volumes.decision import DataState, VolumeVerdict, successor
 from components.volumes.scan_model import MOVED, Copy, VolumeScan
 
@@ -44,7 +44,10 @@ def move(lab: DeployedLab, volume: str, phone: str, echo: Print, *, copy: bool, 
                 f"failover from the stack, and run `{hint('up')}`"
             )
         check_target(group, phone, lab_homes.scan)
-        downtime.refuse_unnamed_data(lab_homes, group.volumes, lab.configured.compose_stacks)
+        check_folders(
+            group, phone, inventory.with_folders(lab_homes.scan, lab_homes.hosts, [group])
+        )
+        downtime.refuse_unnamed_data(lab_homes, group.volumes, lab.configured.all_stacks)
         if store:
             move_home(lab, lab_homes, store, phone, echo)
             return
@@ -95,6 +98,17 @@ def check_target(group: VolumeGroup, phone: str, scan: VolumeScan) -> None:
             f"{phone_setting(phone, 'availability')} is {node.availability}, so {group.users} "
             "cannot start there; write active, or choose a different phone"
         )
+
+
+def check_folders(group: VolumeGroup, phone: str, scan: VolumeScan) -> None:
+    """Raises OperationError if the services would leave the data of a bind mount behind."""
+    for path in folder_choice.written_folders(group):
+        filled = [name for name, folders in scan.folders.items() if folders.get(path)]
+        if filled and phone not in filled:
+            raise OperationError(
+                f"{group.users} would leave the files of the bind mount {path} on "
+                f"{', '.join(filled)}. Copy them to {path} on {phone}; then move again"
+            )
 
 
 def sources(group: VolumeGroup, scan: VolumeScan) -> dict[str, Copy]:

@@ -173,7 +173,7 @@ def clear(mesh, services_of_lab):
         removed={"back-id"},
         services=services_of_lab,
         staying=(),
-        compose_stacks=(),
+        guarded_stacks=(),
     )
     networks.clear_for(Network(name="inner", subnets=("10.77.0.0/16",)), lab)
     mesh.networks.append({"Id": "inner-id", "Name": "inner", "Scope": "swarm"})

@@ -1,11 +1,12 @@
-"""Under `compose:`, an image's VOLUME gets a named volume."""
+"""An image's VOLUME gets a named volume."""
 
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 from compose_app import ROLLOUT, ComposeApp
 
-from components.compose import ComposeError
+from components.compose import ComposeError, load
 from components.compose.model import ImageVolumes
 from components.images import dockerfile_volumes, legacy_volumes
 from components.mounted_folders import last_deployment
@@ -108,6 +109,47 @@ def test_several_tasks_and_disposable_data_get_none_until_the_file_changes(app, 
     assert not [it for it in app.up().mounts if it.type == "volume"]
     app.describe()
     assert app.up().mounts[0].source == VOLUME
+
+
+def under_file(last, keys="", **lookups):
+    text = f"services: {{web: {{image: 'web:1', {keys}}}}}"
+    spec = load(text, source="app.yml", stack="app", variables={}, read=lambda path: path)
+    return ImageMounts(last=last, **lookups).add(spec, {}, Path())
+
+
+def state_with(**inputs):
+    return last_deployment.parse([{"type": ROLLOUT, "inputs": {"service": "app_web", **inputs}}])
+
+
+def sources(spec):
+    return [it.source for it in spec.services["web"].mounts]
+
+
+@pytest.mark.parametrize("last", [last_deployment.NOTHING, state_with()], ids=["new", "running"])
+@pytest.mark.parametrize(
+    ("keys", "declared"),
+    [("", ["/store/data"]), ("volumes: [/store/data]", []), ("volumes: [/store/data]", None)],
+)
+def test_under_file_a_service_gets_it_without_an_edit(last, keys, declared):
+    assert sources(under_file(last, keys, query=lambda _: declared)) == [VOLUME]
+
+
+def test_under_file_it_stays_without_a_registry_once_up_has_recorded_it():
+    first = under_file(state_with(), query=lambda _: ["/store/data"])
+    last = state_with(image_volumes=last_deployment.image_record(first.image_volumes["web"]))
+    again = under_file(last, query=pytest.fail, query_unread=pytest.fail)
+    assert again.services == first.services
+
+
+def test_a_preview_names_the_restart_of_a_running_service_or_that_it_cannot_know():
+    assert sources(under_file(state_with(), query_unread=lambda _: ["/store/data"])) == [VOLUME]
+    (warning,) = under_file(state_with(), query_unread=lambda _: None).warnings
+    assert "restarts once" in warning
+    assert not under_file(last_deployment.NOTHING, query_unread=pytest.fail).warnings
+
+
+def test_an_unedited_service_that_host_routing_made_global_keeps_its_tasks():
+    assert sources(under_file(state_with(replicas=-1), query=lambda _: ["/store/data"])) == []
 
 
 def test_a_built_image_has_its_own_volumes_and_those_of_its_base(app):

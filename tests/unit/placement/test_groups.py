@@ -6,7 +6,6 @@ from components import compose
 from components.placement import diagnostics, groups
 from components.placement.constraints import Node
 from components.placement.pipeline import Ingress, place
-from components.services import image_volumes
 
 NODES = [Node(name=name, role="worker", labels={"shelf": name}) for name in "abc"]
 VOLUMES = """
@@ -20,11 +19,11 @@ volumes:
 """
 
 
-def stack(**services):
+def stack(ingress=None, **services):
     lines = "".join(f"\n  {name}: {{image: db, {keys}}}" for name, keys in services.items())
     text = f"services:{lines}{VOLUMES}"
     loaded = compose.load(text, source="s.yml", stack="s", variables={}, read=lambda path: path)
-    return place({"s": loaded}, Ingress())["s"]
+    return place({"s": loaded}, ingress or Ingress())["s"]
 
 
 def test_services_that_volumes_link_are_one_group():
@@ -54,7 +53,8 @@ def test_services_that_volumes_link_are_one_group():
             False,
         ),
         ("volumes: ['one:/d'], deploy: {replicas: 2, placement: {max_replicas_per_node: 1}}", True),
-        ("volumes: ['/srv:/d']", True),
+        ("volumes: ['/srv:/d']", False),
+        ("volumes: ['/srv:/d'], deploy: {replicas: 2}", True),
         ("volumes: ['disk:/d']", True),
         ("volumes: ['slot:/d']", True),
     ],
@@ -82,14 +82,31 @@ def test_services_that_share_a_volume_but_no_phone_are_refused():
     assert not list(diagnostics.errors([stack(x=keys % "a", y=keys % "a")], Ingress(), NODES))
 
 
-@pytest.mark.parametrize(("target", "warns"), [("/var/db/", False), ("/var", True), ("/x", True)])
-def test_only_a_mount_of_the_same_folder_covers_the_volume_of_an_image(target, warns):
-    spec = {"Name": "s_db", "TaskTemplate": {"ContainerSpec": {"Mounts": [{"Target": target}]}}}
-    assert ("keeps data in /var/db," in image_volumes.warning(spec, ["/var/db"])) is warns
+@pytest.mark.parametrize(
+    ("keys", "is_pinned"),
+    [
+        ("volumes: ['/srv:/d']", True),
+        ("volumes: ['/srv:/d'], deploy: {placement: {constraints: [node.role == worker]}}", True),
+        ("volumes: ['/srv:/d'], deploy: {placement: {constraints: [node.hostname == a]}}", False),
+        ("volumes: ['/srv:/d'], deploy: {labels: [cloudlet.leaves-volume=yes]}", False),
+        ("volumes: ['/srv:/d'], deploy: {mode: global}", False),
+        ("volumes: ['/srv:/d:ro']", False),
+        ("volumes: ['/var/run/docker.sock:/s']", False),
+    ],
+)
+def test_a_written_bind_mount_pins_a_service_unless_its_file_places_it(keys, is_pinned):
+    found = groups.folder_groups([stack(db=keys)])
+    assert [(it.users, it.folders) for it in found] == [("s_db", {"/srv": True})] * is_pinned
 
 
-@pytest.mark.parametrize(("value", "warns"), [("yes", False), ("no", True), ("False", True)])
-def test_only_a_service_that_may_leave_its_volume_is_spared_the_warning(value, warns) -> None:
-    labels = {"cloudlet.leaves-volume": value}
-    spec = {"Name": "db", "Labels": labels, "TaskTemplate": {"ContainerSpec": {}}}
-    assert bool(image_volumes.warning(spec, ["/var/db"])) is warns
+def test_a_service_with_a_volume_takes_its_bind_mounts_into_that_group():
+    spec = stack(db="volumes: ['one:/d', '/srv:/e', '/srv/hidden:/f']")
+    (group,) = groups.volume_groups([spec], ["hidden"])
+    assert (group.folders, groups.folder_groups([spec])) == ({"/srv": True}, [])
+
+
+@pytest.mark.parametrize("entry_moves", [False, True])
+def test_host_routing_neither_multiplies_nor_moves_a_service_with_a_bind_mount(entry_moves):
+    ingress = Ingress(routing="host", entry_phone="a", entry_moves=entry_moves)
+    service = stack(ingress, db="volumes: ['/srv:/d'], ports: ['80:80']").services["db"]
+    assert (service.mode, service.pinned_folders) == ("replicated", ("/srv",))

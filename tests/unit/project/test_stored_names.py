@@ -59,6 +59,7 @@ PROVIDERS = {
     ("templated_content", "TemplatedContentProvider"): "TemplatedContent",
     ("volume_homes", "VolumesProvider"): "Volumes",
     ("volume_labels", "VolumeLabelsProvider"): "VolumeLabels",
+    ("volumes.folder_labels", "FolderLabelsProvider"): "FolderLabels",
     ("volumes.failover", "FailoverProvider"): "Failover",
     ("volumes.failover", "StandbyProvider"): "Standby",
     ("volumes.copy_passwords", "BackupPasswordsProvider"): "BackupPasswords",

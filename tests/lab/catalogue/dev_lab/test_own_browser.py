@@ -112,7 +112,7 @@ def test_the_computers_own_browser_logs_in_at_the_printed_address(cloudlet, brow
 
 
 def test_the_database_keeps_its_data_in_the_templates_volume(printed):
-    assert "mounts nothing there" not in printed
+    assert "an image declares as VOLUME" not in printed
 
 
 def test_the_front_page_links_to_that_address(browse, printed):

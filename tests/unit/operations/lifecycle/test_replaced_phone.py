@@ -51,7 +51,7 @@ MADE_ANEW = {
 }
 FOLLOW_ONE_MADE_ANEW = {
     *("BuiltImage", "CachedImage"),  # the registry's storage
-    "VolumeLabels",  # the ids of the nodes
+    *("FolderLabels", "VolumeLabels"),  # the ids of the nodes
 }
 # They only read, or what they make is in the swarm.
 INSTALL_NOTHING = {

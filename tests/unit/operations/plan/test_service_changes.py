@@ -163,6 +163,7 @@ def test_the_keys_reach_every_field_of_a_service():
     collect()
     constant = {path[1:] for path, seen in values.items() if len(seen) == 1}
     of_cloudlet = {"guard_port", "pinned_volumes", "default_sysctls", "own_hosts", "as_written"}
+    of_cloudlet |= {"pinned_folders"}
     # These steer `up`, and are no part of the service that runs. A build shows as a new image.
     of_up = {"depends_on_done", "depends_on_outside", "depends_on_started", "may_end", "as_compose"}
     of_up |= {"proxied_ports", "called_hostnames", "written_start_period", "depends_on_restart"}
