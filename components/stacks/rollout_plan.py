@@ -12,10 +12,11 @@ from components.project import run_log, run_options
 from components.project.hints import hint
 from components.project.plan_data import ServicePlan
 from components.pulumi_compat import current_call
+from components.remote.swarm_objects import ServiceSpec
 from components.services import filled_folders, spec_changes, volume_data
 from components.services.drift import changed_keys
 from components.services.spec_secrets import texts
-from components.volumes import downgrade_inputs
+from components.volumes import downgrade_inputs, renewal
 
 from . import data_warnings
 from .rollout_props import RolloutInputs, RolloutOutputs, has_spec, image_of
@@ -32,7 +33,7 @@ def describe(olds: Props, news: Props) -> ServicePlan:
     if not olds:
         return ServicePlan(changes=changes, remarks=[], edited=[])
     before, after = olds["parts"], news["parts"]
-    remarks = plan_words.additions(before, after)
+    remarks = [*plan_words.additions(before, after), *_named_paths(olds["spec"], news["spec"])]
     known = before if isinstance(after, Unknown) else after
     if "legend" not in olds and before.get("depends_on") != known.get("depends_on"):
         remarks.append("depends_on changes")
@@ -40,6 +41,13 @@ def describe(olds: Props, news: Props) -> ServicePlan:
         remarks = plan_words.service_changes(before, after)
     edited = changed_keys(whole_numbers(news["spec"]), whole_numbers(olds["spec"]))
     return ServicePlan(changes=changes, remarks=remarks, edited=edited)
+
+
+def _named_paths(old: ServiceSpec, new: ServiceSpec) -> Iterator[str]:
+    """Names the restart for a volume that cloudlet adds, which no edit of the file may explain."""
+    before, after = renewal.anonymous_volumes(old), renewal.anonymous_volumes(new)
+    if paths := ", ".join(path for volume, path in after.items() if volume not in before):
+        yield f"restarts to keep the files of {paths} in a named volume"
 
 
 def problems(olds: Props, news: Props) -> list[str]:

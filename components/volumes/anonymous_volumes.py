@@ -92,7 +92,8 @@ def carry_over(
     with engine(host) as phone:
         phone.delete(f"/containers/{holder}", v=True)
         for data in unnamed:
-            with suppress_status(HTTPStatus.NOT_FOUND):
+            # If the stopped task's container still exists, Swarm deletes the volume with it.
+            with suppress_status(HTTPStatus.NOT_FOUND), suppress_status(HTTPStatus.CONFLICT):
                 phone.delete(f"/volumes/{data.volume}")
     return True
 

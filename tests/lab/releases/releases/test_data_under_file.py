@@ -1,5 +1,7 @@
 """Under `file:`, the data that the tenth release left in anonymous volumes and bind mounts."""
 
+import re
+
 import pytest
 import yaml
 
@@ -9,9 +11,9 @@ from tests.lab.support import released, small_swarm
 from tests.lab.support.harness import NAME
 from tests.lab.support.versioned_app import new_repository
 
-pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
+pytestmark = [pytest.mark.slow, pytest.mark.phones(3)]
 
-ROLES = {"phone-1": "manager", "phone-2": "worker"}
+ROLES = dict.fromkeys(("phone-1", "phone-2", "phone-3"), "manager")
 IDLE = {"image": "busybox:1", "init": True, "command": "sleep 1d"}
 FOLDERS = "/srv/notes /srv/both"
 # The files that each service has written.
@@ -20,6 +22,7 @@ FILES = {
     "bare": ["/data/rows"],
     "notes": ["/data/rows"],
     "both": ["/store/rows", "/data/rows"],
+    "safe": ["/store/rows", "/data/rows"],
 }
 
 
@@ -38,6 +41,12 @@ class App:
             "plain": IDLE | {"volumes": ["/var/run/docker.sock:/var/run/docker.sock"]},
         }
         self.write()
+        safe = {"services": {"safe": store | {"volumes": ["data:/data"]}}, "volumes": {"data": {}}}
+        (file := lab.folder / "kept.yml").write_text(yaml.safe_dump(safe))
+        self.stacks = {
+            "app": {"file": str(self.file)},
+            "kept": {"file": str(file), "failover": True, "failoverSize": "200m"},
+        }
 
     def write(self, **keys):
         services = {name: service | keys for name, service in self.services.items()}
@@ -46,7 +55,7 @@ class App:
     def task(self, service):
         """Returns the phone and the container."""
         listed = {
-            it: self.lab.on(it, f"docker ps -q -f name=app_{service}[.]").strip() for it in ROLES
+            it: self.lab.on(it, f"docker ps -q -f name=_{service}[.]").strip() for it in ROLES
         }
         ((phone, container),) = ((it, listed[it]) for it in ROLES if listed[it])
         return phone, container
@@ -68,7 +77,7 @@ def app(lab, tmp_path_factory):
     small_swarm.configure(lab, ROLES, stacks={}, secrets=None)
     lab.lab_up()
     made = App(lab)
-    small_swarm.configure(lab, ROLES, stacks={"app": {"file": str(made.file)}}, secrets=None)
+    small_swarm.configure(lab, ROLES, stacks=made.stacks, secrets=None)
     for phone in ROLES:
         lab.on(phone, f"mkdir -p {FOLDERS}")
     with released.at_work(code):
@@ -81,15 +90,16 @@ def app(lab, tmp_path_factory):
 
 
 def test_the_upgrade_keeps_all_rows_and_restarts_only_what_its_plan_names(lab, app):
-    before = {service: app.task(service) for service in app.services}
+    before = {service: app.task(service) for service in (*FILES, "plain")}
     plan = lab.pulumi("preview").ok().output
     print(plan, lab.operations("preview").output, lab.up().ok().output)
 
     app.assert_rows()
-    after = {service: app.task(service) for service in app.services}
-    assert {it for it in before if before[it] != after[it]} == {"store", "bare", "both"}
+    after = {service: app.task(service) for service in (*FILES, "plain")}
+    restarted = {it for it in before if before[it] != after[it]}
+    assert restarted == {"store", "bare", "both", "safe"}
+    assert {*re.findall(r"\b(?:app|kept)_(\w+): .*restarts", plan)} == restarted
     assert [phone for phone, _ in after.values()] == [phone for phone, _ in before.values()]
-    assert {it for it in before if f"app_{it}: " in plan} == FILES.keys()
     lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 
 

@@ -318,3 +318,10 @@ def test_an_external_file_whose_name_only_up_learns_is_in_the_plan(kind, had_one
     news["spec"]["TaskTemplate"]["ContainerSpec"][f"{kind}s"][0][f"{kind}Name"] = Unknown()
     (service,) = plan_of(inputs(line if had_one else ""), news).of_kind(ItemKind.SERVICE)
     assert [change.new for change in service.changes] == [spec_changes.NOT_KNOWN_YET]
+
+
+def test_the_plan_names_the_restart_for_a_volume_that_cloudlet_adds():
+    old, new = inputs("volumes: [/data]"), inputs("volumes: [/data]")
+    new["spec"]["TaskTemplate"]["ContainerSpec"]["Mounts"][0]["Source"] = "shop_of-web-data"
+    assert "restarts to keep the files of /data in a named volume" in in_words(old, new)
+    assert "restarts to keep" not in in_words(new, new)
