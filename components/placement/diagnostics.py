@@ -17,14 +17,7 @@ from components.compose.report import one_line
 
 from .constraints import NODE_LABEL, Node, candidates, suggest_constraint
 from .groups import meets, volume_groups
-from .pipeline import (
-    Ingress,
-    is_single_task,
-    mounts_volume,
-    needs_guard,
-    tasks_overlap,
-    wants_one_writer,
-)
+from .pipeline import Ingress, has_data, is_single_task, wants_one_writer
 
 
 def errors(stacks: Collection[StackSpec], ingress: Ingress, nodes: Sequence[Node]) -> list[str]:
@@ -48,7 +41,6 @@ def warnings(spec: StackSpec, ingress: Ingress, nodes: Sequence[Node]) -> list[s
         *_unschedulable(spec, nodes, reported=few),
         *_without_effect(spec, nodes),
         *_too_many_replicas(spec, nodes),
-        *_concurrent_writers(spec),
         *_unpinned_data(spec, nodes),
         *_duplicate_host_ports(spec),
         *_jobs_that_may_fill_a_disk(spec),
@@ -80,17 +72,17 @@ def with_notes(stacks: Mapping[str, StackSpec], nodes: Collection[Node]) -> dict
             )
             note = f"stacks.{spec.name}: {users} run on one phone, because of {names}"
             noted[group.stack] = replace(spec, notes=(*spec.notes, one_line(note)))
-            if any(_may_be_only_read(folder, spec) for folder in folders.values()):
+            if any(may_be_only_read(folder, spec) for folder in folders.values()):
                 crowded.add(group.stack)
     for name in crowded:
         spec = noted[name]
-        read = (folder for folder in spec.data_folders if _may_be_only_read(folder, spec))
+        read = (folder for folder in spec.data_folders if may_be_only_read(folder, spec))
         advice = sorted(_unpinning_note(name, folder) for folder in read)
         noted[name] = replace(spec, notes=(*spec.notes, *advice))
     return noted
 
 
-def _may_be_only_read(folder: DataFolder, spec: StackSpec) -> bool:
+def may_be_only_read(folder: DataFolder, spec: StackSpec) -> bool:
     """Returns whether a mirror could be a release, and nothing shows that a service writes it."""
     if folder.role is not FolderRole.MIRROR or not folder.may_be_release or folder.is_chosen:
         return False
@@ -166,8 +158,9 @@ def _misses_floating_address(spec: StackSpec, ingress: Ingress) -> Iterator[str]
     if not ingress.entry_moves:
         return
     for service in _on_entry_phone(spec, ingress):
-        if mounts_volume(service):
-            reason = f"its volume is on {ingress.entry_phone}"
+        if has_data(service):
+            data = "folder" if service.pinned_folders else "volume"
+            reason = f"its {data} is on {ingress.entry_phone}"
         elif is_single_task(service):
             reason = f"it runs on one manager only, because of its label {ONE_TASK_LABEL}"
         else:
@@ -210,21 +203,6 @@ def _jobs_that_may_fill_a_disk(spec: StackSpec) -> Iterator[str]:
             )
 
 
-def _concurrent_writers(spec: StackSpec) -> Iterator[str]:
-    for service in spec.services.values():
-        if needs_guard(service) and tasks_overlap(service):
-            asked, remedy = "order: start-first", "order: stop-first"
-            if storage.shares_a_phone(service):
-                asked = f"replicas: {service.replicas}"
-                remedy = "replicas: 1, or max_replicas_per_node: 1 for separate data on each phone"
-            yield (
-                f"stacks.{spec.name}: services.{service.name}: with {asked}, two tasks can write "
-                f"to {', '.join(storage.writable_sources(service))} at the same time, also after a "
-                f"wifi drop. That destroys a database. Write {remedy}; or, if the service is made "
-                f'for this, write {ONE_WRITER_LABEL}: "false" under deploy.labels'
-            )
-
-
 def _conflicting_constraints(stacks: Iterable[StackSpec], nodes: Sequence[Node]) -> Iterator[str]:
     for group in volume_groups(stacks):
         each_runs = all(
@@ -246,7 +224,7 @@ def _conflicting_constraints(stacks: Iterable[StackSpec], nodes: Sequence[Node])
 
 def _unpinned_data(stack: StackSpec, nodes: Sequence[Node]) -> Iterator[str]:
     for service in stack.services.values():
-        if service.pinned_volumes or not storage.needs_its_data(service):
+        if service.pinned_volumes or service.pinned_folders or not storage.needs_its_data(service):
             continue
         data = storage.writable_sources(service)
         if data and len(candidates(service.placement, nodes) or ()) > max(service.replicas, 1):

@@ -31,7 +31,7 @@ def refuse_stop(
     manager: Engine, hosts: Mapping[str, Host], services: Collection[str], stacks: Collection[str]
 ) -> None:
     """Raises PhoneError if stopping these services would delete data that a volume could keep.
-    Only the services of ``stacks`` count, which are those under ``compose:``."""
+    Only the services of ``stacks`` count, because `up` names no others' volumes."""
     if not stacks:
         return
     for spec in (
@@ -92,7 +92,8 @@ def carry_over(
     with engine(host) as phone:
         phone.delete(f"/containers/{holder}", v=True)
         for data in unnamed:
-            with suppress_status(HTTPStatus.NOT_FOUND):
+            # If the stopped task's container still exists, Swarm deletes the volume with it.
+            with suppress_status(HTTPStatus.NOT_FOUND), suppress_status(HTTPStatus.CONFLICT):
                 phone.delete(f"/volumes/{data.volume}")
     return True
 

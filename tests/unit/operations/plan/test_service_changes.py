@@ -163,6 +163,7 @@ def test_the_keys_reach_every_field_of_a_service():
     collect()
     constant = {path[1:] for path, seen in values.items() if len(seen) == 1}
     of_cloudlet = {"guard_port", "pinned_volumes", "default_sysctls", "own_hosts", "as_written"}
+    of_cloudlet |= {"pinned_folders"}
     # These steer `up`, and are no part of the service that runs. A build shows as a new image.
     of_up = {"depends_on_done", "depends_on_outside", "depends_on_started", "may_end", "as_compose"}
     of_up |= {"proxied_ports", "called_hostnames", "written_start_period", "depends_on_restart"}
@@ -317,3 +318,10 @@ def test_an_external_file_whose_name_only_up_learns_is_in_the_plan(kind, had_one
     news["spec"]["TaskTemplate"]["ContainerSpec"][f"{kind}s"][0][f"{kind}Name"] = Unknown()
     (service,) = plan_of(inputs(line if had_one else ""), news).of_kind(ItemKind.SERVICE)
     assert [change.new for change in service.changes] == [spec_changes.NOT_KNOWN_YET]
+
+
+def test_the_plan_names_the_restart_for_a_volume_that_cloudlet_adds():
+    old, new = inputs("volumes: [/data]"), inputs("volumes: [/data]")
+    new["spec"]["TaskTemplate"]["ContainerSpec"]["Mounts"][0]["Source"] = "shop_of-web-data"
+    assert "restarts to keep the files of /data in a named volume" in in_words(old, new)
+    assert "restarts to keep" not in in_words(new, new)
