@@ -15,7 +15,7 @@ from components.phones.copy_places import Snapshot, age, format_time, parse_time
 from components.project.hints import hint
 from components.project.program_terms import setting_name
 from components.project.sizes import format_size
-from components.volumes import backup_lineage
+from components.volumes import backup_lineage, inventory
 from components.volumes.on_phones import FILES_SECONDS
 from components.volumes.replacing import VolumeReplacement
 
@@ -128,8 +128,8 @@ def restore(
     """Restores the volumes that ``wanted`` names from scheduled backups, after confirmation.
 
     If given, ``maker`` selects the backups that this phone made, and ``at`` (a time or an age)
-    excludes later backups. The lab must be running. Raises OperationError if a volume has no such
-    backup, or if a service does not start with the restored data.
+    excludes later backups. The lab must be running. Raises OperationError if a volume with data has
+    no such backup, or if a service does not start with the restored data.
     """
     until = parse_at(at, datetime.now(UTC)) if at else None
     volumes, names = _find(lab, wanted)
@@ -139,15 +139,31 @@ def restore(
     if not staying and not moving:
         raise OperationError("no phone that answers has such a volume")
 
-    listings: dict[PhoneVolume, Listing] = {}
-    chosen: dict[PhoneVolume, Snapshot] = {}
-    for target in (*staying, *moving):
-        listings[target] = _listing(lab, target.phone, _repository_name(target), maker)
-        chosen[target] = listings[target].last(until)
+    listings = {
+        target: _listing(lab, target.phone, _repository_name(target), maker)
+        for target in (*staying, *moving)
+    }
+    chosen, errors = _choose(listings, until)
+    # A job may never write to its image's VOLUME, and the phones skip idle empty volumes.
+    skipped = [
+        target
+        for target in staying
+        if target in errors and chosen and not listings[target].unread and _is_empty(lab, target)
+    ]
+    if faults := [error for target, error in errors.items() if target not in skipped]:
+        if others := {it.volume.name for it in chosen} - {it.volume.name for it in errors}:
+            command = hint("restore", volumes=",".join(sorted(others)), phone=maker, at=at)
+            faults.append(f"Nothing was restored. `{command}` restores only the other volumes")
+        raise OperationError("\n".join(faults))
 
     question = ["This replaces the data in these volumes. Newer data is set aside:"]
     for target, backup in chosen.items():
         question += _describe(lab, target, backup, listings[target])
+    question += (
+        f"- {target.volume.name} on {target.phone}: is empty and has no such backup, so it stays "
+        "as it is"
+        for target in skipped
+    )
     for move in moves:
         question += volume_restore.lines_for_others(move, names)
     question.append(f"`{hint('restore', volumes=wanted, list=True)}` shows all backups.")
@@ -157,7 +173,7 @@ def restore(
         backups = {target: chosen[target] for target in _on_target(move, names)}
         stage = partial(_stage_lost, lab, backups)
         volume_restore.restore_and_move(move, _replacements(lab, backups), stage, yes=yes)
-    backups = {target: chosen[target] for target in staying}
+    backups = {target: chosen[target] for target in staying if target in chosen}
     stage = partial(_stage, lab, backups)
     in_place.replace_contents(lab, _replacements(lab, backups), stage, echo, yes=yes)
 
@@ -170,6 +186,27 @@ def restore(
         else:
             backup_lineage.accept(host, volume)
         echo(f"restored {volume} on {target.phone}")
+
+
+def _choose(
+    listings: Mapping[PhoneVolume, Listing], until: datetime | None
+) -> tuple[dict[PhoneVolume, Snapshot], dict[PhoneVolume, str]]:
+    """Returns the backup of each volume that has a suitable one, and the error of each other."""
+    chosen: dict[PhoneVolume, Snapshot] = {}
+    errors: dict[PhoneVolume, str] = {}
+    for target, listing in listings.items():
+        try:
+            chosen[target] = listing.last(until)
+        except OperationError as error:
+            errors[target] = str(error)
+    return chosen, errors
+
+
+def _is_empty(lab: DeployedLab, target: PhoneVolume) -> bool:
+    return any(
+        copy.volume == target.volume.name and copy.is_writable and copy.is_empty
+        for copy in inventory.read(lab.hosts[target.phone]).copies
+    )
 
 
 def _staying(volumes: VolumeInventory, names: Collection[str], maker: str) -> list[PhoneVolume]:

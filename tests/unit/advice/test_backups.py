@@ -52,6 +52,30 @@ def test_a_dead_phones_volumes_come_from_a_file_together(lab):
     assert (lab.serves(), lab.serves("app_files")) == (("a", 5), ("a", 2))
 
 
+@pytest.mark.parametrize("at", ["", "AT=0s"])
+def test_a_stack_is_restored_by_its_name_although_an_empty_volume_has_no_backup(lab, at):
+    back_up(lab)
+    lab.describe("data", "files")
+    lab.type("make up")
+    lab.add_rows(3)
+    said = lab.type(f"make restore VOLUMES=app {at}")
+    assert "app_files on b: is empty and has no such backup, so it stays as it is" in said
+    assert lab.serves() == ("b", 5)
+    assert "there is no backup of app_files" in lab.refuses("make restore VOLUMES=app_files")
+
+
+def test_data_without_a_backup_stops_the_restore_of_its_stack_and_the_others_are_named(lab):
+    back_up(lab)
+    lab.describe("data", "files")
+    lab.type("make up")
+    lab.add_rows(3)
+    lab.add_rows(2, "app_files")
+    refusal = lab.refuses("make restore VOLUMES=app")
+    assert lab.serves() == ("b", 8)
+    lab.follow(refusal, "`` restores only the other volumes")
+    assert (lab.serves(), lab.serves("app_files")) == (("b", 5), ("b", 2))
+
+
 def test_a_running_lab_gets_only_the_volumes_of_a_file(lab):
     file = lab.save()
     lab.add_rows(3)
