@@ -17,6 +17,8 @@ config:
   cloudlet:stacks:
     portainer: {file: stacks/portainer.yml}
     go_coffee: {file: stacks/go_coffee.yml}
+  # All simulated phones share one disk, so backups on each other would protect nothing.
+  cloudlet:backup: false
   # Not mesh: a container uses your computer's kernel, which may lack ip_vs.
   cloudlet:routing: host
   cloudlet:entryAddress: 127.0.0.1

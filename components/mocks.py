@@ -61,6 +61,8 @@ class Mocks(pulumi.runtime.Mocks):
                 return {"worker_token": "SWMTKN-worker", "manager_token": "SWMTKN-manager"}
             case "Volumes":
                 return {"homes": {}, "generations": {}}
+            case "GeneratedPassword":
+                return {"password": "a-generated-password"}
             case "Registry":
                 return {"storage": "2026-11-30"}
             case "Image" if isinstance(image := inputs.get("image"), str):

@@ -100,6 +100,8 @@ class SwarmKeywords(TypedDict, total=False):
     availability: Mapping[str, Availability]
     """``pause`` or ``drain``, by the phone's name."""
     settings: SwarmSettings
+    backup: bool
+    """Whether the phones back up each other's volumes, from two phones. True by default."""
 
 
 class Swarm(pulumi.ComponentResource):
@@ -197,7 +199,9 @@ class Swarm(pulumi.ComponentResource):
         managers = [self._join(key, [self.init, *volumes]) for key in self._managers]
         for key in workers:
             self._join(key, [*managers, *volumes])
-        self.register_outputs({"swarm_id": self.init.id})
+        # Commands cannot read an own program, but `status` must know whether it wants backups.
+        backup = {"backup": True} if storage.backup_is_default else {}
+        self.register_outputs({"swarm_id": self.init.id, **backup})
 
     @cached_property
     def docker_provider(self) -> docker.Provider:
@@ -374,7 +378,10 @@ def _from_keywords(given: Mapping[str, Any]) -> SwarmArgs:
     usual = SwarmSettings(data_path_port=first.data_path_port)
     # The cache of an own registry comes before the mirror.
     mirrors: Sequence[str] = first.docker_config.get("registry-mirrors", ())
-    storage = StorageArgs(registries=Registries(mirror=mirrors[-1] if mirrors else None))
+    check_type("Swarm.backup", backup := given.get("backup", True), bool)
+    storage = StorageArgs(
+        registries=Registries(mirror=mirrors[-1] if mirrors else None), backup_is_default=backup
+    )
     return SwarmArgs(members=members, settings=given.get("settings", usual), storage=storage)
 
 

@@ -26,6 +26,7 @@ _WORDS: Final = {
     "Scheduler": ("installing the scheduler",) * 2 + ("removing the scheduler",),
     "Condition": ("checking the result", "repairing", ""),
     "Copies": ("installing scheduled backups",) * 2 + ("removing scheduled backups",),
+    "GeneratedPassword": ("generating the backups' password", "", ""),
     "BackupPasswords": ("checking the backups' password",) * 2 + ("",),
     "Membership": ("joining the swarm", "updating its membership", "leaving the swarm"),
     "SwarmInit": ("creating the swarm", "updating the swarm", "removing the swarm"),

@@ -13,7 +13,7 @@ from components.config.encrypted_values import EncryptedValues
 from components.config.lab import LabConfig as Configured
 from components.placement.groups import VolumeGroup
 from components.project.own_program import is_own_program, record_in_code
-from components.project.saved_state import SavedResource
+from components.project.saved_state import SavedResource, of_type
 from components.remote.ssh import Host
 from components.storage.declaration import DECLARATION, Declaration
 
@@ -85,7 +85,7 @@ def open_without_secrets(stack: PulumiStack, known: RecordedState | None = None)
     lab = _configured_without_secrets(stack) or configured(stack)
     check_simulator_runs(stack, lab.ssh.private_key_file)
     known = known or recorded.read(stack)
-    lab = _with_program_stacks(lab, known.resources)
+    lab = _with_recorded(lab, known.resources)
     return RecordedLab(**vars(_lab(stack, lab, known.outputs)), recorded=known)
 
 
@@ -148,7 +148,12 @@ def _of_program(stack: PulumiStack, saved: Sequence[SavedResource]) -> DeployedL
     )
 
 
-def _with_program_stacks(lab: Configured, saved: Sequence[SavedResource]) -> Configured:
+def _with_recorded(lab: Configured, saved: Sequence[SavedResource]) -> Configured:
+    """Adds what the file does not say: the stacks in code, and if default backups have begun."""
+    # If the state is lost, `restore` must still look for backups on the phones.
+    may_be_lost = len(lab.phones) > 1 and not of_type(saved, "SwarmInit")
+    if lab.backup and lab.backup.is_default and not (may_be_lost or of_type(saved, "Copies")):
+        lab = replace(lab, backup=None)
     stacks = program_lab.stacks(saved, ROOT, every=False)
     record_in_code(stacks.keys() - lab.stacks.keys())
     return replace(
@@ -226,4 +231,4 @@ def configured(stack: PulumiStack) -> Configured:
         )
     except config.ConfigError as error:
         raise OperationError(str(error)) from None
-    return _with_program_stacks(lab, stack.resources())
+    return _with_recorded(lab, stack.resources())

@@ -105,9 +105,17 @@ def settings(name: str, saved: Saved, root: Path) -> LabConfig:
         )
         for registry in _inputs(saved, "Registry")
     )
+    lab = resolve(written, root, plain={})
+    wants_backup = any(
+        _outputs(resource).get("backup")
+        for resource in _living(saved)
+        if resource["type"] == "cloudlet:index:Swarm"
+    )
     return replace(
-        resolve(written, root, plain={}),
+        lab,
         name=name,
+        backup=lab.backup if of_type(saved, "Copies") else None,
+        declines_backup=not wants_backup,
         registry=next(registries, None),
         program_stacks=stacks(saved, root, every=True),
     )

@@ -71,6 +71,7 @@ class LabArgs:
     stacks: Mapping[str, StackSpec]
     contexts: Mapping[str, Mapping[str, Context]]
     backup: Mapping[str, CopiesArgs]
+    backup_is_default: bool
     stores: Mapping[str, int]
     ssh_places: Mapping[str, str]
     registry: RegistryPlace | None
@@ -145,6 +146,7 @@ def read(
         stacks=specs,
         contexts=contexts,
         backup=backup_args(lab, specs),
+        backup_is_default=bool(lab.backup and lab.backup.is_default),
         stores=lab.stores,
         ssh_places={name: ssh_place(phone) for name, phone in lab.phones.items()},
         registry=registry_place(lab),
@@ -241,7 +243,7 @@ def backup_args(lab: config.LabConfig, specs: Mapping[str, StackSpec]) -> dict[s
             copies=copy_places.copies(backup, len(phones), name),
             targets=len(backup.phones) + len(backup.addresses),
             commands=commands,
-            password=backup.password.get_secret_value(),
+            password=backup.password.get_secret_value() if backup.password else "",
             previous_passwords=[old.get_secret_value() for old in backup.previous_passwords],
             environment=environment,
         )

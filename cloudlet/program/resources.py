@@ -95,6 +95,7 @@ def swarm(lab: LabArgs, plan: StackOrder, phones: Mapping[str, Phone]) -> Swarm:
         lock=lab.lock,
         registries=lab.registries,
         backup=lab.backup,
+        backup_is_default=lab.backup_is_default,
         stores=lab.stores,
         ssh_places=lab.ssh_places,
     )

@@ -256,15 +256,6 @@ def _registry(written: Document) -> Iterator[ConfigProblem]:
 
 
 def _backup(written: Document) -> Iterator[ConfigProblem]:
-    if written.at("backup") is None:
-        return
-    if written.is_valid("backupPassword") and written.at("backupPassword") is None:
-        yield ConfigProblem(
-            path=("backupPassword",),
-            missing=True,
-            text=f"is missing, but backup needs it; run {set_secret('cloudlet:backupPassword')}, "
-            "and keep the password in a second place",
-        )
     phones = written.names("phones")
     given = written.at("backup", "to")
     places = (
@@ -272,6 +263,15 @@ def _backup(written: Document) -> Iterator[ConfigProblem]:
     )
     is_valid = [place for at, place in enumerate(places) if written.is_valid("backup", "to", at)]
     names = [place for place in is_valid if ":" not in place]
+    # A generated password would be lost with the phones and the state, which those backups outlive.
+    is_missing = written.is_valid("backupPassword") and written.at("backupPassword") is None
+    if is_missing and len(names) < len(is_valid):
+        yield ConfigProblem(
+            path=("backupPassword",),
+            missing=True,
+            text="is missing, but backups outside the lab need it; run "
+            f"{set_secret('cloudlet:backupPassword')}, and keep the password in a second place",
+        )
     if phones and (strange := [name for name in names if name not in phones]):
         yield ConfigProblem(
             path=("backup", "to"),

@@ -117,15 +117,18 @@ class BackupConfig:
     """Scheduled volume backups. ``every`` is the interval in seconds.
 
     Backups go to all ``phones`` and external ``addresses``, or to two phones if both are
-    empty. Each destination retains at least the newest ``keep`` backups of a volume.
+    empty. Each destination retains at least the newest ``keep`` backups of a volume. Without
+    a ``password``, `up` generates one. If the lab has no such setting, this ``is_default``, and
+    applies only once the lab has a volume and two phones.
     """
 
     every: int
     keep: int
     phones: tuple[str, ...]
     addresses: tuple[str, ...]
-    password: SecretStr
+    password: SecretStr | None
     previous_passwords: tuple[SecretStr, ...] = ()
+    is_default: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -171,6 +174,9 @@ class LabConfig:
     dns_token: SecretStr | None = None
     name: str = DEFAULT_STACK
     timezone: str | None = None
+    declines_backup: bool = False
+    """Whether the lab has ``backup: false``. For commands, ``backup`` is also None as long as `up`
+    has not begun the default backups."""
     program_stacks: Mapping[str, StackConfig] = field(default_factory=dict[str, StackConfig])
     """The stacks that the program declares in code. Commands read them from Pulumi's state."""
     hidden_texts: frozenset[str] = field(default=frozenset(), repr=False, compare=False)

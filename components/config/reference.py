@@ -42,7 +42,8 @@ def _maps(
     yield title, node
     for key, value in node["properties"].items():
         plain = key.removeprefix("cloudlet:")
-        for inner, mark in ((value, ""), *((one, ".NAME") for one in _by_name(value))):
+        forms = [(one, "") for one in value.get("anyOf", [value])]
+        for inner, mark in (*forms, *((one, ".NAME") for one in _by_name(value))):
             if "$ref" in inner:
                 name = f"{title}.{plain}{mark}".lstrip(".")
                 yield from _maps(name, shared[inner["$ref"].rpartition("/")[2]], shared)
@@ -82,7 +83,7 @@ def _kind(value: Mapping[str, Any]) -> str:
         return "a number"
     if value.get("type") == ["array", "boolean"]:
         return "a list of text, or `false`"
-    if value.get("type") == ["object", "boolean"]:
+    if value.get("type") == ["object", "boolean"] or "anyOf" in value:
         return "a map, or `false`"
     if "$ref" in value:
         return "a map"

@@ -31,6 +31,7 @@ from .model import (
     WrittenStack,
     WrittenStatic,
 )
+from .model.stacks import NoBackup, WrittenBackup
 from .names import Names, Target
 from .setting_warnings import warnings_for
 
@@ -96,6 +97,7 @@ def resolve(written: Configuration, root: Path, *, plain: dict[str, frozenset[st
             }
         ),
         backup=_backup(written),
+        declines_backup=isinstance(written.backup, NoBackup),
         swarm=written.swarm,
         token_epoch=written.token_epoch,
         cleanup=frozenset(written.cleanup),
@@ -169,15 +171,27 @@ def _registry(written: WrittenRegistry | None) -> RegistryConfig | None:
     )
 
 
-def _backup(written: Configuration) -> BackupConfig | None:
-    if written.backup is None or written.backup_password is None:
-        return None
-    places = dict.fromkeys(written.backup.to)
+def default_backup() -> BackupConfig:
+    """Returns the scheduled backups of a lab that does not mention them."""
+    return replace(_schedule(WrittenBackup()), is_default=True)
+
+
+def _schedule(written: WrittenBackup) -> BackupConfig:
+    places = dict.fromkeys(written.to)
     return BackupConfig(
-        every=int(seconds(written.backup.every)),
-        keep=written.backup.keep,
+        every=int(seconds(written.every)),
+        keep=written.keep,
         phones=tuple(place for place in places if ":" not in place),
         addresses=tuple(place for place in places if ":" in place),
+        password=None,
+    )
+
+
+def _backup(written: Configuration) -> BackupConfig | None:
+    if isinstance(written.backup, NoBackup):
+        return None
+    return replace(
+        _schedule(written.backup) if written.backup else default_backup(),
         password=written.backup_password,
         previous_passwords=tuple(
             value

@@ -17,6 +17,7 @@ from .lab import (
 from .model import (
     Configuration,
 )
+from .model.stacks import NoBackup
 
 
 def warnings_for(written: Configuration, managers: Sequence[PhoneConfig]) -> tuple[str, ...]:
@@ -134,7 +135,9 @@ def _mirror_warnings(written: Configuration) -> Iterator[str]:
 def _backup_warnings(written: Configuration) -> Iterator[str]:
     """Yields no errors: other destinations may work, and a lab's last phone needs these settings to
     restore a lost phone's data."""
-    places = written.backup.to if written.backup else []
+    if written.backup is None or isinstance(written.backup, NoBackup):
+        return
+    places = written.backup.to
     missing = [
         name
         for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")
@@ -147,7 +150,7 @@ def _backup_warnings(written: Configuration) -> Iterator[str]:
             yield f"backup.to: {place} names no bucket; write {place}/BUCKET"
         if server := re.match("(sftp://[^/]*)/~", place):
             yield f"backup.to: SFTP expands no ~ in {place}; write {server[1]}//ABSOLUTE/PATH"
-    if written.backup and len(written.phones) == 1 and {*places} <= {*written.phones}:
+    if len(written.phones) == 1 and {*places} <= {*written.phones}:
         yield (
             "backup.to: the lab has no second phone, so it makes no new backups; add a phone, or "
             "write an address such as sftp://user@host/folder"
@@ -157,8 +160,8 @@ def _backup_warnings(written: Configuration) -> Iterator[str]:
 def _unused_settings(written: Configuration) -> Iterator[str]:
     if written.wifi_password and not written.wifi:
         yield "wifiPassword: is not used, because wifi is missing"
-    if written.backup_password and not written.backup:
-        yield "backupPassword: is not used, because backup is missing"
+    if written.backup_password and isinstance(written.backup, NoBackup):
+        yield "backupPassword: is not used, because backup is false"
     if written.domain and not written.names:
         yield "domain: is not used, because names is missing"
     if written.acme and not written.names:

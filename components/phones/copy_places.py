@@ -26,6 +26,16 @@ COPIES = 2
 
 
 @dataclass(frozen=True, kw_only=True)
+class Peer:
+    """How other phones and this computer reach a phone that no lab's file describes."""
+
+    name: str
+    address: str
+    ssh_host: str
+    ssh_port: int
+
+
+@dataclass(frozen=True, kw_only=True)
 class Snapshot:
     """One scheduled backup of a volume. ``time`` is restic's timestamp, and ``places`` the number
     of destinations that have it. ``files`` (a count) and ``machine`` are ``-`` if unknown. It
@@ -56,7 +66,7 @@ class Snapshot:
         )
 
 
-def places(backup: BackupConfig, phones: Sequence[PhoneConfig], source: str) -> list[str]:
+def places(backup: BackupConfig, phones: Sequence[PhoneConfig | Peer], source: str) -> list[str]:
     """Returns the backup destinations of the phone ``source``, best first, as ``NAME URL`` lines.
 
     Those of ``backup.to`` come first; any after them are only read, for the backups that they got
@@ -105,12 +115,12 @@ def declared(stacks: Iterable[StackSpec], phone: str) -> list[str]:
     )
 
 
-def ssh_port(phone: PhoneConfig) -> int:
+def ssh_port(phone: PhoneConfig | Peer) -> int:
     """Returns the SSH port for other phones to use; this computer may use a forwarded port."""
     return phone.ssh_port if phone.ssh_host == phone.address else 22
 
 
-def ssh_place(phone: PhoneConfig) -> str:
+def ssh_place(phone: PhoneConfig | Peer) -> str:
     """Returns the phone's host pattern for the ``known_hosts`` file of the other phones."""
     port = ssh_port(phone)
     return phone.address if port == 22 else f"[{phone.address}]:{port}"

@@ -4,7 +4,7 @@ A secret address encrypts each input that has a phone. Ids, dependencies and the
 ``Contact`` are always readable.
 """
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from .saved_state import SavedResource, of_type
@@ -59,6 +59,14 @@ def in_swarm(saved: Saved, noun: str, swarm_id: str | None) -> list[SavedResourc
         phone["urn"] for phone in of_type(saved, "Contact") if membership(saved, swarm_id, phone)
     }
     return [resource for resource in resources if phones & _sources(resource, "phones")]
+
+
+def made_from(
+    saved: Saved, noun: str, key: str, sources: Iterable[SavedResource]
+) -> list[SavedResource]:
+    """Returns the dynamic resources of a type whose input ``key`` comes from one of ``sources``."""
+    urns = {source["urn"] for source in sources}
+    return [resource for resource in of_type(saved, noun) if urns & _sources(resource, key)]
 
 
 def swarms_on(saved: Saved, marks: Collection[str]) -> list[SavedResource]:

@@ -39,6 +39,7 @@ _OF_STACK: Final = {
 }
 _OF_LAB: Final = {
     "cloudlet:backup": "the setting backup of a lab that uses deploy()",
+    "cloudlet:backup: false": "Swarm(backup=False)",
     "cloudlet:names": "the setting names of a lab that uses deploy()",
     "cloudlet:phones": "your program",
     "cloudlet:registry": "the RegistryPlace",
@@ -55,7 +56,8 @@ _OF_ONE_PHONE: Final = {
     "ssh.host": 'Phone("{}", ssh_host=…)',
 }
 _KEY_IN_SCRIPT: Final = re.compile(
-    r"\b(cloudlet:(routing: host|backup|wifi(Password|\.ssid|\.static)?)|ssh\.allowPasswords)\b"
+    r"\b(cloudlet:(routing: host|backup(: false)?|wifi(Password|\.ssid|\.static)?)"
+    r"|ssh\.allowPasswords)\b"
 )
 _ADDRESS_IN_SCRIPT: Final = re.compile(r"\bphones\.([\w-]+)\.address\b")
 

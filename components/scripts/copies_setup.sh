@@ -20,9 +20,10 @@ install_restic() {
 	if can_copy; then
 		return 0
 	fi
-	install_package restic
-	can_copy || die "backups need restic 0.17 or newer, and the phone's packages have none; remove cloudlet:backup," \
-		"or upgrade the phone"
+	# A lab gets backups without asking for them, so each failure says how to do without.
+	(install_package restic) || die "the scheduled backups need restic. To deploy without them, write cloudlet:backup: false"
+	can_copy || die "backups need restic 0.17 or newer, and the phone's packages have none; upgrade the phone," \
+		"or write cloudlet:backup: false"
 }
 
 # restic starts ssh to reach an sftp:// place.
@@ -33,10 +34,10 @@ needs_ssh() { printf '%s\n' "$PLACES" | grep -qF ' sftp://'; }
 install_ssh() {
 	needs_ssh || return 0
 	if ! have ssh; then
-		install_package openssh-client || true
+		(install_package openssh-client) || true
 	fi
 	have ssh || die "copies of volumes need ssh, and the package openssh-client could not be installed;" \
-		"check that the phone reaches the internet, or remove cloudlet:backup"
+		"check that the phone reaches the internet, or write cloudlet:backup: false"
 }
 
 guest_keys() { printf '%s\n' "$PUBLIC_KEYS" | sed 's/^/restrict,command="internal-sftp" /'; }
@@ -98,6 +99,10 @@ install() {
 	umask 077
 	mkdir -p "$PLACE/status"
 	keep_passwords "$OLD_PASSWORDS"
+	keep_left_passwords
+	if [ -n "$(file_fault "$PLACE/password" "$PASSWORD")" ]; then
+		touch "$PLACE/new-keys"
+	fi
 	if [ -s "$PLACE/password" ] && [ -n "$(file_fault "$PLACE/password" "$PASSWORD")" ]; then
 		keep_password "$(cat "$PLACE/password")"
 	fi

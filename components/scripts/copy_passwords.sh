@@ -2,10 +2,11 @@
 #   known        prints `password PASSWORD` for each password that this phone has, and `volume NAME` for each
 #                repository that it has used
 #   keep         adds OLD_PASSWORDS to the earlier passwords
+#   leave        keeps OLD_PASSWORDS beside the copies that this phone stores, for the next `copies_setup.sh install`
 #   renew URL    changes the password of each repository at that place. Prints `left NAME REASON` if that fails, with
 #                - for the whole place, and `foreign NAME` if no password opens a repository. VOLUME_NAMES has the
 #                repositories to try at a place that cannot be listed
-# These variables come before this text: OLD_PASSWORDS for keep; PASSWORD and VOLUME_NAMES for renew.
+# These variables come before this text: OLD_PASSWORDS for keep and leave; PASSWORD and VOLUME_NAMES for renew.
 # shellcheck shell=sh
 . include/restic.sh
 . include/sftp.sh
@@ -30,6 +31,11 @@ known() {
 keep() {
 	umask 077
 	keep_passwords "$OLD_PASSWORDS"
+}
+
+leave() {
+	umask 077
+	leave_passwords "$OLD_PASSWORDS"
 }
 
 # repositories URL: prints their names, or fails and prints the reason

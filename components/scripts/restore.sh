@@ -38,6 +38,10 @@ remove_volumes() {
 		docker volume rm "$volume" >/dev/null || echo "volume $volume could not be removed"
 	done
 	rm -rf "$(docker_root '')/cloudlet-image-records"
+	# Anybody with this phone could read backups whose generated password lies beside them.
+	if [ -e /var/lib/cloudlet-copies/passwords ]; then
+		rm -rf /var/lib/cloudlet-copies
+	fi
 }
 
 # Removes our firewall rules.

@@ -11,21 +11,22 @@ from dataclasses import dataclass, field, replace
 import pulumi
 
 from components.compose import StackSpec
+from components.config.resolving import default_backup
 from components.dynamic import aliases
 from components.images.image_facts import Registries
 from components.images.lock_file import LockFile
-from components.phones.copy_places import are_external, commands, declared
+from components.phones.copy_places import commands, declared
 from components.placement.groups import VolumeGroup, volume_groups
 from components.project import identities
 from components.project.identities import Saved
 from components.pulumi_compat import without_source_positions
 from components.services.stack_order import StackOrder
-from components.volumes.copies import Copies, CopiesArgs
-from components.volumes.copy_passwords import BackupPasswords
+from components.volumes.copies import CopiesArgs
 from components.volumes.volume_homes import Volumes
 from components.volumes.volume_labels import VolumeLabels
 
-from . import failover, left_volumes
+from . import backups, failover, left_volumes
+from .backups import Backups
 from .cluster import Cluster
 from .gates import Gate, GatedStack, Gates, Homes
 
@@ -44,6 +45,9 @@ class StorageArgs:
     """Where to read the build date of an image whose tag does not show whether it is older."""
     backup: Mapping[str, CopiesArgs] = field(default_factory=dict[str, CopiesArgs])
     """Each phone's settings for scheduled backups, if any."""
+    backup_is_default: bool = False
+    """Backups begin only when the swarm has a volume and a second phone. ``backup`` may then be
+    empty, for the default settings."""
     stores: Mapping[str, int] = field(default_factory=dict[str, int])
     """The size in MB of each failover stack's btrfs disk image."""
     ssh_places: Mapping[str, str] = field(default_factory=dict[str, str])
@@ -79,12 +83,15 @@ class Storage:
         if not self._swarm.stacks.may_lack_stacks:
             name, swarm_id = f"{self._prefix}volumes", self._swarm.access.swarm_id
             left_volumes.warn(name, self._parent, swarm_id, self._swarm.stacks.specs.values())
+        is_unneeded = self._args.backup_is_default and not await backups.are_needed(
+            self._swarm, self._specs
+        )
         with without_source_positions():
-            self.gates.backups = copies = self._copies()
-            passwords = self._passwords(copies)
+            scheduled = Backups() if is_unneeded else self._backups()
+            self.gates.backups = scheduled.copies
             if not (groups := volume_groups(self._specs.values(), protected=self._args.stores)):
                 return None
-            volumes = self._volumes(groups, [*copies, *passwords])
+            volumes = self._volumes(groups, scheduled)
             return Homes(volumes, self._labels(groups, volumes))
 
     def _after(self, *resources: pulumi.Resource) -> pulumi.ResourceOptions:
@@ -99,8 +106,8 @@ class Storage:
 
         return aliases.from_state(noun, name, self._parent, find)
 
-    def _volumes(self, groups: Sequence[VolumeGroup], copies: Sequence[pulumi.Resource]) -> Volumes:
-        phones, backup = self._swarm.phones, self._args.backup
+    def _volumes(self, groups: Sequence[VolumeGroup], scheduled: Backups) -> Volumes:
+        phones = self._swarm.phones
         return Volumes(
             resource_name := f"{self._prefix}volumes",
             phones=[
@@ -112,9 +119,9 @@ class Storage:
                 for node in sorted(self._swarm.nodes, key=lambda node: node["name"])
             ],
             groups=groups,
-            copies=bool(backup),
-            away=any(are_external(args.places) for args in backup.values()),
-            opts=self._after(*phones.values(), *copies).merge(
+            copies=bool(scheduled.copies),
+            away=scheduled.are_external,
+            opts=self._after(*phones.values(), *scheduled.copies, *scheduled.passwords).merge(
                 self._following_swarm("Volumes", resource_name)
             ),
         )
@@ -138,43 +145,21 @@ class Storage:
             ),
         )
 
-    def _passwords(self, copies: Sequence[Copies]) -> list[BackupPasswords]:
-        if not (backup := [*self._args.backup.values()]):
-            return []
-        return [
-            BackupPasswords(
-                f"{self._prefix}backup-passwords",
-                phones={name: phone.host for name, phone in self._swarm.phones.items()},
-                places={place for args in backup for place in args.places},
-                password=backup[0].password,
-                previous_passwords=backup[0].previous_passwords,
-                opts=self._after(*copies),
-            )
-        ]
-
-    def _copies(self) -> list[Copies]:
-        phones, args = self._swarm.phones, self._args
-        if not args.backup:
-            return []
-        planned = args.plan.order if args.plan else self._specs
+    def _backups(self) -> Backups:
+        swarm, args = self._swarm, self._args
+        settings, ssh_places = args.backup, args.ssh_places
+        if args.backup_is_default and not settings:
+            settings, ssh_places = backups.default_settings(swarm.phones, default_backup())
+        if not settings:
+            return Backups()
+        planned = args.plan.order if args.plan else ()
         later = {name: spec for name, spec in self._specs.items() if name not in planned}
-        known_hosts = [
-            phone.host.apply(
-                lambda host, place=args.ssh_places[name]: f"{place} {host['host_key']}"
+        settings = {
+            name: replace(
+                own,
+                commands=[*own.commands, *commands(later)],
+                declared=declared(self._specs.values(), name),
             )
-            for name, phone in phones.items()
-        ]
-        return [
-            Copies(
-                f"{name}-copies",
-                replace(
-                    args.backup[name],
-                    phone=phone.host,
-                    known_hosts=known_hosts,
-                    commands=[*args.backup[name].commands, *commands(later)],
-                    declared=declared(self._specs.values(), name),
-                ),
-                self._after(phone),
-            )
-            for name, phone in phones.items()
-        ]
+            for name, own in settings.items()
+        }
+        return backups.make(swarm, settings, ssh_places, self._prefix, self._parent)

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from components.project.durations import format_duration
 from components.project.hints import hint
-from components.project.program_terms import lab_source, setting_name
+from components.project.program_terms import by_form, lab_source
 
 from . import old_passwords
 from .decision import DataState, VolumeVerdict
@@ -121,14 +121,21 @@ def _given_up_phones(verdict: VolumeVerdict, scan: VolumeScan) -> list[str]:
     return [phone for phone in verdict.silent if phone not in scan.nodes]
 
 
+def step_to_enable_backups() -> str:
+    """Returns how a lab that has stopped its scheduled backups can read them again."""
+    step = by_form(
+        lab="write cloudlet:backup into the lab's file again, with its earlier settings or {}, and "
+        "its backupPassword if it had one",
+        program="give your Swarm two phones, and remove backup=False",
+    )
+    return f"{step}; `{hint('up')}` then reads the backups"
+
+
 def _step_to_read_backups(volume: str, scan: VolumeScan) -> str:
     if all(inventory.fault for inventory in scan.inventories.values()):
         return f"`{hint('up')}` starts Docker, and looks for the backups"
     if NO_SETTINGS in scan.unreadable[volume]:
-        return (
-            f"write {setting_name('cloudlet:backup')} and its backupPassword into {lab_source()} "
-            f"again; `{hint('up')}` then reads the backups"
-        )
+        return step_to_enable_backups()
     if old_passwords.WRONG_PASSWORD in scan.unreadable[volume]:
         return f"to open the backups, {old_passwords.step_to_add()}"
     return (

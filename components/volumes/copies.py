@@ -101,18 +101,19 @@ class CopiesArgs:
     ``places`` are lines with a name and a restic repository's address, the preferred one first;
     ``copies`` is the number of repositories that get each volume. ``commands`` are tab-separated
     lines with a volume, a service and a dump command, and may contain secrets. ``password`` and
-    ``environment`` (variables for restic) are secret. If ``targets`` is set, only so many of the
-    first places get backups. The ``declared`` volumes are backed up even while nothing runs.
-    Repositories may still have one of the ``previous_passwords``, which are secret.
+    ``environment`` (variables for restic) are secret; a swarm generates an empty password. If
+    ``targets`` is set, only so many of the first places get backups. The ``declared`` volumes are
+    backed up even while nothing runs. Repositories may still have one of the
+    ``previous_passwords``, which are secret.
     """
 
     phones: Sequence[str]
     every: int
     keep: int
-    places: Sequence[str]
+    places: pulumi.Input[Sequence[str]]
     copies: int
     commands: Sequence[str]
-    password: str
+    password: pulumi.Input[str]
     environment: Mapping[str, str]
     phone: pulumi.Input[dict[str, Any]] = field(default_factory=dict[str, Any])
     known_hosts: pulumi.Input[Sequence[str]] = ()

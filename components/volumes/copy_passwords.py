@@ -38,6 +38,7 @@ class _Props(TypedDict):
     password: str
     # As an output, it also has those from the state and the phones.
     previous_passwords: list[str]
+    is_generated: NotRequired[bool]
     # Only outputs: the places that are done, and the repositories that are not.
     renewed: NotRequired[list[str]]
     left: NotRequired[list[Leftover]]
@@ -50,7 +51,7 @@ class BackupPasswordsProvider(Provider):
     """Changes the repositories' password. An unreachable phone or place fails no run; it is
     recorded, and the next `up` tries it again."""
 
-    updates = ("phones", "places", "password", *installed.INCOMPLETE)
+    updates = ("phones", "places", "password", "is_generated", *installed.INCOMPLETE)
 
     def diff(self, _id: str, _olds: _Props, _news: _Props) -> DiffResult:
         result = super().diff(_id, _olds, _news)
@@ -78,6 +79,15 @@ class BackupPasswordsProvider(Provider):
             outputs[DRIFT] = f"{', '.join(lacking)}: an earlier backupPassword is missing"
         return ReadResult(id_, outputs)
 
+    def delete(self, _id: str, _props: _Props) -> None:
+        """Leaves a generated password beside the backups, which outlive the state. Nobody else
+        knows it. The next `up` replaces it, so a phone that is given away cannot reach that lab."""
+        if not _props.get("is_generated"):
+            return
+        earlier = _props["previous_passwords"] if _props.get(UNSETTLED) else []
+        lines = old_passwords.encode([_props["password"], *earlier])
+        query_reachable(lambda host: _run(host, "leave", OLD_PASSWORDS=lines), _hosts(_props))
+
 
 class BackupPasswords(Resource, module="cloudlet", name="BackupPasswords"):
     """The present and the earlier passwords of a lab's scheduled backups. ``places`` are as in
@@ -88,16 +98,18 @@ class BackupPasswords(Resource, module="cloudlet", name="BackupPasswords"):
         name: str,
         *,
         phones: Mapping[str, pulumi.Input[Mapping[str, object]]],
-        places: Iterable[str],
-        password: str,
+        places: pulumi.Input[Sequence[str]],
+        password: pulumi.Input[str],
         previous_passwords: Sequence[str],
+        is_generated: bool = False,
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         inputs = {
             "phones": dict(phones),
-            "places": sorted(places),
+            "places": places,
             "password": pulumi.Output.secret(password),
             "previous_passwords": pulumi.Output.secret([*previous_passwords]),
+            **({"is_generated": True} if is_generated else {}),
         }
         secrets = pulumi.ResourceOptions(additional_secret_outputs=["previous_passwords"])
         super().__init__(BackupPasswordsProvider(), name, inputs, secrets.merge(opts))

@@ -125,7 +125,7 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
         phones: Sequence[Mapping[str, pulumi.Input[Any]]],
         groups: Sequence[VolumeGroup],
         copies: bool,
-        away: bool,
+        away: pulumi.Input[bool],
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         # Older states have this resource as LostVolumes. Its outputs have the phones of the last

@@ -40,17 +40,17 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
         "registry.phone: phones has no phone-9; write one of its phones, such as phone-1",
     ),
     "copies without a password": (
-        {"backup": {}},
-        "backupPassword: is missing, but backup needs it; run make secret SET=backupPassword "
-        "STACK=<lab>, and keep the password in a second place",
+        {"backup": {"to": ["sftp://me@nas/copies"]}},
+        "backupPassword: is missing, but backups outside the lab need it; run make secret "
+        "SET=backupPassword STACK=<lab>, and keep the password in a second place",
     ),
     "copies switched on": (
         {"backup": "true"},
         "backup: must be a map, not true or false; write {} for the defaults",
     ),
-    "copies switched off": (
-        {"backup": "false"},
-        "backup: must be a map, not true or false; remove this key",
+    "a registry switched off": (
+        {"registry": "false"},
+        "registry: must be a map, not true or false; remove this key",
     ),
     "a registry switched on": (
         {"registry": "true"},

@@ -45,12 +45,11 @@ def _public_keys(stack: str) -> str:
     from components.volumes.copies import public_keys
 
     lab = configured(prepare.stack(stack))
-    if lab.backup is None:
-        reason = by_form(
-            lab="the lab's file has no cloudlet:backup", program="only deploy() schedules them"
+    if lab.backup is None or lab.backup.password is None:
+        set_password = hint("secret", set="backupPassword")
+        step = by_form(
+            lab=f"write it under cloudlet:backup.to, and run `{set_password}`",
+            program="only deploy() supports one",
         )
-        raise OperationError(
-            f"the phones need no keys and make no backups, because {reason}. `{hint('backup')}` "
-            "saves the lab in a file"
-        )
+        raise OperationError(f"the phones need keys only to back up to an SFTP server; {step}")
     return public_keys(lab.backup.password.get_secret_value(), [*lab.phones])

@@ -12,7 +12,7 @@ from cloudlet.operations.nodes import SwarmNode, list_nodes
 from cloudlet.operations.prompts import confirm, passphrase
 from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.operations.swarm import swarm_folder
-from cloudlet.operations.volumes import homes, mounted, volume_files
+from cloudlet.operations.volumes import homes, mounted, unsaved, volume_files
 from cloudlet.operations.volumes.mounted import PhoneVolume
 from components.mounted_folders import last_deployment
 from components.mounted_folders.stack_paths import StackPaths
@@ -78,6 +78,10 @@ def back_up(
                     project=project,
                 )
             )
+    by_phone: dict[str, list[str]] = {}
+    for volume in saved:
+        by_phone.setdefault(volume.phone, []).append(volume.name)
+    unsaved.record(lab, by_phone, made.timestamp(), echo)
     for line in omitted:
         echo(line)
     return file

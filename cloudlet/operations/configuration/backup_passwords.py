@@ -62,7 +62,7 @@ def keep_deployed(stack: PulumiStack) -> None:
 
 def before_up(stack: PulumiStack) -> None:
     """Keeps the passwords if `up` is about to remove the scheduled backups from the state."""
-    if _is_set(stack, SETTING) and not _is_set(stack, "backup"):
+    if _is_set(stack, SETTING) and _is_declined(stack):
         keep_deployed(stack)
 
 
@@ -78,6 +78,22 @@ def _is_set(stack: PulumiStack, key: str) -> bool:
     from cloudlet.operations.labs import own_values  # noqa: PLC0415  loads slowly
 
     return stack.file.is_file() and not is_own_program() and key in own_values(stack)
+
+
+def generated(stack: PulumiStack) -> str | None:
+    """Returns the password that `up` has generated, if the lab has one."""
+    if not of_type(stack.resources(), "GeneratedPassword"):
+        return None
+    record, *_ = of_type(stack.decrypted_resources(), "GeneratedPassword")
+    return plain(record["outputs"]["password"])
+
+
+def _is_declined(stack: PulumiStack) -> bool:
+    if (written := plain_file.settings(stack.file)) is not None:
+        return written.get("backup") in (False, "false")
+    from cloudlet.operations.labs import own_values  # noqa: PLC0415  loads slowly
+
+    return own_values(stack).get("backup", {}).get("value") == "false"
 
 
 def _has_leftovers(saved: Sequence[SavedResource]) -> bool:

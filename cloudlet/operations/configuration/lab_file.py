@@ -18,8 +18,6 @@ from cloudlet.operations.errors import OperationError
 FILE = Path(__file__).resolve().parents[3] / "Pulumi.lab.yaml"
 # Three managers survive the loss of one; with fewer phones only a single manager makes sense.
 _MANAGERS = 3
-# Scheduled backups need the volume's own phone, and two that store the backups.
-_FOR_COPIES = 3
 SHOPS = {"original": "stacks/go_coffee.yml", "cloudlet": "stacks/shop/stack.yml"}
 # The files' defaults stay, because existing databases cannot change their major version.
 # PostgreSQL 18 would need a different path for its volume.
@@ -66,7 +64,7 @@ class Answers:
 
     @property
     def has_copies(self) -> bool:
-        return self.phones >= _FOR_COPIES
+        return self.phones > 1
 
     @property
     def floating_address(self) -> str:
@@ -143,12 +141,10 @@ def text(answers: Answers, name: str = "") -> str:
             "    # and needs the registry.",
             f"    go_coffee: {{file: {SHOPS[answers.shop]}{tags}}}",
         ]
-    if answers.phones > 1:
-        off = "" if name and answers.has_copies else "# "
+    if answers.has_copies:
         lines += [
-            "  # Phones back up each volume to other phones, encrypted with the secret "
-            "backupPassword.",
-            f"  {off}cloudlet:backup: {{every: 6h, keep: 14}}",
+            "  # Phones back up each volume to other phones. `false` switches that off.",
+            "  # cloudlet:backup: {every: 6h, keep: 14}",
         ]
     if answers.floating_address:
         lines += [

@@ -85,6 +85,8 @@ def get(stack: PulumiStack, name: str) -> str:
     written = plain_file.settings(stack.file)
     known = names(written or {})
     if written and not _is_among(name, known):
+        if name == backup_passwords.SETTING and (made := backup_passwords.generated(stack)):
+            return made
         near = nearest(name, known)
         advice = f"did you mean {near}?" if near else f"`{hint('secret', set=name)}` adds it"
         if (named := _OF_NAME.fullmatch(name)) and named[1] in _keys(written, "names"):

@@ -91,8 +91,8 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
         echo(f"It also has new random passwords for Portainer{shop}.")
     if answers.has_copies:
         echo(
-            f"The phones will back up each volume to two other phones. Keep {stack.file.name} in a "
-            "second place, because it has the password of these backups."
+            f"The phones will back up each other's volumes. Keep {stack.file.name} in a second "
+            "place, because it has the password of these backups."
         )
     if answers.floating_address:
         echo(

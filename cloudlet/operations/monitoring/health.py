@@ -15,7 +15,7 @@ from cloudlet.operations.recorded import RecordedState, not_up
 from cloudlet.operations.services import failed_tasks, foreign, running
 from cloudlet.operations.services.running import SwarmSnapshot
 from cloudlet.operations.updates.problems import failed, unfinished
-from cloudlet.operations.volumes import backup_status, conflicts, standbys
+from cloudlet.operations.volumes import backup_status, conflicts, standbys, unsaved
 from components.project.hints import hint
 from components.project.identities import phone_name
 from components.project.saved_state import of_type
@@ -53,7 +53,8 @@ class HealthReport:
 
     ``running`` has the swarm's services; ``None`` if no manager answers. ``reports`` has each
     phone's failed tasks and DNS results. ``pages`` maps the title of each service's web UI to its
-    error, or to "". ``copied`` describes the newest scheduled backups, if there are any.
+    error, or to "". ``copied`` describes the newest scheduled backups, if there are any. Without
+    them, ``saved`` has the time of each volume's last backup file.
     """
 
     lab: DeployedLab
@@ -68,6 +69,7 @@ class HealthReport:
     compared: Sequence[Comparison] = ()
     unknown_copies: Sequence[str] = ()
     folder_notes: Sequence[str] = ()
+    saved: Mapping[str, int] = field(default_factory=dict[str, int])
 
     @cached_property
     def answered(self) -> dict[str, TaskReport]:
@@ -102,6 +104,7 @@ def _collect(lab: RecordedLab) -> HealthReport:
     kept = in_background(
         lambda: backup_status.collect_reports(lab) if lab.configured.backup else {}
     )
+    saved = in_background(partial(unsaved.collect, lab))
     protected = in_background(partial(standbys.collect, lab))
     in_doubt = in_background(partial(conflicts.collect, lab, lab.recorded.volumes))
     cluster = status.collect(list(lab.hosts.values()), lab.managers)
@@ -120,6 +123,7 @@ def _collect(lab: RecordedLab) -> HealthReport:
         compared=backup_status.comparisons(kept(), lab.recorded.volumes.get("homes") or {}),
         unknown_copies=[*backup_status.unknown_on(lab, kept())],
         folder_notes=folder_notes.collect(lab.configured, lab.recorded, ROOT),
+        saved=saved(),
     )
 
 
@@ -220,8 +224,11 @@ def _pages(seen: HealthReport) -> Iterable[Problem]:
 
 def _copies(seen: HealthReport) -> Iterable[Problem]:
     yield from backup_status.behind(seen.compared)
-    if backup := seen.lab.configured.backup:
-        yield from backup_status.problems(backup.every, seen.copied, time.time())
+    configured = seen.lab.configured
+    yield from unsaved.problems(configured, seen.saved, time.time())
+    if backup := configured.backup:
+        if not unsaved.relies_on_files(configured):
+            yield from backup_status.problems(backup.every, seen.copied, time.time())
         yield from backup_status.with_old_password(seen.recorded.resources)
 
 

@@ -16,6 +16,9 @@ from .model import Effect, Item, ItemKind, PlanAction, ValueChange, compare
 
 # Duplicated from phones/copy_places.py, which is slow to import.
 _PHONE: Final = " sftp://cloudlet-copies@"
+_NEW_BACKUPS: Final = (
+    "the phones get restic; a service without a backup command pauses while its volume is read",
+)
 
 
 def names(steps: Sequence[PreviewStep]) -> Iterator[Item]:
@@ -64,6 +67,8 @@ def _setting(type_: str, resources: Sequence[PreviewStep], *, phones_change: boo
     if item.action in (PlanAction.ADD, PlanAction.REMOVE):
         if type_ in _IMPLIED:
             return None
+        if type_ == "Copies" and new:
+            item = replace(item, remarks=_NEW_BACKUPS)
         return replace(item, summary=", ".join(f"{change.key} {change.new}" for change in changes))
     losses = tuple(_fewer_copies(resources))
     program = _PROGRAMS.get(type_)

@@ -8,10 +8,11 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.problems import Problem
 from cloudlet.toolchain.tables import table
+from components.config import LabConfig
 from components.phones.copy_places import READ_SCRIPT, age, format_time, parse_time
 from components.project.durations import format_duration
 from components.project.hints import hint
-from components.project.program_terms import setting_name
+from components.project.program_terms import by_form
 from components.project.saved_state import SavedResource, of_type
 from components.project.sizes import format_size
 from components.remote.logins import connect
@@ -63,6 +64,16 @@ class CopyReport:
 def collect_reports(lab: DeployedLab) -> dict[str, CopyReport]:
     """Returns the report on scheduled backups of each reachable phone."""
     return query_reachable(_read_report, lab.hosts, TIMEOUT_SECONDS)
+
+
+def why_none(lab: LabConfig) -> str:
+    """Returns why a lab has no scheduled backups, to follow "because"."""
+    if lab.declines_backup:
+        return by_form(
+            lab="the lab's file has cloudlet:backup: false",
+            program="the deployed Swarm has backup=False, or is made from SwarmArgs",
+        )
+    return f"`{hint('up')}` schedules them only when the lab has a volume and two phones"
 
 
 def unknown_on(lab: DeployedLab, reports: Mapping[str, CopyReport]) -> Iterator[str]:
@@ -250,9 +261,7 @@ def check(lab: DeployedLab, echo: Callable[[str], None]) -> None:
         OperationError: the lab makes no backups, or some cannot be restored.
     """
     if lab.configured.backup is None:
-        raise OperationError(
-            f"there are no backups to test, because {setting_name('cloudlet:backup')} is missing"
-        )
+        raise OperationError(f"there are no backups to test, because {why_none(lab.configured)}")
     reports = collect_reports(lab)
     backups, unknown = newest(reports, lab.hosts), [*unknown_on(lab, reports)]
     if not backups:

@@ -13,9 +13,8 @@ from cloudlet.operations.updates import from_backup
 from cloudlet.toolchain.tables import table
 from components.phones.copy_places import Snapshot, age, format_time, parse_time
 from components.project.hints import hint
-from components.project.program_terms import setting_name
 from components.project.sizes import format_size
-from components.volumes import backup_lineage, inventory
+from components.volumes import advice, backup_lineage, inventory
 from components.volumes.on_phones import FILES_SECONDS
 from components.volumes.replacing import VolumeReplacement
 
@@ -307,9 +306,9 @@ def _listing(lab: DeployedLab, phone: str, name: str, maker: str) -> Listing:
     printed = backup_status.run(lab.hosts[phone], "list", name, maker, seconds=FILES_SECONDS)
     if not printed.strip() and lab.configured.backup is None:
         raise OperationError(
-            f"{phone} finds no scheduled backup of {name}, and {setting_name('cloudlet:backup')} "
-            "is missing. If the phones made backups before, put that key and its backupPassword "
-            f"back, and run `{hint('up')}`"
+            f"{phone} finds no scheduled backup of {name}, and the lab makes none, because "
+            f"{backup_status.why_none(lab.configured)}. If the phones made backups before, "
+            + advice.step_to_enable_backups()
         )
     return parse(name + (maker and f" by {maker}"), printed)
 

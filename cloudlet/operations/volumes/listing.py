@@ -7,7 +7,6 @@ from typing import NamedTuple
 
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.toolchain.tables import table
-from components.project.program_terms import by_form
 from components.project.sizes import format_size
 from components.volumes import advice, choosing, inventory, standby, stores
 from components.volumes.scan_model import Copy, HomeError, Kind, VolumeScan
@@ -45,9 +44,7 @@ def listing(lab: DeployedLab) -> str:
     archives = set_aside_files.find(homes.answering)
     text = report(homes, copied, incomplete.find(homes.answering), archives)
     if not lab.configured.backup and homes.groups:
-        reason = by_form(
-            lab="the lab's file has no cloudlet:backup", program="only deploy() schedules them"
-        )
+        reason = backup_status.why_none(lab.configured)
         text += f"\nThe phones make no backups, because {reason}."
     if lab.configured.stores:
         protected = standby.ask(homes.answering, lab.configured.stores, homes.scan.silent)

@@ -20,7 +20,7 @@ from .phones import (
     WrittenSsh,
     WrittenWifi,
 )
-from .stacks import WrittenBackup, WrittenStack
+from .stacks import BackupSetting, WrittenStack
 from .swarm import Routing, WrittenSwarm
 
 
@@ -169,12 +169,16 @@ class Configuration(Written):
             "{username: me, password: (secret)}. For Docker Hub, write docker.io"
         ),
     )
-    backup: WrittenBackup | None = Field(
+    backup: BackupSetting | None = Field(
         default=None,
-        description="lets the phones back up the volumes of stacks on schedule, as in {every: 6h}",
+        description="how the phones back up the volumes of stacks, as in {every: 6h}. With false, "
+        "they do not. If this setting is missing, backups begin when the lab has a volume and two "
+        "phones",
     )
     backup_password: fields.Secret | None = Field(
-        default=None, description="the password that encrypts the scheduled backups (secret)"
+        default=None,
+        description="the password that encrypts the scheduled backups (secret). If this setting is "
+        "missing, `up` generates one, and all destinations must be phones",
     )
     swarm: WrittenSwarm = Field(
         default_factory=WrittenSwarm,

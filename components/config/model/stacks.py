@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Annotated
+from typing import Annotated, Literal
 
-from pydantic import ConfigDict, Field
+from pydantic import BeforeValidator, ConfigDict, Field
 
 from components.config import fields
 
@@ -119,3 +119,16 @@ class WrittenBackup(Written):
             "cloudlet chooses two phones"
         ),
     )
+
+
+class NoBackup(WrittenBackup):
+    """Stands for ``backup: false``."""
+
+
+def _backup(value: object) -> object:
+    return NoBackup() if value is False else value
+
+
+BackupSetting = Annotated[
+    WrittenBackup, BeforeValidator(_backup, json_schema_input_type=WrittenBackup | Literal[False])
+]

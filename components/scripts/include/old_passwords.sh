@@ -2,6 +2,9 @@
 # None is ever deleted: a destination that was away for a year may still have any of them.
 # shellcheck shell=sh
 
+# A generated password waits here, beside the backups, while the phone makes none. Each line has one, in base64.
+LEFT_PASSWORDS=/var/lib/cloudlet-copies/passwords
+
 # Prints the files of the earlier passwords. Older releases wrote only the one without a number.
 old_password_files() {
 	local file
@@ -30,4 +33,19 @@ keep_passwords() {
 	for line in $1; do
 		keep_password "$(printf %s "$line" | base64 -d)"
 	done
+}
+
+# leave_passwords LINES: writes LEFT_PASSWORDS, if this phone stores any backup
+leave_passwords() {
+	if [ -n "$(ls -A "${LEFT_PASSWORDS%/*}/volumes" 2>/dev/null)" ]; then
+		put_file "$LEFT_PASSWORDS" 600 "$1" || true
+		sync
+	fi
+}
+
+keep_left_passwords() {
+	if [ -e "$LEFT_PASSWORDS" ]; then
+		keep_passwords "$(cat "$LEFT_PASSWORDS")"
+		rm "$LEFT_PASSWORDS"
+	fi
 }

@@ -1,4 +1,4 @@
-# Made by cloudlet, for a lab with cloudlet:backup. Copies volumes while no computer is on.
+# Made by cloudlet, for a lab with scheduled backups. Copies volumes while no computer is on.
 #   copies.sh loop             copies each volume that is in use here, or has changed, whenever that is due
 #   copies.sh now              copies all of them now
 # shellcheck shell=sh
@@ -402,6 +402,10 @@ now() {
 }
 
 loop() {
+	# The other phones get this phone's key in the same `up`, but perhaps later.
+	if rm "$PLACE/new-keys" 2>/dev/null; then
+		sleep "$LOOK"
+	fi
 	while :; do
 		# Docker may be restarting.
 		now due || true

@@ -17,7 +17,7 @@ config:
     # The original shop is stacks/go_coffee.yml. cloudlet's shop is stacks/shop/stack.yml,
     # and needs the registry.
     go_coffee: {file: stacks/go_coffee.yml}
-  # Phones back up each volume to other phones, encrypted with the secret backupPassword.
+  # Phones back up each volume to other phones. `false` switches that off.
   # cloudlet:backup: {every: 6h, keep: 14}
   # The managers share this address, so that the ingress phone may die. Before you
   # use it, make sure that the router gives it to no other machine.

@@ -102,6 +102,10 @@ def at_work(folder: Path) -> Iterator[None]:
         written = yaml.safe_load(lab.config.read_text()) if lab.config.exists() else None
         if written and written["config"]["cloudlet:ssh"].pop("allowPasswords", None):
             lab.config.write_text(yaml.safe_dump(written, sort_keys=False))
+        declines = written and written["config"].get("cloudlet:backup") is False
+        if declines:
+            del written["config"]["cloudlet:backup"]
+            lab.config.write_text(yaml.safe_dump(written, sort_keys=False))
         if images := [
             it for key, it in _OWN_IMAGES.items() if written and key in written["config"]
         ]:
@@ -111,7 +115,13 @@ def at_work(folder: Path) -> Iterator[None]:
         # Its docker provider would use that context instead of the phones.
         with patch.dict(lab.environment):
             lab.environment.pop("DOCKER_CONTEXT", None)
-            return run(lab, *arguments)
+            done = run(lab, *arguments)
+        # This is the upgrade step for a lab that stays without backups.
+        if declines:
+            written = yaml.safe_load(lab.config.read_text())
+            written["config"]["cloudlet:backup"] = False
+            lab.config.write_text(yaml.safe_dump(written, sort_keys=False))
+        return done
 
     with patch.object(harness, "ROOT", folder), patch.object(Lab, "_run", run_as_released):
         yield

@@ -165,7 +165,7 @@ def test_move_and_restore_see_an_edit_that_up_has_refused(saved, monkeypatch):
 def test_backup_keys_advise_no_setting_that_a_program_lacks(saved, monkeypatch, capsys):
     monkeypatch.setattr(prepare, "stack", lambda _: STACK)
     assert main(["backup", "--keys"]) == 1
-    assert "only deploy() schedules them. `cloudlet backup" in capsys.readouterr().err
+    assert "an SFTP server; only deploy() supports one" in capsys.readouterr().err
 
 
 @pytest.fixture(params=["own program", "beside a lab"])
@@ -174,7 +174,7 @@ def in_code(request, saved):
     begin_run()
     if request.param == "beside a lab":
         Path("Pulumi.prod.yaml").write_text("config:\n  cloudlet:ssh: {}\n")
-        labs._with_program_stacks(program_lab.settings("prod", saved, Path()), saved)
+        labs._with_recorded(program_lab.settings("prod", saved, Path()), saved)
 
 
 def assert_advises_no_update(message):

@@ -62,6 +62,7 @@ PROVIDERS = {
     ("volumes.failover", "FailoverProvider"): "Failover",
     ("volumes.failover", "StandbyProvider"): "Standby",
     ("volumes.copy_passwords", "BackupPasswordsProvider"): "BackupPasswords",
+    ("volumes.generated_password", "GeneratedPasswordProvider"): "GeneratedPassword",
     ("wifi", "WifiProvider"): "WifiJoined",
 }
 

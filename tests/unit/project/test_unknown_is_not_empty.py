@@ -37,6 +37,8 @@ IN_PYTHON = {
         claiming.claim_reachable backup_status.collect_reports inventory.with_ages standby.ask
         image_records._read_phones carry_over.collect health._ask_swarm lab_lock._hold_lock
         moved.find copy_passwords._apply""",
+    "`status` reports the silent phone itself": "unsaved.collect",
+    "a phone that is off keeps its own file with the password": "copy_passwords.delete",
     "it asks only the phones that have just answered": "on_phones.list_all",
     "a loop asks again": """
         reboot._knows_all_nodes status.await_new_leader upgrade._members nftables._namespace_of

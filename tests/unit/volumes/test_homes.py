@@ -414,7 +414,7 @@ def test_old_copies_whose_password_is_gone_are_named_with_the_setting_that_reads
     refusal = PhoneError(f"a: cannot read the copies of {DATA}: this phone {advice.NO_SETTINGS}")
     monkeypatch.setattr(inventory, "newest_scheduled", Mock(side_effect=refusal))
     said = up_without_copies(running, names="a")["doubts"][DATA]
-    assert "write cloudlet:backup and its backupPassword" in said
+    assert "write cloudlet:backup into the lab's file again" in said
 
 
 def test_old_copies_do_not_block_a_new_volume_in_a_lab_that_makes_none(phones):

@@ -67,9 +67,9 @@ def test_the_lab_to_copy_is_whole_but_for_its_secrets(monkeypatch: pytest.Monkey
 
 @pytest.mark.parametrize("phones", [1, 2, 3, 30])
 def test_a_lab_of_any_size_has_managers_and_a_phone_for_the_data(phones: int) -> None:
-    secrets = SECRETS | (COPIES if phones >= 3 else {})
+    secrets = SECRETS | (COPIES if phones >= 2 else {})
     lab = config.load(values(lab_file.text(Answers(phones=phones), "school")) | secrets, root=ROOT)
-    assert (lab.backup is not None) == (phones >= 3)
+    assert lab.backup.is_default
     assert len(lab.phones) == phones
     assert len(lab.managers) == (3 if phones >= 3 else 1)
     assert [phone.name for phone in lab.phones.values() if phone.labels] == [f"phone-{phones}"]

@@ -58,7 +58,7 @@ INSTALL_NOTHING = {
     *("Compatibility", "Image", "KnownManagers", "LockedImages", "RollCall"),
     *("Drain", "External", "FixedNames", "ImageCleanup", "KeptNetwork", "Rollout"),
     *("SharedObject", "SwarmEnd", "SwarmInit", "TakenOver", "TemplatedContent"),
-    *("DeliveredImage", "LostVolumes", "PortHandover", "Scale"),
+    *("DeliveredImage", "GeneratedPassword", "LostVolumes", "PortHandover", "Scale"),
 }
 
 ROOT = Path(components.__file__).parent

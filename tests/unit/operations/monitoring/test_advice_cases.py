@@ -14,6 +14,7 @@ ELSEWHERE = {
     "majority-lost": "swarm/shared_members/test_lost_quorum.py",
     "name-lost": "monitoring/shared_monitoring/test_advice_for_phones.py",
     "data-behind": "backup/lost_laptop/test_newer_nas.py",
+    "no-backup": "backup/lost_laptop/test_default_backups.py",
     "no-manager": "swarm/shared_members/test_lost_quorum.py",
     "overlay": "monitoring/shared_monitoring/test_advice_for_phones.py",
     "phone-silent": "monitoring/shared_monitoring/test_outage_alerts.py",

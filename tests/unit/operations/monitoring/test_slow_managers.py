@@ -16,7 +16,7 @@ LAB = SimpleNamespace(
     managers=[SimpleNamespace(name="phone-1")],
     pages={},
     recorded=RecordedState(),
-    configured=SimpleNamespace(backup=None),
+    configured=SimpleNamespace(backup=None, declines_backup=True),
 )
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import UTC, datetime
 
 import pytest
@@ -70,8 +71,9 @@ def test_any_text_is_a_time_or_a_mistake_in_words(text: str) -> None:
     assert answer == "UTC" or answer.startswith("AT: ")
 
 
-def test_copies_are_read_after_backup_has_left_the_labs_file(monkeypatch, tmp_path):
+def test_copies_are_read_after_the_lab_has_declined_backups(monkeypatch, tmp_path):
     made, said = lab(tmp_path, {"phone-1": "manager"}), []
+    made = replace(made, configured=replace(made.configured, backup=None, declines_backup=True))
     used = {"shop_data": MountedVolume(name="shop_data", stack="shop", services=("shop_db",))}
     found = VolumeInventory(held=(), used=used, unreachable={})
     answers = ["2026-12-01T08:00:00Z phone-2 0:0 755 abc sftp://x 2000 3 0 - 0 - 0 - 0\n", ""]
@@ -80,5 +82,5 @@ def test_copies_are_read_after_backup_has_left_the_labs_file(monkeypatch, tmp_pa
     monkeypatch.setattr(type(made.stack), "read_state", lambda _: {"deployment": {}})
     copy_restore.show(made, "shop", "", said.append)
     assert "phone-2" in said[0]
-    with pytest.raises(OperationError, match="put that key and its backupPassword back"):
+    with pytest.raises(OperationError, match="write cloudlet:backup into the lab's file again"):
         copy_restore.show(made, "shop", "", said.append)
