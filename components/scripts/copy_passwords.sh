@@ -5,8 +5,9 @@
 #   leave        keeps OLD_PASSWORDS beside the copies that this phone stores, for the next `copies_setup.sh install`
 #   renew URL    changes the password of each repository at that place. Prints `left NAME REASON` if that fails, with
 #                - for the whole place, and `foreign NAME` if no password opens a repository. VOLUME_NAMES has the
-#                repositories to try at a place that cannot be listed
-# These variables come before this text: OLD_PASSWORDS for keep and leave; PASSWORD and VOLUME_NAMES for renew.
+#                lab's repositories. If IS_OUTSIDE is set, another lab may use the same place, so this changes no
+#                other repository, and prints `other NAME` for it
+# These variables come before this text: OLD_PASSWORDS for keep and leave; PASSWORD, VOLUME_NAMES and IS_OUTSIDE for renew.
 # shellcheck shell=sh
 . include/restic.sh
 . include/sftp.sh
@@ -80,6 +81,10 @@ renew_place() {
 		return
 	fi
 	for name in $names; do
+		if [ -n "$IS_OUTSIDE" ] && ! contains " $VOLUME_NAMES " " $name "; then
+			echo "other $name"
+			continue
+		fi
 		status=0
 		# programs/copies.sh opens repositories under the same lock.
 		why=$({ flock 9 && ensure_renewed "$1/$name"; } 9<"$PLACE") || status=$?

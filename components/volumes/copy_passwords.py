@@ -195,11 +195,13 @@ def _renew_place(
     ready: Mapping[str, Host], settings: Mapping[str, str], place: str
 ) -> old_passwords.Renewal:
     name, _, url = place.partition(" ")
+    is_outside = are_external([place])
     # A phone does the work for the repositories that it stores, which spreads the load.
-    host = next(iter(ready.values()), None) if are_external([place]) else ready.get(name)
+    host = next(iter(ready.values()), None) if is_outside else ready.get(name)
     if host is None:
-        reason = "no phone answers" if are_external([place]) else "it does not answer"
+        reason = "no phone answers" if is_outside else "it does not answer"
         return old_passwords.failed_renewal(name, reason)
+    settings = {**settings, "IS_OUTSIDE": "yes" if is_outside else ""}
     try:
         return old_passwords.parse_renewal(name, _run(host, "renew", url, **settings))
     except UnreachableError:

@@ -10,6 +10,7 @@ from components.project.program_terms import lab_source
 
 # The reason that the phones' scripts give if no password opens a repository.
 WRONG_PASSWORD = "the password is wrong"
+_NO_SUCH_VOLUME = "this lab has no such volume"
 
 
 class Leftover(TypedDict):
@@ -30,8 +31,9 @@ class Known:
 
 @dataclass(frozen=True, kw_only=True)
 class Renewal:
-    """What remains after a change of one place's password. No known password opens ``foreign``
-    repositories, which may be another lab's, so trying again would not help."""
+    """What remains after a change of one place's password. The ``foreign`` repositories may be
+    another lab's, so trying again would not help: no known password opens them, or the lab has no
+    volume of their name."""
 
     left: Sequence[Leftover]
     foreign: Sequence[Leftover] = ()
@@ -71,6 +73,8 @@ def parse_renewal(place: str, text: str) -> Renewal:
     leftovers: dict[str, list[Leftover]] = {"left": [], "foreign": []}
     for line in text.splitlines():
         kind, name, *reason = line.split()
+        if kind == "other":
+            kind, reason = "foreign", [_NO_SUCH_VOLUME]
         volume = "" if name == "-" else name
         leftovers[kind].append(Leftover(place=place, volume=volume, reason=" ".join(reason)))
     return Renewal(left=leftovers["left"], foreign=leftovers["foreign"])
@@ -94,7 +98,13 @@ def left_text(leftover: Leftover) -> str:
 
 
 def foreign_text(leftover: Leftover) -> str:
-    """Says which backups no password opens, and what to do."""
+    """Says which backups may be another lab's, and what to do."""
+    if leftover["reason"] == _NO_SUCH_VOLUME:
+        return (
+            f"the backups of {leftover['volume']} on {leftover['place']} keep their password, "
+            f"because {_NO_SUCH_VOLUME}, so they may be another lab's. If they are this lab's, "
+            "and an earlier backupPassword must not open them, delete their folder there"
+        )
     return (
         f"no known password opens the backups of {leftover['volume']} on {leftover['place']}. If "
         f"they are this lab's, {step_to_add()}"

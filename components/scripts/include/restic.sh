@@ -96,11 +96,16 @@ is_unopenable() {
 		-e 'config file has zero size' -e 'config cannot be loaded: .*too short' -e 'Fatal: .*<key/.*invalid data returned'
 }
 
+# without_stack_trace <MESSAGES: each frame is a line with a function, and an indented one with its file
+without_stack_trace() {
+	awk '/^\t.*\.(go|s):[0-9]+$/ { held = ""; next } held != "" { print held } { held = $0 } END { print held }'
+}
+
 # reason STATUS <MESSAGES: why restic failed, in one line
 reason() {
 	local messages unloaded words
 	# ssh ends its lines with CR LF.
-	messages=$(tr -d '\r')
+	messages=$(tr -d '\r' | without_stack_trace)
 	if [ "$1" -ne "$LOCKED" ] && [ "$1" -ne "$WRONG_PASSWORD" ] && refusal "$messages"; then
 		return
 	fi
@@ -113,7 +118,6 @@ reason() {
 	if damage "$unloaded"; then
 		return
 	fi
-	# A stack trace follows the line about a snapshot.
 	words=$(printf '%s\n' "${unloaded:-$messages}" | grep -v '^ *$' | tail -n 2 | tr '\n\t' '  ')
 	case $1:$words in
 	"$LOCKED":*) echo "its copies are locked; the lock of a phone that died ends after 30 minutes" ;;
@@ -147,13 +151,29 @@ attempt() {
 	return "$status"
 }
 
+# replace_keys REPOSITORY: replaces the keys that $password_file opens, and may then fail with $WRONG_PASSWORD.
+# restic replaces one key at a time, and an interrupted or simultaneous change leaves a password with two.
+replace_keys() {
+	local status=0
+	local keys
+	# A phone that died may have left a lock.
+	attempt "$1" unlock || return
+	keys=$(ask "$1" list keys --no-lock 2>&1) || status=$?
+	if [ "$status" -ne 0 ]; then
+		printf '%s\n' "$keys" | reason "$status"
+		return "$status"
+	fi
+	for _ in $(printf '%s\n' "$keys" | grep -xE '[0-9a-f]{64}'); do
+		attempt "$1" key passwd --new-password-file "$PLACE/password" || return
+	done
+}
+
 # renew REPOSITORY: replaces each key that an earlier password opens. If it fails, it prints the reason.
 renew() {
 	local password_file why status
 	for password_file in $(old_password_files); do
 		status=0
-		# A phone that died may have left a lock.
-		why=$(attempt "$1" unlock && attempt "$1" key passwd --new-password-file "$PLACE/password") || status=$?
+		why=$(replace_keys "$1") || status=$?
 		if [ "$status" -ne 0 ] && [ "$status" -ne "$WRONG_PASSWORD" ]; then
 			echo "$why"
 			return "$status"

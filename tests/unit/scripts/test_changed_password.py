@@ -6,8 +6,9 @@ The providers, the commands that edit the lab's file and the phones' scripts are
 import io
 import itertools
 import json
+import shutil
 import sys
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 import pytest
 from backup_phone import NAS, PLACE, BackupPhone
@@ -88,6 +89,7 @@ class Owner:
 
     def _inputs(self):
         args, host = backup_args(self.laptop.lab(), {})["phone-1"], self.phone.host.to_inputs()
+        args = replace(args, declared=[f"{PHOTOS} {PHOTOS}"])
         shared = {key: vars(args)[key] for key in ("places", "password", "previous_passwords")}
         return {
             "Copies": (CopiesProvider(), vars(args) | {"phone": host, "scripts": "1"}),
@@ -128,7 +130,11 @@ class Owner:
         self.phone.off()
         self.up()
         assert self.phone.files(PHOTOS) == FILES
-        assert self.passwords(PHOTOS) == self.passwords(REMOVED) == [password]
+        assert self.passwords(PHOTOS) == [password]
+        # Only the first phone knows that the removed stack was this lab's.
+        if self.phone.fake.root.is_relative_to(self.folder / "phone0"):
+            assert self.passwords(REMOVED) == [password]
+        assert self.phone.files(REMOVED) == FILES
         assert (self.status(), self.up()) == ([], [])
 
 
@@ -290,7 +296,7 @@ def test_the_owner_can_enter_a_password_that_nothing_has_kept(owner):
     assert (owner.status(), owner.up()) == ([], [])
     owner.sets("first", "previousSecrets.backupPassword")
     owner.assert_recovers("second")
-    assert not [*backup_status.with_unknown_password(owner.laptop.resources())]
+    assert PHOTOS not in " ".join(backup_status.with_unknown_password(owner.laptop.resources()))
 
 
 def test_a_locked_repository_is_named_and_restored_with_its_old_password(owner):
@@ -311,7 +317,25 @@ def test_a_power_cut_during_the_change_leaves_no_old_key(owner):
     owner.sets("second")
     write(owner.phone.servers / "nas" / PHOTOS, {f"keys/{'f' * 64}": b"second\n"})
     owner.up()
-    assert {*owner.passwords(PHOTOS)} == {"second"}
+    assert owner.passwords(PHOTOS) == ["second", "second"]
+
+
+def test_a_password_that_has_two_keys_is_revoked_completely(owner):
+    write(owner.phone.servers / "nas" / PHOTOS, {f"keys/{'f' * 64}": b"first\n"})
+    owner.sets("second")
+    owner.up()
+    assert owner.passwords(PHOTOS) == ["second", "second"]
+
+
+def test_another_labs_backups_in_the_same_folder_keep_their_password(owner):
+    nas = owner.phone.servers / "nas"
+    shutil.copytree(nas / PHOTOS, nas / "their_data")
+    owner.sets("second")
+    owner.up()
+    assert (owner.passwords(PHOTOS), owner.passwords("their_data")) == (["second"], ["first"])
+    (warning,) = backup_status.with_unknown_password(owner.laptop.resources())
+    assert "the backups of their_data on nas keep their password" in warning
+    assert (owner.status(), owner.up()) == ([], [])
 
 
 def test_a_folder_that_cannot_be_listed_does_not_count_as_done(owner):

@@ -58,6 +58,7 @@ case $words in
 	[ ! -e "$STATE/wrong" ] || [ "$password" = password.old ] || exit 12
 	[ -d "$here" ] || exit 10 ;;
 " init") mkdir "$here" ;;
+" list keys") printf '%064d\\n' 1 ;;
 " key passwd") rm "$STATE/wrong" ;;
 " backup")
 	[ ! -e "$STATE/full" ] || { echo 'sftp: "Failure" (SSH_FX_FAILURE)' >&2; exit 1; }
@@ -208,6 +209,7 @@ NO_SESSION = "\nFatal: unable to open repository: unable to start the sftp sessi
             "to start anew",
         ),
         (1, f"config file has zero size, invalid repository?{GO_STACK}", "to start anew"),
+        (1, f"Remove(<key/3d56>) failed\nmain.main\n\tcmd/main.go:9{GO_STACK}", "3d56>) failed"),
         (1, f"{UNLOADED}connection lost{GO_STACK}", "the connection broke"),
     ],
 )
