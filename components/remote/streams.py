@@ -67,6 +67,26 @@ def sent(session: Session, command: str, pieces: Iterable[bytes]) -> Generator[N
             _check_exit(session, channel, errors)
 
 
+@contextmanager
+def held(session: Session, command: str, stdin: str) -> Generator[None]:
+    """Runs the ``with`` block between a command's first output and the end of its stdin, then
+    awaits the exit. Raises PhoneError."""
+    errors = bytearray()
+    with (
+        run_log.span(session.host.name, shell.describe(command)),
+        _open_channel(session, command) as channel,
+    ):
+        with _translate_errors(session):
+            channel.settimeout(STALL_TIMEOUT_SECONDS)
+            channel.sendall(stdin.encode())
+            if not channel.recv(_CHUNK_SIZE):
+                _check_exit(session, channel, errors)
+        yield
+        with _translate_errors(session):
+            channel.shutdown_write()
+            _check_exit(session, channel, errors)
+
+
 def _read_errors(channel: paramiko.Channel, errors: bytearray) -> None:
     while channel.recv_stderr_ready():
         errors += channel.recv_stderr(_CHUNK_SIZE)

@@ -5,6 +5,8 @@
 #       the first container instead, prints the tar itself, and nothing is paused. A protected volume is read
 #       from a snapshot, without a pause. If WITH_IMAGES is set, the tar's first file is the image record.
 #       If CHANGED is set, it is the last change of a volume that no container uses; a later one fails the copy.
+#   volume.sh hold VOLUME SECONDS    pauses the volume's containers, prints a line, and unpauses them when standard
+#       input ends. Fails if that takes SECONDS more than PAUSE_SECONDS, or if the pause did not last.
 #   volume.sh release                unpauses the containers that a killed take left paused, and ends its COMMAND
 #   volume.sh unpack VOLUME STACK USER:GROUP MODE
 #       unpacks a tar from standard input beside the volume's present files, for `volume_replace.sh commit`.
@@ -135,17 +137,57 @@ pack_images() {
 	dd if="$own_record/images.tar" bs="$TAR_BLOCK" count=$((1 + (bytes + TAR_BLOCK - 1) / TAR_BLOCK)) 2>/dev/null
 }
 
-take() {
-	local volume="$1"
-	local folder megabytes mark store snapshot container
-	shift
-	folder=$(folder_of "$volume") || die "the volume $volume is not here"
-	megabytes=$(($(copy_kilobytes "$folder") / 1024))
+begin_record() {
 	# Global, for the trap.
 	own_record=$TAKES/$(identity $$)
 	(umask 077 && mkdir -p "$own_record")
 	trap 'mv "$own_record" "$own_record.ended" && release' EXIT
 	trap 'exit 1' HUP INT TERM PIPE
+}
+
+# pause CONTAINER...
+pause() {
+	local container
+	# Callers write a container's id in its long or its short form.
+	printf '%.12s ' "$@" >"$own_record/paused"
+	if ! docker pause "$@" >/dev/null 2>&1; then
+		for container; do
+			is_paused "$container" || die "Docker cannot pause the containers that use $volume"
+		done
+	fi
+}
+
+# require_paused CONTAINER...
+require_paused() {
+	local container
+	for container; do
+		is_paused "$container" || die "a container of $volume was unpaused during the copy"
+	done
+}
+
+hold() {
+	local volume="$1"
+	local seconds=$((PAUSE_SECONDS + $2))
+	local containers
+	containers=$(docker ps -q --filter "volume=$volume") || die "Docker does not list the containers of $volume"
+	# shellcheck disable=SC2086 # one word for each container
+	set -- $containers
+	begin_record
+	if [ $# -gt 0 ]; then
+		pause "$@"
+	fi
+	echo paused
+	bounded "$seconds" cat >/dev/null || die "copying from $volume took too long, so its services have run on"
+	require_paused "$@"
+}
+
+take() {
+	local volume="$1"
+	local folder megabytes mark store snapshot
+	shift
+	folder=$(folder_of "$volume") || die "the volume $volume is not here"
+	megabytes=$(($(copy_kilobytes "$folder") / 1024))
+	begin_record
 	if [ -n "${WITH_IMAGES-}" ]; then
 		pack_images "$folder"
 	fi
@@ -177,18 +219,10 @@ take() {
 		fi
 		return
 	fi
-	# Callers write a container's id in its long or its short form.
-	printf '%.12s ' "$@" >"$own_record/paused"
-	if ! docker pause "$@" >/dev/null 2>&1; then
-		for container; do
-			is_paused "$container" || die "Docker cannot pause the containers that use $volume"
-		done
-	fi
+	pause "$@"
 	stream "$STALL" "$STALL" bounded $((PAUSE_SECONDS + megabytes)) tar -C "$folder" --numeric-owner -cf - . ||
 		die "copying $volume failed or took too long"
-	for container; do
-		is_paused "$container" || die "a container of $volume was unpaused during the copy"
-	done
+	require_paused "$@"
 }
 
 unpack() {

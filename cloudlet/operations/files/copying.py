@@ -4,7 +4,7 @@ import math
 import posixpath
 import shutil
 from collections.abc import Callable, Collection, Generator, Iterable, Iterator
-from contextlib import closing, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -12,9 +12,9 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.plural import count_of
 from cloudlet.operations.prompts import confirm
-from cloudlet.operations.volumes import in_place
+from cloudlet.operations.volumes import in_place, volume_files
 from cloudlet.toolchain.progress import ByteCounter, reporting
-from components.compose.data_folders import KEEP_FILE
+from components.compose.data_folders import KEEP_FILE, is_release
 from components.mounted_folders import kept_files
 from components.mounted_folders.receipts import Receipts
 from components.project.batching import batches
@@ -39,6 +39,8 @@ _MB = 1024 * 1024
 BATCH_BYTES = 64 * _MB
 BATCH_FILES = 2000
 _LOCAL_BLOCK = 4096
+# A pause may last a second for each megabyte, as in a backup, and one for so many files.
+_FILES_PER_SECOND = 50
 
 
 def copy_files(
@@ -92,6 +94,16 @@ def only_kept(receipts: Receipts, request: CopyRequest, phone: str) -> tuple[Cop
             paths = frozenset(step for path in kept for step in ("", path, *parents(path)))
             return replace(request, volume=volume, only=paths), phone or holder
     raise OperationError(f"the last `{hint('up')}` on this computer kept no file in {volume}")
+
+
+@dataclass(frozen=True, kw_only=True)
+class _Download:
+    """A copy from the phone's folder ``source`` into ``folder``, which has ``present``."""
+
+    source: str
+    folder: Path
+    present: Tree
+    plan: CopyPlan
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -149,6 +161,7 @@ class FileCopy:
         remedy = enlarge if self.copy.stack else "make room"
         where = f"{self.request.volume} on {self.copy.phone}"
         _check_room(plan, plan.disk_needed(listing.block) + spare, listing.free, where, remedy)
+        self._confirm(plan, where)
         with self._sending(plan, where) as bar:
             parts = batches(plan.sent, BATCH_BYTES, BATCH_FILES)
             members = (self._members(batch, wanted, listing.tree, bar) for batch in parts)
@@ -204,6 +217,37 @@ class FileCopy:
         return on_phone.members(batch, present, describe)
 
     def _download(self, target: Path) -> None:
+        download, where = self._plan_download(target), shown(str(target))
+        self._confirm(download.plan, where)
+        with ExitStack() as pause:
+            if download.plan.sent and self._may_be_written:
+                download = self._pause(pause, download, target)
+            plan = download.plan
+            with self._sending(plan, where) as bar, on_computer.reporting_errors(target):
+                download.folder.mkdir(parents=True, exist_ok=True)
+                self._receive(download.source, download.folder, plan.sent, download.present, bar)
+                # Only the end of the pause shows whether the files fit together.
+                pause.close()
+
+    @property
+    def _may_be_written(self) -> bool:
+        request = self.request
+        return bool(self.copy.users) and not request.only and not is_release(request.volume)
+
+    def _pause(self, pause: ExitStack, confirmed: _Download, target: Path) -> _Download:
+        """Pauses the volume's services until ``pause`` closes. Returns the plan for the files that
+        they have written until then."""
+        volume, first = self.request.volume, confirmed.plan
+        self.echo(f"pausing {', '.join(sorted(self.copy.users))} during the copy")
+        seconds = first.size // _MB + (first.equal + len(first.sent)) // _FILES_PER_SECOND
+        pause.enter_context(volume_files.paused(self.session, volume, seconds))
+        download = self._plan_download(target)
+        # A file that was equal a moment ago needs no consent: it is only a copy.
+        if unseen := {*download.plan.replaced} - confirmed.present.keys():
+            self._confirm(replace(download.plan, replaced=unseen, left_out=()), shown(str(target)))
+        return download
+
+    def _plan_download(self, target: Path) -> _Download:
         listing = self._listing(on_phone.ALL_LEVELS)
         folder, wanted = self._wanted_here(listing.tree, target)
         with on_computer.reporting_errors(target):
@@ -217,18 +261,8 @@ class FileCopy:
         plan = compare(wanted, present)
         for path in plan.replaced:
             _refuse_old_journal(path, present[path], wanted)
-        where = shown(str(target))
-        _check_room(plan, plan.disk_needed(_LOCAL_BLOCK), free, where, "make room")
-        if self.copy.users and plan.sent and not self.request.only:
-            users = ", ".join(sorted(self.copy.users))
-            self.echo(
-                f"warning: {self.request.volume} is in use by {users}. "
-                "Files that change meanwhile may not fit together, so copy a database with "
-                f"`{hint('backup', volumes=self.request.volume)}`, or with its own dump"
-            )
-        with self._sending(plan, where) as bar, on_computer.reporting_errors(target):
-            folder.mkdir(parents=True, exist_ok=True)
-            self._receive(listing.folder, folder, plan.sent, present, bar)
+        _check_room(plan, plan.disk_needed(_LOCAL_BLOCK), free, shown(str(target)), "make room")
+        return _Download(source=listing.folder, folder=folder, present=present, plan=plan)
 
     def _wanted_here(self, tree: Tree, target: Path) -> tuple[Path, Tree]:
         """Returns the local target folder, and the files to download by their paths in it."""
@@ -288,8 +322,7 @@ class FileCopy:
                 )
         return listing
 
-    @contextmanager
-    def _sending(self, plan: CopyPlan, where: str) -> Generator[ByteCounter]:
+    def _confirm(self, plan: CopyPlan, where: str) -> None:
         self._warn_of_left_out(plan)
         if plan.replaced:
             confirm(
@@ -297,6 +330,9 @@ class FileCopy:
                 f"permanently:\n{listed(map(shown, sorted(plan.replaced)))}",
                 yes=self.yes,
             )
+
+    @contextmanager
+    def _sending(self, plan: CopyPlan, where: str) -> Generator[ByteCounter]:
         bar = ByteCounter(what=self.request.volume, total=plan.size)
         try:
             with reporting(bar):

@@ -1,7 +1,7 @@
 """Copies the files of a volume from a phone or onto a phone."""
 
 from collections.abc import Callable, Generator, Iterable
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from itertools import chain
 
@@ -71,6 +71,17 @@ def download(host: Host, held: PhoneVolume) -> Generator[bytes]:
             with suppress(PhoneError):
                 run_script(session, FILES, "release", seconds=RELEASE_TIMEOUT_SECONDS)
             raise
+
+
+@contextmanager
+def paused(session: Session, volume: str, seconds: int) -> Generator[None]:
+    """Pauses the volume's containers during the ``with`` block, which may last a minute more than
+    ``seconds``. Raises PhoneError at its end if the pause has not lasted."""
+    script = shell.script(FILES)
+    with streams.held(
+        session, shell.command_for_data(script, "hold", volume, str(seconds)), script
+    ):
+        yield
 
 
 def unpack(session: Session, volume: BackupVolume, pieces: Iterable[bytes]) -> None:

@@ -10,7 +10,7 @@ import pytest
 import ssh_server
 from file_trees import awkward, facts, write
 from sqlite_files import count_rows, write_database
-from volume_phone import with_volumes
+from volume_phone import DOCKER, with_volumes
 from wired_phone import WiredPhone
 
 from cloudlet.operations.errors import OperationError
@@ -287,10 +287,54 @@ def test_a_copy_that_does_not_fit_sends_nothing(wire, way, monkeypatch):
     assert facts(target) == {}
 
 
-def test_a_copy_out_of_a_volume_in_use_warns_of_a_torn_database(wire, back):
+@pytest.fixture
+def paused(wire):
+    """The volume has a service, which writes until it is paused. Returns the mark of its pause."""
+    mark = wire.phone.state / "paused"
     write(wire.volume, {"db": b"1"})
-    assert "warning" not in wire.cp("music:/", back / "stopped")
-    assert "music is in use by app_db" in wire.cp("music:/", back / "running", users=["app_db"])
+    service = f"""
+    case $1 in
+    ps) echo abc; exit ;;
+    pause) echo 22 >{wire.volume}/db; echo 22 >{wire.volume}/log; touch {mark}; exit ;;
+    unpause) rm -f {mark}; exit ;;
+    inspect) [ ! -e {mark} ] || echo true; exit ;;
+    esac
+    """
+    wire.phone.program("docker", service + DOCKER)
+    return mark
+
+
+def test_a_copy_out_of_a_volume_in_use_has_the_files_of_one_moment(wire, back, paused):
+    assert "pausing app_db" in wire.cp("music:/", back, users=["app_db"])
+    assert (back / "db").read_text() == (back / "log").read_text() == "22\n"
+    assert not paused.exists()
+
+
+def test_a_copy_with_nothing_to_send_pauses_nothing(wire, back, paused):
+    wire.cp("music:/", back)
+    assert "pausing" not in wire.cp("music:/", back, users=["app_db"])
+    assert (wire.volume / "db").read_text() == "1"
+
+
+def test_a_copy_fails_if_the_service_has_run_meanwhile(wire, back, paused, monkeypatch):
+    monkeypatch.setattr(copying.on_computer, "write", lambda *_, **__: paused.unlink(True))
+    with pytest.raises(OperationError, match="was unpaused during the copy"):
+        wire.cp("music:/", back, users=["app_db"])
+
+
+def test_a_failed_copy_leaves_no_service_paused(wire, back, paused, monkeypatch):
+    monkeypatch.setattr(copying.on_computer, "write", Mock(side_effect=OSError(28, "disk full")))
+    with pytest.raises(OperationError, match="disk full"):
+        wire.cp("music:/", back, users=["app_db"])
+    assert wire.has_ended()
+    assert not paused.exists()
+
+
+def test_a_file_that_appears_before_the_pause_replaces_none_unasked(wire, back, paused):
+    write(back, {"log": b"mine"})
+    with pytest.raises(OperationError, match="to answer yes"):
+        wire.cp("music:/", back, users=["app_db"])
+    assert (back / "log").read_text() == "mine"
 
 
 def test_a_wrong_path_is_named(wire, here):
