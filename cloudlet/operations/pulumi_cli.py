@@ -21,6 +21,7 @@ from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import file_backend, missing_file, parse_invocation, state_file
 from components.project import run_log, saved_state
 from components.project.folder import lab_folder
+from components.project.run_options import RunOptions
 
 from .errors import OperationError
 
@@ -166,7 +167,8 @@ class PulumiStack:
         ``variable`` names. The preview itself may fail, as it does if it refuses an edit."""
         with tempfile.NamedTemporaryFile("r", encoding="utf-8") as file, suppress(ToolchainError):
             words = ("preview", *self._from_file(), "--stack", self.name, "--non-interactive")
-            process.capture(Launch(words, ROOT, {variable: file.name}))
+            launch = Launch(words, ROOT, {variable: file.name})
+            process.capture(launch, RunOptions(previews_command=True))
             return file.read()
         return ""
 

@@ -9,6 +9,7 @@ from cloudlet import shipped_files
 from components import config
 from components.dynamic import interruption, plan_words
 from components.phones.roll_call import RollCall
+from components.project import run_options
 from components.project.errors import CloudletError
 from components.pulumi_compat import is_inline, is_mocked
 from components.services import stack_order, waiting
@@ -57,4 +58,8 @@ def _read() -> tuple[inputs.LabArgs, stack_order.StackOrder]:
         root=Path.cwd(),
         is_inline=is_inline() or is_mocked(),
     )
+    # Pulumi's own preview must not promise an `up` that then fails.
+    options = run_options.current()
+    if lab.names and lab.names.ungenerated and not (options.previews_command or is_mocked()):
+        raise config.ConfigError(lab.names.ungenerated)
     return lab, stack_order.arrange(lab.stacks)

@@ -40,7 +40,8 @@ _NOT_SIGNED = ServerCertificate(chain="", key="", expires=datetime.fromtimestamp
 class LabNames:
     """The HTTPS proxy's configuration for a lab. ``managers`` has IP addresses by phone, ``pages``
     has the URLs of the proxied web UIs by title, and ``output`` is the Pulumi output ``names``.
-    ``targets`` has where each hostname and path leads."""
+    ``targets`` has where each hostname and path leads. ``ungenerated`` has an error for each secret
+    that only `make up` can write into the lab's file; a preview works with stand-ins."""
 
     site: ProxySiteArgs
     targets: Mapping[str, route_switch.Target]
@@ -50,6 +51,7 @@ class LabNames:
     output: Mapping[str, object]
     notes: Sequence[str]
     warnings: Sequence[str]
+    ungenerated: Sequence[str]
 
 
 def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
@@ -62,7 +64,11 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
     names, lab_name, now = lab.names, pulumi.get_stack(), datetime.now(UTC)
     if names is None:
         return None
-    if problems := [*_newly_public_errors(names, stacks), *_missing_passwords(names)]:
+    acme_settings = acme.settings(lab)
+    has_own_authority = not names.certificate and not acme_settings
+    ungenerated = [*_ungenerated(names, needs_authority=has_own_authority)]
+    problems = [*_newly_public_errors(names, stacks)]
+    if problems := problems + ([] if pulumi.runtime.is_dry_run() else ungenerated):
         raise config.ConfigError(problems)
 
     front_page, address = names.front_page(lab_name), lab.proxy_address
@@ -71,9 +77,7 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
     by_host = {host: _without_secrets(routes[-1], secrets) for host, routes in sites.items()}
     hosts = [front_page, *by_host]
 
-    acme_settings = acme.settings(lab)
     certificate = _NOT_SIGNED if acme_settings else _certificate(names, hosts, now)
-    has_own_authority = not names.certificate and not acme_settings
 
     notes = [*public.notes(sites, stacks.specs), *_login_notes(names)]
     if certificate is _NOT_SIGNED and not acme_settings:
@@ -123,6 +127,7 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
         output=_output(address, certificate, by_host, at_localhost),
         notes=notes,
         warnings=_expiry_warnings(names, certificate, now),
+        ungenerated=ungenerated,
     )
 
 
@@ -220,9 +225,9 @@ def _newly_public_errors(names: Names, stacks: LabStacks) -> Iterator[str]:
             )
 
 
-def _missing_passwords(names: Names) -> Iterator[str]:
-    if pulumi.runtime.is_dry_run():
-        return
+def _ungenerated(names: Names, *, needs_authority: bool) -> Iterator[str]:
+    if needs_authority and names.authority is None:
+        yield f"authority: is missing, but names needs it; run `{hint('up')}` once to create it"
     for name in names.without_password:
         yield (
             f"{login.secret_name(name)}: is missing, but names.{name}.login needs it; run "
@@ -281,11 +286,7 @@ def _certificate(names: Names, hosts: Sequence[str], now: datetime) -> ServerCer
                 [f"certificate: {error}; {_certificate_hint(names)}"]
             ) from None
     if names.authority is None:
-        if pulumi.runtime.is_dry_run():
-            return _NOT_SIGNED
-        raise config.ConfigError(
-            [f"authority: is missing, but names needs it; run `{hint('up')}` once to create it"]
-        )
+        return _NOT_SIGNED
     try:
         return certificates.issue(names.authority.get_secret_value(), hosts, now)
     except CertificateError as error:

@@ -29,6 +29,8 @@ class RunOptions:
     """Whether the command logs Pulumi's events, which have all errors of program and providers."""
     for_plan: bool = False
     """Whether the command prints a plan. Providers then print no line that it would repeat."""
+    previews_command: bool = False
+    """Whether this previews cloudlet's own `up`, which first generates the missing secrets."""
     copy_root: str = ""
     """In a comparison with a commit, the folder below which each file has its original path."""
     updating: str = ""

@@ -14,6 +14,7 @@ from cloudlet.pulumi_run.launch import Launch
 from cloudlet.pulumi_run.output_filter import OutputFilter
 from components.project.errors import CloudletError
 from components.project.hints import DEFAULT_STACK, option_hint
+from components.project.run_options import RunOptions
 
 
 @command(Section.LAB)
@@ -38,7 +39,9 @@ def run(as_json: bool, markdown: bool, base: str | None, verbose: bool, stack: s
     if verbose:
         prepare.stack(stack, create=stack == DEFAULT_STACK)
         words = ("preview", "--stack", stack, "--suppress-progress")
-        return process.run(Launch(words), OutputFilter("preview"))
+        return process.run(
+            Launch(words), OutputFilter("preview"), RunOptions(previews_command=True)
+        )
     from cloudlet.operations.plan import text
     from cloudlet.operations.plan.markdown import as_markdown
 

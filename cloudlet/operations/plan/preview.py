@@ -39,7 +39,8 @@ def events_of(
         launch = Launch(words, variables={**VARIABLES, **variables})
     except ToolchainError as error:
         return [], str(error), 1
-    done = process.capture(launch, RunOptions(for_plan=True, copy_root=copy_root))
+    run_options = RunOptions(for_plan=True, previews_command=True, copy_root=copy_root)
+    done = process.capture(launch, run_options)
     raw_events, printed = split(done.stdout)
     return [*map(parse, raw_events)], printed + done.stderr, done.returncode
 

@@ -12,11 +12,12 @@ import pulumi
 import pytest
 
 from cloudlet.operations.monitoring import https_status
-from cloudlet.program import inputs
+from cloudlet.program import checks, inputs
 from cloudlet.toolchain import lab_files
 from components import config
 from components.config.keys import SECRET_KEYS
 from components.names import certificates, proxy
+from components.project import run_options
 from components.services import stack_order
 from components.services.fingerprints import spec_digest
 
@@ -222,3 +223,23 @@ def test_a_stacks_own_proxy_keeps_its_name_and_the_labs_proxy_does_not_restart(
 def test_a_name_whose_service_has_no_replicas_is_no_page_to_visit(root: Path) -> None:
     running, idle = (read(root, f"{WEB}, deploy: {{replicas: {count}}}").names for count in (1, 0))
     assert running.pages.keys() - idle.pages.keys() == {"wiki"}
+
+
+@pytest.mark.parametrize(
+    ("names", "error"),
+    [
+        ({"wiki": "wiki_web:80"}, "authority: is missing"),
+        ({"wiki": {"service": "wiki_web:80", "login": True}}, "namePasswords.wiki: is missing"),
+    ],
+)
+def test_only_cloudlets_own_preview_passes_without_the_secrets_that_up_generates(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: Any, names: Any, error: str
+) -> None:
+    lab = read(tmp_path, names=names)
+    monkeypatch.setattr(inputs, "read", lambda *_, **__: lab)
+    monkeypatch.setattr(checks, "is_mocked", lambda: False)
+    with pytest.raises(SystemExit):
+        checks.read()
+    assert error in capsys.readouterr().err
+    monkeypatch.setenv(run_options.VARIABLE, json.dumps({"previews_command": True}))
+    assert checks.read()[0] is lab

@@ -57,7 +57,8 @@ class TestALabChangesItsNames:
     def test_the_lab_gets_names_while_the_application_has_port_80(self, lab, own_stack):
         configure(lab, STACKS, names=NAMES)
         own_stack.write(READER)
-        assert "creates the lab's authority" in preview(lab).ok().output
+        assert "creates the lab's authority" in lab.operations("preview", "--verbose").ok().output
+        assert "authority: is missing" in preview(lab).output
         assert "authority: is missing" in lab.up().output
         make_authority(lab)
         lab.up().ok()

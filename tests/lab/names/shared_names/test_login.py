@@ -82,7 +82,8 @@ class TestALogin:
     def test_it_restarts_only_the_proxy_for_public_names(self, lab):
         before = containers(lab)
         change_settings(lab, names=HOSTNAMES | LOGINS)
-        assert "creates the password of wiki" in lab.pulumi("preview").ok().output
+        assert "creates the password of wiki" in lab.operations("preview", "--verbose").ok().output
+        assert "namePasswords.wiki: is missing" in lab.pulumi("preview").output
         make_authority(lab)
         assert "protection is gone" not in lab.up().ok().output
         assert restarted(lab, before) == {"cloudlet-public_proxy"}
