@@ -48,9 +48,9 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
         {"backup": "true"},
         "backup: must be a map, not true or false; write {} for the defaults",
     ),
-    "a registry switched off": (
-        {"registry": "false"},
-        "registry: must be a map, not true or false; remove this key",
+    "a map of settings switched off": (
+        {"swarm": "false"},
+        "swarm: must be a map, not true or false; remove this key",
     ),
     "a registry switched on": (
         {"registry": "true"},

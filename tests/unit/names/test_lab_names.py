@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from contextlib import nullcontext
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from pathlib import Path
@@ -233,13 +234,13 @@ def test_a_name_whose_service_has_no_replicas_is_no_page_to_visit(root: Path) ->
     ],
 )
 def test_only_cloudlets_own_preview_passes_without_the_secrets_that_up_generates(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: Any, names: Any, error: str
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, names: Any, error: str
 ) -> None:
     lab = read(tmp_path, names=names)
     monkeypatch.setattr(inputs, "read", lambda *_, **__: lab)
     monkeypatch.setattr(checks, "is_mocked", lambda: False)
-    with pytest.raises(SystemExit):
+    monkeypatch.setattr(checks.interruption, "report_run_error", nullcontext)
+    with pytest.raises(pulumi.RunError, match=error):
         checks.read()
-    assert error in capsys.readouterr().err
     monkeypatch.setenv(run_options.VARIABLE, json.dumps({"previews_command": True}))
     assert checks.read()[0] is lab
