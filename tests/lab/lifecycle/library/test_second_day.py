@@ -89,6 +89,9 @@ def team(lab, environment, tmp_path_factory):
     shutil.rmtree(made.folder)
     lend_pulumi(made.folder)
     library_example.write(made.folder)
+    # Only the backup file may bring the rows back.
+    program = made.folder / "__main__.py"
+    program.write_text(program.read_text().replace("managers=m", "backup=False, managers=m"))
     made.pulumi(f"login {made.folder.parent.as_uri()}")
     made.create({}, dbPassword=SECRET)
     made.list_phones("phone-1")

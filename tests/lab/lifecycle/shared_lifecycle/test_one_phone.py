@@ -36,7 +36,7 @@ def test_a_lab_of_one_phone_lives_without_a_warning(spare):
         written["config"] |= own | {"cloudlet:routing": "host"}
         file.write_text(yaml.safe_dump(written))
         backup = ("backup", "--file", str(spare.folder / "backup.age"), "--yes")
-        life = (["preview"], ["up"], ["status", "--check"], ["volumes"], backup, ["down"])
+        life = (["preview"], ["up"], ["volumes"], backup, ["status", "--check"], ["down"])
         printed += [run(*words) for words in life]
     finally:
         for made in (file, ROOT / ".cloudlet" / "logs" / f"{stack}.log"):
