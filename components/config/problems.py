@@ -164,6 +164,8 @@ def _no_map(key: str, value: object, wanted: type[BaseModel]) -> str:
     if isinstance(value, bool):
         remedy = "write {} for the defaults" if value else "remove this key"
         return f"must be a map, not {kind(value)}; {remedy}"
+    if key == "backup":
+        return f"must be a map, not {kind(value)}; write {{every: 6h}}, or false for no backups"
     return f"must be a map (key: value), not {kind(value)}; its keys are {_list(_known(wanted))}"
 
 

@@ -48,6 +48,10 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
         {"backup": "true"},
         "backup: must be a map, not true or false; write {} for the defaults",
     ),
+    "copies switched off with another word": (
+        {"backup": "off"},
+        "backup: must be a map, not text; write {every: 6h}, or false for no backups",
+    ),
     "a map of settings switched off": (
         {"swarm": "false"},
         "swarm: must be a map, not true or false; remove this key",
