@@ -102,9 +102,9 @@ def at_work(folder: Path) -> Iterator[None]:
         written = yaml.safe_load(lab.config.read_text()) if lab.config.exists() else None
         if written and written["config"]["cloudlet:ssh"].pop("allowPasswords", None):
             lab.config.write_text(yaml.safe_dump(written, sort_keys=False))
-        declines = written and written["config"].get("cloudlet:backup") is False
+        declines = written and written["config"].get("cloudlet:backup", False) is False
         if declines:
-            del written["config"]["cloudlet:backup"]
+            written["config"].pop("cloudlet:backup", None)
             lab.config.write_text(yaml.safe_dump(written, sort_keys=False))
         if images := [
             it for key, it in _OWN_IMAGES.items() if written and key in written["config"]

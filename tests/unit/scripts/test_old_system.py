@@ -67,3 +67,12 @@ def test_an_old_system_is_refused_although_apk_cannot_plan_its_upgrade(phone, fa
     upgrade = phone.sh("apk upgrade --simulate")
     assert (upgrade.returncode, upgrade.stdout) == (1, "")
     assert "too old for today's package restic (musl 1-r0 -> 2-r0)" in install_restic(phone).stderr
+
+
+def test_a_phone_that_cannot_install_restic_says_how_to_deploy_without_backups(phone):
+    phone.program("apk", 'case $* in add*--wait*) echo "network error" >&2; exit 1 ;; esac')
+    phone.program("restic", "exit 1")
+    done = phone.sh(phone.text(calling(shell.script("copies_setup.sh"), "install_restic")))
+    assert done.returncode
+    assert "check that the phone reaches the internet" in done.stderr
+    assert "write cloudlet:backup: false" in done.stderr

@@ -30,7 +30,8 @@ NEWER_STEPS = (
     "-image-cleanup",
     "::volumes",
     "::volume-labels",
-    "::backup-passwords",
+    "-copies",
+    "::backup-password",
 )
 # In the third release, these were dynamic resources. They become commands.
 DYNAMIC_STEPS = ("::phone-1-engine", "::phone-1-network", "::phone-1-wifi")
