@@ -78,7 +78,9 @@ def test_pip_upgrades_the_folder_of_a_lab_and_no_task_restarts(lab, code, tmp_pa
     made.run(*install, str(*(tmp_path / "old").glob("*.whl"))).ok()
     made.cloudlet("init").ok()
     configure(lab, "phone-1")
-    (made.folder / f"Pulumi.{NAME}.yaml").write_text(lab.config.read_text())
+    # That release refuses this line, and one phone makes no backups without it.
+    text = lab.config.read_text().replace("  cloudlet:backup: false\n", "")
+    (made.folder / f"Pulumi.{NAME}.yaml").write_text(text)
     # With Pulumi's official language host, that release's wheel does not find its own packages.
     (parts,) = made.environment.glob("lib/*/site-packages/cloudlet/parts")
     made.run("env", f"PYTHONPATH={parts}", "cloudlet", "up", "--stack", NAME).ok()
