@@ -63,6 +63,7 @@ PROVIDERS = {
     ("volumes.failover", "FailoverProvider"): "Failover",
     ("volumes.failover", "StandbyProvider"): "Standby",
     ("volumes.copy_passwords", "BackupPasswordsProvider"): "BackupPasswords",
+    ("volumes.generated_password", "GeneratedPasswordProvider"): "GeneratedPassword",
     ("wifi", "WifiProvider"): "WifiJoined",
 }
 
