@@ -4,7 +4,7 @@ import os
 import shutil
 import sys
 import tempfile
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -34,9 +34,6 @@ _NO_PROMPT = ("--yes", "--skip-preview")
 _REFRESH_INCOMPLETE = "Some things could not be read; `up` continues with the others"
 _ALREADY_DELETED = "Some objects are already deleted; `up` records that, and continues"
 
-# Gets the program's question. Returns whether it has updated a stack, which outdates the question.
-UpdateOffer = Callable[[str], bool]
-
 
 def up(
     stack: str,
@@ -46,7 +43,6 @@ def up(
     refresh_first: bool = False,
     verbose: bool = False,
     unattended: bool = False,
-    offer: UpdateOffer | None = None,
 ) -> int:
     """Creates or updates the lab, and prints its web addresses. Returns the exit code."""
     lab = PulumiStack(name=stack, config_file=_lab_file(stack))
@@ -61,7 +57,7 @@ def up(
     backup_passwords.before_up(lab)
     options = RunOptions(unattended=unattended)
     watch = PulumiRun(stack=stack, verbose=verbose, up_follows=refresh_first, options=options)
-    status = _deploy(watch, yes=yes, offer=offer)
+    status = _deploy(watch, yes=yes)
     if status is None or status < SIGNALLED:
         backup_passwords.after_up(lab)
     if status is None:
@@ -79,21 +75,20 @@ def up(
 
 def deploy(
     stack: str,
-    updating: str = "",
+    options: RunOptions | None = None,
     *,
     yes: bool = False,
     verbose: bool = False,
     unattended: bool = False,
-    offer: UpdateOffer | None = None,
 ) -> int:
     """Runs `pulumi up`, without the steps around it in :func:`up`. Returns the exit code.
-    ``updating`` is the Docker stack whose `update` starts this run."""
-    options = RunOptions(updating=updating, unattended=unattended)
-    status = _deploy(PulumiRun(stack=stack, verbose=verbose, options=options), yes=yes, offer=offer)
+    ``options`` are those of the `update` that starts this run."""
+    options = replace(options or RunOptions(), unattended=unattended)
+    status = _deploy(PulumiRun(stack=stack, verbose=verbose, options=options), yes=yes)
     return 1 if status is None else status
 
 
-def _deploy(watch: PulumiRun, *, yes: bool, offer: UpdateOffer | None = None) -> int | None:
+def _deploy(watch: PulumiRun, *, yes: bool) -> int | None:
     """Runs `pulumi up`. Returns the exit code, or None if the user declined a confirmation.
 
     At a terminal, the Pulumi program skips a Docker stack that needs a confirmation. If the user
@@ -106,8 +101,6 @@ def _deploy(watch: PulumiRun, *, yes: bool, offer: UpdateOffer | None = None) ->
         status, question = _pulumi_up(asking), asking.question()
     if not question or status >= SIGNALLED:
         return status
-    if offer and offer(question):
-        return _deploy(replace(watch, up_follows=False), yes=False)
     try:
         confirm(plain(question), yes=False)
     except OperationError:

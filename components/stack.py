@@ -14,7 +14,6 @@ from .images import image_lock
 from .images.build_context import Context
 from .images.image_lock import Lock
 from .images.registry import Registry
-from .images.update_record import Update
 from .placement.pipeline import add_guards
 from .project.argument_errors import ArgumentValueError
 from .project.arguments import check_one_form, check_plain
@@ -65,14 +64,12 @@ class StackArgs:
     volume_labels: pulumi.Input[pulumi.Resource] | None = None
     """The resource that labels the phone of each volume. Without it, no service is pinned to the
     phone that has its data."""
-    update: Update | None = None
-    """The stack's unfinished `cloudlet update`, if any, during which no service rolls back."""
     gate: Gate | None = None
     """A function that receives each service's image reference, and returns a resource for which
     each service must wait. Both mappings use the services' names in Swarm."""
     guard_data: bool = False
-    """Whether the swarm ties each volume to a phone, and refuses an image that is older than its
-    data. It then supplies ``volume_labels`` and ``gate``."""
+    """Whether the swarm ties each volume to a phone, backs it up for a new image, and refuses an
+    image that is older than its data. It then supplies ``volume_labels`` and ``gate``."""
     placeholders: Placeholders = field(default_factory=Placeholders)
     """The Outputs for which ``spec`` has placeholders."""
     source: Mapping[str, Any] | None = None
@@ -103,6 +100,8 @@ class Stack(pulumi.ComponentResource):
     """The checks, networks, secrets and configs that must exist before the services."""
     running_ids: Mapping[str, pulumi.Output[str]]
     """The same ids as in ``service_ids``, but each is known as soon as its own service runs."""
+    unblocked: pulumi.Output[Any]
+    """Known as soon as the stack no longer waits for its ``depends_on``, or for an Output."""
 
     @overload
     def __init__(
@@ -153,10 +152,10 @@ class Stack(pulumi.ComponentResource):
             early,
             gate=args.gate,
             volume_labels=args.volume_labels,
-            update=args.update,
         )
 
         self.prerequisites = [*objects.before_services, *objects.networks]
+        self.unblocked = pulumi.Output.all(self.urn, *args.placeholders.outputs)
         self.running_ids = {key: rollout.running_id for key, rollout in services.rollouts.items()}
         self.service_ids = pulumi.Output.from_input(dict[str, Any](self.running_ids))
         self.ports = self.service_ids.apply(lambda _: _published_ports(spec))

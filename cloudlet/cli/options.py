@@ -108,7 +108,7 @@ force = click.option(
     metavar="APP",
     default="",
     shell_complete=completers.stacks,
-    help="Deploy these stacks although a later version has run on their data.",
+    help="Deploy these stacks even with an older version, or an empty volume.",
 )
 seconds = click.option(
     "--seconds", type=whole_seconds, metavar="N", help="How long a reboot may take. Default: 180."

@@ -1,9 +1,7 @@
 """What the commands `stop` and `start` share."""
 
-from functools import partial
-
 from cloudlet import lifecycle
-from cloudlet.cli import prepare, questions, update_offer
+from cloudlet.cli import prepare, questions
 from cloudlet.cli.root import echo
 from cloudlet.toolchain.layout import current_layout
 
@@ -16,5 +14,4 @@ def set_and_deploy(stack: str, app: str, *, stopped: bool, yes: bool, verbose: b
     set_stopped(prepared, app, current_layout().root, echo, stopped=stopped)
     prepare.authority(prepared)
     questions.before_up(prepared, yes=yes)
-    offer = partial(update_offer.offer, stack=stack, verbose=verbose)
-    return lifecycle.deploy(stack, yes=yes, verbose=verbose, offer=offer)
+    return lifecycle.deploy(stack, yes=yes, verbose=verbose)

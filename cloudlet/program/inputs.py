@@ -33,7 +33,6 @@ from components.phones.copy_places import ssh_place
 from components.phones.keywords import phone_fields
 from components.phones.wifi import Static
 from components.placement import dns_port
-from components.project import run_options
 from components.project.errors import CloudletError
 from components.project.own_program import Form, record_form
 from components.pulumi_compat import is_mocked
@@ -275,11 +274,7 @@ def _lock(lab: config.LabConfig, root: Path) -> LockFile:
 
 
 def _lock_warnings(lock: LockFile, stacks: Mapping[str, StackSpec], name: str) -> list[str]:
-    unfinished = [
-        lock_file.unfinished(stack, update)
-        for stack in stacks
-        if (update := lock.own(stack).update) and run_options.current().updating != stack
-    ]
+    unfinished = [lock_file.unfinished(stack) for stack in stacks if lock.own(stack).update]
     return [*unfinished, *lock_file.warnings(lock, stacks, source=name)]
 
 

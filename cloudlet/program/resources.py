@@ -152,7 +152,6 @@ def stacks(
                 docker_provider=docker_provider,
                 secret_values=lab.secret_values,
                 lock=lab.lock.of(name),
-                update=lab.lock.own(name).update,
                 registry=registry,
                 contexts=lab.contexts.get(name, {}),
                 registry_auth=lab.registry_auth,

@@ -30,6 +30,10 @@ EARLY_NAME_LABEL = "cloudlet.early-name"
 RESTART_UNHEALTHY_LABEL = "cloudlet.restart-unhealthy"
 # If this label is off, a service's new task may start while its old task still writes.
 ONE_WRITER_LABEL = "cloudlet.one-writer"
+# The risks to the stack's data to which the user consents (see volumes/consent.py).
+ACCEPT_LABEL = "cloudlet.accept"
+# Marks a service to which an update's rollback gave its old definition. It has the image tried.
+ROLLED_BACK_LABEL = "cloudlet.rolled-back"
 # A scheduled job has these labels, and its container has RUN_LABEL (see services/jobs.py).
 SCHEDULE_LABEL = "cloudlet.schedule"
 TIMEZONE_LABEL = "cloudlet.schedule.timezone"

@@ -3,6 +3,7 @@
 from collections.abc import Container, Iterable, Mapping, Sequence
 
 from .identifiers import (
+    ACCEPT_LABEL,
     BACKUP_LABEL,
     EARLY_NAME_LABEL,
     LEAVES_VOLUME_LABEL,
@@ -24,7 +25,7 @@ _SWITCHES = (
     LEAVES_VOLUME_LABEL,
     RESTART_UNHEALTHY_LABEL,
 )
-_FORMS = (f"{PAGE_LABEL}PORT", f"{BACKUP_LABEL}VOLUME", *_SWITCHES)
+_FORMS = (f"{PAGE_LABEL}PORT", f"{BACKUP_LABEL}VOLUME", ACCEPT_LABEL, *_SWITCHES)
 # drain_phones.sh accepts the same spellings of true.
 _SPELLINGS = {
     **dict.fromkeys(("true", "yes", "on", "1"), True),
@@ -52,7 +53,7 @@ def check_names(on_service: YamlNode, mounts: Iterable[Mount], stack: str) -> No
     known += [BACKUP_LABEL + volume for volume in volumes]
     for name, node in on_service.pairs().items():
         about = name.removeprefix(_PREFIX).partition(".")[2]
-        possible = (*known, PAGE_LABEL + (about or "PORT"), *_SWITCHES)
+        possible = (*known, PAGE_LABEL + (about or "PORT"), ACCEPT_LABEL, *_SWITCHES)
         if name in _SWITCHES and (node.value is None or node.scalar().lower() not in _SPELLINGS):
             node.warn("cloudlet ignores this value; write yes or no, in a list without quotes")
         if not name.startswith(_PREFIX) or name in possible:

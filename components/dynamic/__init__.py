@@ -121,6 +121,16 @@ class Provider(ResourceProvider):
             yield f"{olds['phone']['name']}: {words}"
 
 
+class _BeforeFailure(set[Callable[[], None]]):
+    """What must end before a provider reports an error."""
+
+
+def before_failure(wait: Callable[[], None]) -> None:
+    """Delays each provider's failure in this run until ``wait`` returns. After a failure, Pulumi
+    starts no operation, not even the one that would restart a stopped service."""
+    shared(_BeforeFailure).add(wait)
+
+
 def _wrap_method(method: Callable[..., Any]) -> Callable[..., Any]:
     """Wraps a provider method to log the call, rename older releases' property names, and report
     errors without a traceback. Before a create, update or delete, the wrapper records on the
@@ -142,6 +152,8 @@ def _wrap_method(method: Callable[..., Any]) -> Callable[..., Any]:
                         lab_lock.stamp()
                 return method(*map(with_present_names, arguments), **named)
         except Exception as error:
+            for wait in [*shared(_BeforeFailure)]:
+                wait()
             details = str(error)
             if isinstance(error, CloudletError):
                 run_log.failure_in_pulumi(name, error)

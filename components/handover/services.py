@@ -71,6 +71,8 @@ class ServiceHandover:
         """Whether data has moved or was renewed, so that no old version may run again."""
         self.keeps_new_spec = False
         """Whether the service has its new spec, and Swarm does not roll that back."""
+        self.is_in_trial = False
+        """Whether the rollback of its stack's update gives the service its old spec."""
 
     @property
     def was_stopped(self) -> bool:
@@ -196,6 +198,8 @@ class ServiceHandover:
         manager, service = self._manager, self._service
         with self._run.lock(service):
             successors = self._run.sent.pop(service, set[str]())
+            if self.is_in_trial:
+                return
             if self._held_spec:
                 predecessors.stop(manager, service, successors, has_failed=True)
                 held_spec.give_up(self._held_spec, successors)

@@ -7,7 +7,7 @@ changes in a commit.
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any, cast
+from typing import Any, Self, cast
 
 import yaml
 
@@ -38,12 +38,18 @@ class Locked:
     platforms: tuple[str, ...]
     image: str = ""
 
+    @classmethod
+    def of(cls, reference: str) -> Self:
+        """Splits a service's image. One that comes from no registry has no digest."""
+        image, _, digest = reference.partition("@")
+        return cls(image=image, digest=digest, platforms=())
+
     def name(self, written: str = "") -> str:
         return self.image or familiar(written)
 
     def reference(self, written: str = "") -> str:
         """Returns the ``name:tag@digest`` to deploy. ``written`` is the compose file's image."""
-        return f"{self.name(written)}@{self.digest}"
+        return f"{self.name(written)}@{self.digest}".removesuffix("@")
 
 
 Lock = Mapping[str, Locked]

@@ -1,7 +1,4 @@
-"""Parses and serializes the image lock file, with lab-wide and per-stack versions. Does no I/O.
-
-A stack's image versions and the progress of its `update` share one file, so they change atomically.
-"""
+"""Parses and serializes the image lock file, with lab-wide and per-stack versions. Does no I/O."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
@@ -19,7 +16,7 @@ from .update_record import Stage, Update, Versions
 @dataclass(frozen=True, kw_only=True)
 class StackLock:
     """One stack's section of the image lock file. ``images`` override the lab-wide entries.
-    ``update`` is an unfinished `cloudlet update`, and ``last_update`` is kept for a rollback.
+    ``update`` was left unfinished by a release up to 0.10.0. ``last_update`` is kept for an undo.
     ``undone`` is the start time of the last update that was undone at the user's request.
     ``rebuilt`` has, by service, the start time of the update that last rebuilt its image.
     ``failed`` has, by service, the version that was last rolled back, which no unattended run tries
@@ -34,16 +31,27 @@ class StackLock:
     is_held_back: bool = False
 
     def with_result(self, update: Update) -> Self:
-        """Returns a copy whose ``failed`` versions reflect an update that has ended."""
-        tried = {name: update.new[name] for name in update.changed}
-        if update.stage is Stage.DONE:
-            failed = {name: version for name, version in self.failed.items() if name not in tried}
-            return replace(self, failed=failed, is_held_back=self.is_held_back and bool(failed))
+        """Returns a copy in which the services of a successful update have no failed version."""
+        failed = {name: old for name, old in self.failed.items() if name not in update.changed}
+        return replace(self, failed=failed, is_held_back=self.is_held_back and bool(failed))
+
+    def rolled_back(self, spec: StackSpec, update: Update) -> Self:
+        """Returns a copy with the old versions of an update whose rollback has begun."""
+        last = self.last_update
+        # An update that is being undone cannot be undone a second time.
+        last = None if last and last.began >= update.began else last
+        lock = replace(
+            self.at_stage(spec, replace(update, stage=Stage.RESTARTING)), last_update=last
+        )
         # If only the backup has failed, the new version has not had its trial.
-        if update.stage is not Stage.RESTARTING or not update.undone:
-            return self
-        is_held_back = self.is_held_back or (update.is_unattended and not update.is_undo)
-        return replace(self, failed={**self.failed, **tried}, is_held_back=is_held_back)
+        if not update.undone:
+            return lock
+        return replace(
+            lock,
+            failed={**self.failed, **{name: update.new[name] for name in update.changed}},
+            is_held_back=self.is_held_back or (update.is_unattended and not update.is_undo),
+            undone=update.began if update.is_undo else self.undone,
+        )
 
     def at_stage(self, spec: StackSpec, update: Update) -> Self:
         """Returns a copy with the images and builds that may run at the update's stage."""
@@ -115,10 +123,9 @@ def write(file: LockFile) -> str:
     return image_lock.write(file.shared, _omit_empty(**{STACKS: stacks}))
 
 
-def unfinished(stack: str, update: Update) -> str:
-    """Returns the message about a stack's unfinished update."""
-    stopped = ", so its services stay stopped" if update.holds_services else ""
-    return f"the update of {stack} has not ended{stopped}; `{hint('update', app=stack)}` ends it"
+def unfinished(stack: str) -> str:
+    """Returns the message about an unfinished update that the lock file has."""
+    return f"the update of {stack} has not ended; `{hint('update', app=stack)}` ends it"
 
 
 def held_back(stack: str, lock: StackLock) -> str:
@@ -139,8 +146,6 @@ def warnings(file: LockFile, specs: Mapping[str, StackSpec], *, source: str) -> 
     for name, spec in specs.items():
         images, lock = lab_images.pulled_images({name: spec}), file.own(name)
         missing |= image_lock.missing(file.of(name), images)
-        if lock.update is not None:
-            continue
         for image in sorted(map(familiar, images)):
             runs = lock.images[image].name(image) if image in lock.images else image
             if runs != image.partition("@")[0] and not tag_versions.is_newer(runs, image):

@@ -1,4 +1,4 @@
-"""Describes a stack's `cloudlet update` in the lock file, so a later run can finish or undo it."""
+"""Describes a stack's update, so that a later run can finish or undo it."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -11,7 +11,7 @@ Versions = Mapping[str, Locked]
 
 
 class Stage(StrEnum):
-    """The progress of a stack's `cloudlet update`. The image lock file stores these values."""
+    """The progress of a stack's update. Its journal and the image lock file store these values."""
 
     COPYING = "copying"
     TRYING = "trying"
@@ -22,8 +22,11 @@ class Stage(StrEnum):
 
 @dataclass(frozen=True, kw_only=True)
 class Update:
-    """One run of `cloudlet update` on a stack, as the image lock file stores it. Its timestamps
-    appear in the names of the volumes' backups."""
+    """One change of a stack's images. Its timestamps appear in the names of the volumes' backups.
+
+    The stack's journal has an unfinished update, and the image lock file the last one that
+    `cloudlet update` has made.
+    """
 
     stage: Stage
     began: int
@@ -39,8 +42,10 @@ class Update:
     """Maps each volume to the phone that keeps the new version's data after a rollback."""
     is_undo: bool = False
     """Whether the user has asked for the rollback."""
+    may_have_served: bool = False
+    """Whether the new version has run for longer than the trial of one `up`."""
     is_unattended: bool = False
-    """Whether nobody watched. The next such update then deletes this one's copies."""
+    """Whether nobody watched."""
     intact: Sequence[str] = ()
     """The volumes whose copy of the old data shares no files with them after a rollback."""
     serving: Sequence[str] = ()
@@ -67,8 +72,3 @@ class Update:
     def changed(self) -> list[str]:
         """The services that get a different image."""
         return [name for name, version in self.new.items() if version != self.old.get(name)]
-
-    @property
-    def holds_services(self) -> bool:
-        """Whether the stack must stay stopped during a backup or restore of its volumes."""
-        return bool(self.volumes) and self.stage in (Stage.COPYING, Stage.RESTORING)

@@ -6,7 +6,7 @@ from dataclasses import asdict, dataclass
 from typing import Final
 
 VARIABLE: Final = "CLOUDLET_RUN_OPTIONS"
-# The stacks that are deployed whatever the version check finds, separated by spaces. It is a
+# The stacks that are deployed whatever the version check finds. It is a
 # variable of its own, because users of plain `pulumi` set it.
 FORCE: Final = "CLOUDLET_FORCE"
 # Likewise, the mirrors' volumes that lose the files which `up` would keep.
@@ -37,6 +37,12 @@ class RunOptions:
     """In a comparison with a commit, the folder below which each file has its original path."""
     updating: str = ""
     """The stack whose `update` has started this run."""
+    update_began: int = 0
+    """If that run installs new images, the Unix time for the names of its backups."""
+    long_starts: str = ""
+    """The services whose health check must then allow for a migration, separated by spaces."""
+    is_undoing: bool = False
+    """Whether it returns to the old images, after their volumes have got the old data."""
     question_file: str = ""
     """Set if the user can answer. The program has no terminal, so it writes its question here."""
     yes: bool = False
@@ -59,6 +65,11 @@ class RunOptions:
 
     def variables(self) -> dict[str, str]:
         return {VARIABLE: json.dumps(asdict(self))}
+
+
+def forced() -> list[str]:
+    """Returns the stacks that ``up --force`` has named."""
+    return os.environ.get(FORCE, "").replace(",", " ").split()
 
 
 def pruned() -> list[str]:

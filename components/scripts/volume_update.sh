@@ -1,6 +1,7 @@
 # As root. Copies the files of a volume that no container uses, for an update and its rollback.
-#   volume_update.sh keep VOLUME NAME STACK [link]
+#   volume_update.sh keep VOLUME NAME STACK PURPOSE [link]
 #                                    makes the set-aside copy NAME, which the inventory lists only when it is complete
+#   volume_update.sh kept            prints NAME PURPOSE STACK for each complete copy that `keep` has made
 #   volume_update.sh mark VOLUME MARK
 #                                    leaves MARK in the volume's store, after a rollback has replaced its files
 #   volume_update.sh marks STACK VOLUME...
@@ -13,15 +14,27 @@
 . include/duplicate.sh
 
 MARK=cloudlet.put-back
+PURPOSE=cloudlet.purpose
 
 keep() {
 	local folder
 	folder=$(idle_folder "$1")
 	create_incomplete "$2" "$3"
-	duplicate "$folder" "$volumes/$2" "${4-}"
+	echo "$4 $3" >"$volumes/$2/$PURPOSE"
+	duplicate "$folder" "$volumes/$2" "${5-}"
 	idle_folder "$1" >/dev/null
 	complete_copy "$2"
 	sync
+}
+
+kept() {
+	local own purpose
+	for own in "$volumes"/*.moved-*; do
+		if [ -s "$own/$PURPOSE" ] && [ ! -e "$own/$WAITS" ]; then
+			read -r purpose <"$own/$PURPOSE"
+			echo "${own##*/} $purpose"
+		fi
+	done
 }
 
 mark() {
@@ -55,10 +68,14 @@ drop() {
 
 main() {
 	volumes=$(volumes_folder)
-	if [ "$1" = drop ]; then
+	case $1 in
+	kept) "$@" ;;
+	drop)
 		end_duplicate "$2"
-	fi
-	exclusively "$@"
+		exclusively "$@"
+		;;
+	*) exclusively "$@" ;;
+	esac
 }
 
 main "$@"

@@ -3,14 +3,12 @@
 Each hold is a label of the service, whose value is the number of replicas to start again. So a hold
 outlives an interrupted command, and several holds may overlap.
 
-A rollout sends a whole new spec, which ends all holds but the one that :func:`for_update` puts into
-that spec. So `up` finishes moves and checks versions before its rollouts.
+A rollout sends a whole new spec, which ends all holds. So `up` finishes moves and updates, and
+checks versions, before its rollouts.
 """
 
-from dataclasses import replace
 from enum import StrEnum
 
-from components.compose import Service
 from components.compose.identifiers import NOWHERE, OWNER_STOPPED_LABEL
 from components.remote.swarm_objects import ServiceSpec
 
@@ -22,7 +20,7 @@ class Hold(StrEnum):
     """Why cloudlet has stopped a service. Swarm stores these values, as the names of labels."""
 
     UPDATE = "cloudlet.stopped-for-update"
-    """`update` copies or restores the stack's data. Only that update ends the hold."""
+    """An update copies or restores the stack's data. If it is interrupted, `up` ends it."""
     MOVE = "cloudlet.stopped-for-move"
     """`move`, `restore` or `cp` works on a volume. If it is interrupted, `up` may end the hold."""
     NEWER_DATA = "cloudlet.stopped-for-newer-data"
@@ -79,17 +77,6 @@ def end(spec: ServiceSpec, hold: Hold) -> None:
         jobs.release(spec)
     elif replicas:
         _start(spec, replicas)
-
-
-def for_update(service: Service) -> Service:
-    """Returns a compose service as `up` must deploy it while an update holds it."""
-    if service.stopped:
-        return replace(service, labels={**service.labels, Hold.UPDATE.value: "0"})
-    labels = {**service.labels, Hold.UPDATE.value: str(service.replicas)}
-    if service.mode == "replicated" and not service.schedule:
-        return replace(service, labels=labels, replicas=0)
-    placement = replace(service.placement, constraints=(*service.placement.constraints, NOWHERE))
-    return replace(service, labels=labels, placement=placement)
 
 
 def _saved_replicas(spec: ServiceSpec) -> int:

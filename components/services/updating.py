@@ -5,15 +5,8 @@ from dataclasses import replace
 from components.compose import Service
 from components.compose.model import ENDLESS, Healthcheck
 from components.compose.units import SECOND
-from components.remote.swarm_objects import ServiceSpec
 
-from . import holds
 from .verdict import JOB_TIMEOUT_SECONDS
-
-# The values of a rollout's input `updating`:
-HELD = "held"  # the service must stay stopped
-TRYING = "trying"  # the new version starts, and may need long for a migration
-STARTING = "starting"  # the service starts as usual
 
 
 def with_long_start_period(service: Service) -> Service:
@@ -29,10 +22,3 @@ def can_turn_unhealthy(service: Service, *, image_has_check: bool) -> bool:
     if check.retries == ENDLESS or check.test[:1] == ("NONE",):
         return False
     return bool(check.test) or image_has_check
-
-
-def resume(spec: ServiceSpec, image: str) -> None:
-    """Ends the update's hold on a service, and sets ``image`` if given."""
-    if image:
-        spec["TaskTemplate"]["ContainerSpec"]["Image"] = image
-    holds.end(spec, holds.Hold.UPDATE)

@@ -122,6 +122,8 @@ class Startup:
     """The ``start_period`` of the compose file's own health check, in seconds."""
     make_room: Callable[[], None] = lambda: None
     """Is called while no phone has the memory or the CPUs that a task reserves."""
+    check: Callable[[], None] = lambda: None
+    """Is called before each poll, and may raise to end the wait."""
     runs_hidden_check: bool = True
     """Whether to wait for a health check that is hidden from Swarm."""
 
@@ -261,6 +263,7 @@ def _wait(
     verdict = Verdict()
     was_overdue = False
     while True:
+        observer.startup.check()
         began = clock.now()
         seen = observer.observe(goal)
         if clock.now() - began >= STALLED_POLL_SECONDS:

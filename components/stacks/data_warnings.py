@@ -12,6 +12,8 @@ from components.volumes.image_history import OTHER_DATA
 from components.volumes.version_check import check
 from components.volumes.version_model import Abandoned, Downgrade, PlannedService, VolumeState
 
+_HELD = "`up` holds the stack back, unless you accept that"
+
 
 def for_change(old: ServiceSpec, new: ServiceSpec, image: str) -> Iterator[str]:
     """Yields warnings about image downgrades and abandoned volumes between two service specs.
@@ -31,9 +33,10 @@ def for_change(old: ServiceSpec, new: ServiceSpec, image: str) -> Iterator[str]:
         for line in version_messages.describe(
             [finding for finding in findings if isinstance(finding, Downgrade)]
         ):
-            yield f"warning: {line}"
+            yield f"warning: {line}. {_HELD}"
         for abandoned in (finding for finding in findings if isinstance(finding, Abandoned)):
             yield (
                 f"warning: {abandoned.service} leaves its data in {abandoned.old}, and starts "
-                f"empty if {abandoned.volume} is new. {version_messages.keep_volume(abandoned)}"
+                f"empty if {abandoned.volume} is new. {version_messages.keep_volume(abandoned)}. "
+                f"{_HELD}"
             )

@@ -39,6 +39,10 @@ class Placeholders:
         self._outputs: dict[str, pulumi.Output[str]] = {}
         self._arguments: dict[str, str] = {}
 
+    @property
+    def outputs(self) -> list[pulumi.Output[str]]:
+        return [*self._outputs.values()]
+
     def add(self, argument: str, value: pulumi.Input[object]) -> str:
         """Returns the placeholder for an Output. ``argument`` names it in messages."""
         # Valid as any part of an image's name, and the same in each run.

@@ -16,11 +16,12 @@ import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
 from components.compose.units import whole_numbers
-from components.dynamic import Provider, echo_once, plan_words
+from components.dynamic import Provider, echo, echo_once, plan_words, show
 from components.dynamic.props import DRIFT, UNSETTLED
 from components.handover.service_plan import CLAIMS
 from components.handover.services import ServiceHandover
 from components.images import arrivals
+from components.mounted_folders import mirror_undo
 from components.mounted_folders.last_deployment import image_record_in
 from components.project import run_log
 from components.project.errors import CloudletError
@@ -29,7 +30,7 @@ from components.pulumi_compat import recorded_inputs
 from components.remote import host_cache
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
-from components.remote.swarm_api import inspect_service, manager_of
+from components.remote.swarm_api import hosts_of, inspect_service, manager_of
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.services import allocation, filled_folders, stopping
 from components.services.adoption import keep_equivalent_parts
@@ -52,7 +53,10 @@ from components.services.spec_changes import (
 from components.services.waiting import (
     progress_of,
 )
-from components.volumes import anonymous_volumes, image_records, renewal, version_messages
+from components.updates.swarm_lab import Site
+from components.updates.trial import Trial, taking_part
+from components.volumes import anonymous_volumes, image_records, renewal
+from components.volumes.image_history import contrast
 
 from . import rollout_changes, rollout_drift, rollout_plan, rollout_restarts, rollout_wait
 from .drain import Drain
@@ -61,10 +65,12 @@ from .rollout_args import RolloutArgs, inputs_of
 from .rollout_props import (
     DRIFTED_KEYS,
     HANDOVER,
+    TRIAL,
     RolloutInputs,
     RolloutOutputs,
     has_spec,
     image_of,
+    trial_of,
     with_stand_ins,
 )
 
@@ -113,8 +119,8 @@ class RolloutProvider(Provider):
         return CheckResult(inputs, [])
 
     def diff(self, _id: str, _olds: RolloutOutputs, _news: RolloutInputs) -> DiffResult:
-        """Compares a service's old and new inputs. Each new run of `cloudlet update` counts as a
-        change, because that command stops services without recording it in Pulumi's state."""
+        """Compares a service's old and new inputs. An update counts as a change, because it stops
+        and reverts services without recording that in Pulumi's state."""
         diff = super().diff(_id, _olds, _news)
         diff.changes = diff.changes or rollout_changes.is_new_attempt(_olds, _news)
         if has_spec(_news) and (volumes := renewal.wanted(_news["spec"])):
@@ -129,7 +135,7 @@ class RolloutProvider(Provider):
         return without_names(self._reasons(olds, with_stand_ins(news)), names)
 
     def _reasons(self, olds: RolloutOutputs, news: RolloutInputs) -> Iterable[str]:
-        if rollout_changes.is_new_attempt(olds, news):
+        if "attempt" in news and news["attempt"] != olds.get("attempt"):
             return
         name, old, new = news["service"], olds["replicas"], news["replicas"]
         if old != new and min(old, new) >= 0 and not plan_words.is_for_plan():
@@ -156,7 +162,7 @@ class RolloutProvider(Provider):
 
     def create(self, props: RolloutInputs) -> CreateResult:
         outs = _outputs_of(props)
-        with _deploying(props) as (manager, handover):
+        with _deploying(props) as (manager, handover, trial):
             spec = whole_numbers(props["spec"])
             if not props["service_id"]:
                 # The docker provider cannot create a job.
@@ -167,12 +173,16 @@ class RolloutProvider(Provider):
                 if changed and not changed_since_first_release(spec, running["Spec"]):
                     del outs["spec"]
                     changed = []
-                was_running = bool(changed) and rollout_wait.was_healthy(manager, running)
+                was_running = bool(changed) and rollout_wait.was_healthy(manager, running, trial)
                 if was_running:
                     words = rollout_drift.format_keys(changed)
                     echo_once(f"{props['service']}: differs from its file in {words}; updating it")
-                rolls_back = was_running and rollout_wait.should_roll_back(manager, props, running)
-                ports = rollout_wait.choose_ports(manager, props, handover, rolls_back=rolls_back)
+                rolls_back = was_running and rollout_wait.should_roll_back(
+                    manager, props, running, trial
+                )
+                ports = rollout_wait.choose_ports(
+                    manager, props, handover, trial, rolls_back=rolls_back
+                )
                 if changed or renewal.wanted(spec):
                     rolls_back &= _send(manager, props, spec, running, handover)
                 elif "spec" in outs and rollout_changes.needs_login(props, running):
@@ -182,7 +192,13 @@ class RolloutProvider(Provider):
                     # The service was taken over, or an earlier `up` was interrupted, or failed.
                     rollout_wait.resume_update(manager, running, rolls_back=False)
             rollout_wait.wait_or_roll_back(
-                manager, props, ports, handover, rolls_back=rolls_back, was_running=was_running
+                manager,
+                props,
+                ports,
+                handover,
+                trial,
+                rolls_back=rolls_back,
+                was_running=was_running,
             )
         return CreateResult(props["service"], outs)
 
@@ -204,9 +220,7 @@ class RolloutProvider(Provider):
         if changed := rollout_drift.drifted_keys(props, service["Spec"]):
             known[DRIFT] = rollout_drift.manual_change_message(id_, changed)
             if "image" in changed and "spec" in props:
-                sent, runs = version_messages.contrast(
-                    image_of(props["spec"]), image_of(service["Spec"])
-                )
+                sent, runs = contrast(image_of(props["spec"]), image_of(service["Spec"]))
                 known[DRIFT] = (
                     f"{known[DRIFT]} from {runs} to {sent}, unless that version is older than "
                     "the stack's data"
@@ -219,15 +233,15 @@ class RolloutProvider(Provider):
     def update(self, _id: str, _olds: RolloutOutputs, _news: RolloutInputs) -> UpdateResult:
         # The spec that was sent last; ``None`` if the first release created the service.
         sent: ServiceSpec | None = _olds.get("spec")
-        with _deploying(_news) as (manager, handover):
+        with _deploying(_news) as (manager, handover, trial):
             with handover.own_turn() as running:
                 rolls_back = rollout_changes.is_new_version(
                     _olds, _news
-                ) and rollout_wait.should_roll_back(manager, _news, running)
+                ) and rollout_wait.should_roll_back(manager, _news, running, trial)
                 may_end = bool(_news.get("may_end"))
-                was_running = may_end and rollout_wait.was_healthy(manager, running)
+                was_running = may_end and rollout_wait.was_healthy(manager, running, trial)
                 ports = rollout_wait.choose_ports(
-                    manager, _news, handover, _olds, rolls_back=rolls_back
+                    manager, _news, handover, trial, _olds, rolls_back=rolls_back
                 )
                 spec = whole_numbers(_news["spec"])
                 if sent is None:
@@ -253,7 +267,13 @@ class RolloutProvider(Provider):
             if applies_spec and not keeps_legacy_tasks:
                 sent = _news["spec"]
             rollout_wait.wait_or_roll_back(
-                manager, _news, ports, handover, rolls_back=rolls_back, was_running=was_running
+                manager,
+                _news,
+                ports,
+                handover,
+                trial,
+                rolls_back=rolls_back,
+                was_running=was_running,
             )
         outs = {key: value for key, value in _outputs_of(_news).items() if key != "spec"}
         if sent is not None:
@@ -301,7 +321,7 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
             additional_secret_outputs=["spec", *secret_inputs],
             # Pulumi would print a plain old value beside its secret successor. The provider prints
             # the changes instead.
-            hide_diffs=["spec", *secret_inputs],
+            hide_diffs=["spec", *secret_inputs, *([TRIAL] if TRIAL in inputs else [])],
         )
         opts = pulumi.ResourceOptions.merge(opts, rollout_opts.merge(args.moved("Rollout", name)))
         super().__init__(RolloutProvider(), name, inputs, opts)
@@ -309,21 +329,40 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
 
 
 @contextmanager
-def _deploying(props: RolloutInputs) -> Generator[tuple[Engine, ServiceHandover]]:
-    """Waits for the service's image and files, and only then stops its predecessors."""
+def _deploying(props: RolloutInputs) -> Generator[tuple[Engine, ServiceHandover, Trial | None]]:
+    """Waits for the service's image and files, and only then stops its stack or predecessors."""
     _await_image(props)
     with manager_of(props) as manager, renewal.resuming_users(manager, props["spec"]):
         filled_folders.await_releases(manager, whole_numbers(props["spec"]))
-        handover = ServiceHandover(manager, props["service"], props.get(HANDOVER))
-        # `cloudlet update` brings the old data back before it starts an old version.
-        is_wanted = props["takes_back"] and "updating" not in props
-        with handover.undone_on_failure(is_wanted=is_wanted):
+        name, site = props["service"], partial(_site, manager, props)
+        handover = ServiceHandover(manager, name, props.get(HANDOVER))
+        with (
+            handover.undone_on_failure(is_wanted=props["takes_back"]),
+            taking_part(name, props["swarm_id"], trial_of(props), site) as trial,
+        ):
+            if trial:
+                handover.is_in_trial = True
+                trial.attempt.before_old.append(partial(_undo_files, props, trial.attempt.site))
             handover.stop_predecessors()
-            yield manager, handover
+            yield manager, handover, trial
+
+
+def _site(manager: Engine, props: RolloutInputs) -> Site:
+    # With `--target`, Pulumi skips the resources that fill the cache.
+    hosts = {host.name: host for host in hosts_of(props)} | {**host_cache.all_hosts(manager)}
+    return Site(hosts=hosts, manager=partial(manager_of, props), echo=echo, show=show)
+
+
+def _undo_files(props: RolloutInputs, site: Site) -> None:
+    for line in mirror_undo.undo(props.get("storage", {}), site.hosts):
+        echo_once(line)
 
 
 def _outputs_of(props: RolloutInputs) -> dict[str, Any]:
-    return {key: value for key, value in props.items() if key not in (CLAIMS, HANDOVER)}
+    outputs = {key: value for key, value in props.items() if key not in (CLAIMS, HANDOVER, TRIAL)}
+    if attempt := trial_of(props).get("attempt"):
+        outputs["trial_attempt"] = attempt
+    return outputs
 
 
 def _send(

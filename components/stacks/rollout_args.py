@@ -24,7 +24,7 @@ from components.services.health_checks import seconds_to_install_check
 from components.services.ports import ServerPorts, server_ports
 from components.services.spec_changes import KNOWN_SECRETS, Legend
 
-from .rollout_props import HANDOVER, LATE_TEXTS
+from .rollout_props import HANDOVER, LATE_TEXTS, TRIAL
 
 # The inputs that reveal the numbers of a compose key, which may come from a secret.
 _DERIVED_INPUTS = {
@@ -50,8 +50,7 @@ class RolloutArgs:
     ``grace_seconds`` is how long tasks may take to stop, and ``start_seconds`` how long they may
     take to become healthy. If ``rolls_back`` is true, a failed update is rolled back.
     ``until_done`` is true if another service waits for this service's tasks to finish successfully.
-    ``login`` is the header ``X-Registry-Auth`` for the phones' pulls. During `cloudlet update`,
-    ``updating`` says whether and how the service may start (see ``services/updating.py``). Only the
+    ``login`` is the header ``X-Registry-Auth`` for the phones' pulls. Only the
     preview uses ``image_name`` (empty if it contains a secret or the image is built) and ``legend``
     (facts that the spec lacks, such as network names). ``known_secrets`` are hidden in old values
     and in the service's log.
@@ -72,7 +71,10 @@ class RolloutArgs:
     until_done: bool = False
     may_end: bool = False
     job: str = ""
-    updating: str = ""
+    trial: pulumi.Input[dict[str, Any] | None] = None
+    """See ``updates/trial.py``."""
+    backed_up: Sequence[str] = ()
+    """For the plan: the volumes that are backed up before a new image of the stack starts."""
     storage: pulumi.Input[dict[str, Any]] | None = None
     """For the next plan; see ``mounted_folders/last_deployment.py``."""
     image_volumes: pulumi.Input[dict[str, Any]] | None = None
@@ -88,7 +90,6 @@ class RolloutArgs:
     restart_inputs: Mapping[str, Any] = field(default_factory=dict[str, Any])
     """See ``rollout_restarts.py``."""
     is_built: bool = False
-    is_in_code: bool = False
     fill: Callable[[Any], Any] = lambda value: value
     """Replaces the placeholders of Outputs."""
     late_texts: Mapping[str, str] = field(default_factory=dict[str, str], repr=False)
@@ -158,7 +159,7 @@ def _optional_inputs(args: RolloutArgs) -> dict[str, Any]:
     """Returns the inputs that are missing while unused, as in the states of earlier releases."""
     plain = {
         "job": args.job,
-        "updating": args.updating,
+        "backed_up": list(args.backed_up),
         "ports": list(args.ports.tcp),
         "udp_ports": list(args.ports.udp),
         "hostname_ports": list(args.ports.of_hostnames),
@@ -167,7 +168,6 @@ def _optional_inputs(args: RolloutArgs) -> dict[str, Any]:
         "image_name": args.image_name,
         "legend": args.legend,
         "built": args.is_built,
-        "in_code": args.is_in_code,
         CLAIMS: args.claims.to_input(),
     }
     inputs: dict[str, Any] = {key: value for key, value in plain.items() if value}
@@ -177,10 +177,9 @@ def _optional_inputs(args: RolloutArgs) -> dict[str, Any]:
         inputs["may_end"] = "yes"
     if args.handover is not None:
         inputs[HANDOVER] = args.handover
-    if args.updating:
-        inputs["attempt"] = pulumi.Output.from_input(_new_attempt())
-    elif args.handover is not None:
         inputs["attempt"] = args.handover.apply(_attempt_if_forced)
+    if args.trial is not None:
+        inputs[TRIAL] = args.trial
     if args.storage is not None:
         inputs["storage"] = args.storage
     if args.image_volumes is not None:
@@ -193,10 +192,8 @@ def _optional_inputs(args: RolloutArgs) -> dict[str, Any]:
 
 
 def _attempt_if_forced(handover: HandoverProps | None) -> Any:
-    return _new_attempt() if handover and handover.get("is_forced") else None
-
-
-def _new_attempt() -> Any:
+    if not (handover and handover.get("is_forced")):
+        return None
     # A saved plan allows any value for an unknown input.
     return UNKNOWN if pulumi.runtime.is_dry_run() else lab_lock.new_id()
 

@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
+from components.compose.identifiers import ROLLED_BACK_LABEL
 from components.dynamic.props import DRIFT
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.services.adoption import keep_unchanged_parts
@@ -20,6 +21,7 @@ from .rollout_props import (
     RolloutInputs,
     RolloutOutputs,
     has_spec,
+    trial_of,
 )
 
 
@@ -70,8 +72,10 @@ def applies_spec(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObje
         return True
     if rollout_restarts.is_due(olds, news) or news.get(HANDOVER, {}).get("is_forced"):
         return True
-    # `cloudlet update` stops services behind Pulumi's back. A completed one must not run again.
-    return "updating" in news and not is_kept_ended(running)
+    if "attempt" not in trial_of(news):
+        return False
+    # An update changes services behind Pulumi's back. A completed one must not run again.
+    return not is_kept_ended(running) or ROLLED_BACK_LABEL in running["Spec"].get("Labels", {})
 
 
 def needs_restart(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObject) -> bool:
@@ -83,9 +87,10 @@ def needs_restart(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObj
 
 
 def is_new_attempt(olds: RolloutOutputs, news: RolloutInputs) -> bool:
-    """Returns whether a new run of `cloudlet update`, or a handover, may have stopped the service.
-    This is false in a Pulumi refresh, which passes the inputs from its state as ``news``."""
-    return "attempt" in news and news["attempt"] != olds.get("attempt")
+    """Returns whether an update or a handover may have stopped or changed the service. This is
+    false in a Pulumi refresh, which passes the inputs from its state as ``news``."""
+    attempts = {"attempt": news.get("attempt"), "trial_attempt": trial_of(news).get("attempt")}
+    return any(value and value != olds.get(key) for key, value in attempts.items())
 
 
 def keep_legacy_form(

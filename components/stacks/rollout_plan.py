@@ -13,7 +13,7 @@ from components.project.hints import hint
 from components.project.plan_data import ServicePlan
 from components.pulumi_compat import current_call
 from components.remote.swarm_objects import ServiceSpec
-from components.services import filled_folders, spec_changes, volume_data
+from components.services import filled_folders, spec_changes
 from components.services.drift import changed_keys
 from components.services.spec_secrets import texts
 from components.volumes import downgrade_inputs, renewal
@@ -83,9 +83,17 @@ def data_messages(olds: Any, news: Any) -> Iterator[str]:
         yield f"{news['service']}: `up` sets aside and names each file that it replaces or removes"
     if "spec" in olds and has_spec(news) and run_options.current().command != "up":
         yield from data_warnings.for_change(olds["spec"], news["spec"], news.get("image_name", ""))
-    if gets_new_image(olds, news):
-        can_update = "built" not in news and "in_code" not in news
-        yield from volume_data.image_warnings(news["spec"], can_update=can_update)
+    if begins_update(olds, news) and run_options.current().command != "up":
+        yield (
+            f"{news['service']}: for its new image, `up` pauses the stack and backs up "
+            f"{', '.join(news['backed_up'])}. If the new version fails, the old one returns with "
+            "that data"
+        )
+
+
+def begins_update(olds: Any, news: Any) -> bool:
+    """Returns whether a service's change makes `up` stop its stack for a pre-update backup."""
+    return "backed_up" in news and "built" not in news and gets_new_image(olds, news)
 
 
 def rotation_warning(olds: Props, news: Props) -> str:

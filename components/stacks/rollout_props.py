@@ -1,7 +1,7 @@
 """Types and accessors for the inputs and outputs of a rollout in Pulumi's state."""
 
 from collections.abc import Mapping
-from typing import Any, Final, NotRequired
+from typing import Any, Final, NotRequired, cast
 
 from pulumi.output import UNKNOWN, Unknown
 
@@ -10,12 +10,14 @@ from components.handover.services import HandoverProps
 from components.remote.swarm_objects import ServiceSpec
 from components.services.spec_changes import Legend
 from components.services.spec_secrets import mapped
+from components.updates.trial import TrialProps
 
 # The output in which a refresh records the keys of the spec that have drifted.
 DRIFTED_KEYS = "drifted_keys"
 # The input with ``RolloutArgs.late_texts``.
 LATE_TEXTS = "late_texts"
 HANDOVER: Final = "handover"
+TRIAL: Final = "trial"
 
 
 class _CommonProps(SwarmProps):
@@ -31,7 +33,7 @@ class _CommonProps(SwarmProps):
     may_end: NotRequired[str]
     job: NotRequired[str]
     later_names: NotRequired[list[str]]
-    attempt: NotRequired[str]  # differs in each run with ``updating``, or that must roll it out
+    attempt: NotRequired[str]  # differs in each run whose handovers must roll it out
 
 
 class RolloutInputs(_CommonProps):
@@ -48,11 +50,11 @@ class RolloutInputs(_CommonProps):
     hostname_ports: NotRequired[list[float]]
     subnets: NotRequired[dict[str, list[str]]]
     check_start_period: NotRequired[float]
-    updating: NotRequired[str]
+    trial: NotRequired[TrialProps]
+    backed_up: NotRequired[list[str]]
     storage: NotRequired[dict[str, Any]]
     image_volumes: NotRequired[dict[str, Any]]
     built: NotRequired[bool]
-    in_code: NotRequired[bool]
     image_name: NotRequired[str]
     legend: NotRequired[Legend]
     known_secrets: NotRequired[list[str]]  # only ``check`` gets them
@@ -66,6 +68,7 @@ class RolloutOutputs(_CommonProps):
     parts: NotRequired[dict[str, str]]
     file_digest: NotRequired[str]
     docker_id: NotRequired[str]  # of a job
+    trial_attempt: NotRequired[str]
     drift: NotRequired[str]
     drifted_keys: NotRequired[list[str]]
     unsettled: NotRequired[bool]  # the swarm was restored, so its tasks may not run yet
@@ -74,6 +77,12 @@ class RolloutOutputs(_CommonProps):
 def image_of(spec: ServiceSpec) -> str:
     """Returns the image reference in a Docker service spec."""
     return spec["TaskTemplate"]["ContainerSpec"]["Image"]
+
+
+def trial_of(props: Mapping[str, Any]) -> TrialProps:
+    """Returns a rollout's part in this run's updates; empty in a preview, which cannot know it."""
+    trial = props.get(TRIAL)
+    return cast("TrialProps", trial) if isinstance(trial, dict) else {}
 
 
 def has_spec(props: Mapping[str, Any]) -> bool:

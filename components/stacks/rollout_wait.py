@@ -29,11 +29,10 @@ from components.services.drift import changed_keys, touches
 from components.services.early_start import EARLY_LABEL
 from components.services.health_checks import declares_health_check
 from components.services.port_probe import opened_ports
-from components.services.ports import AwaitedPorts, ServerPorts, excusing
+from components.services.ports import AwaitedPorts, ContainerPort, ServerPorts, excusing
 from components.services.rollback import resume, roll_back
 from components.services.sending import replicas_of, wants_tasks
 from components.services.startup_dependencies import has_in_settings
-from components.services.updating import HELD, TRYING
 from components.services.verdict import JOB_TIMEOUT_SECONDS
 from components.services.waiting import (
     ServerCrashedError,
@@ -43,6 +42,8 @@ from components.services.waiting import (
     progress_of,
     wait_converged,
 )
+from components.updates import services as updated_services
+from components.updates.trial import Trial
 from components.volumes import downgrade_inputs, renewal
 
 from . import remount, rollout_restarts
@@ -68,15 +69,16 @@ def wait_or_roll_back(
     props: RolloutInputs,
     ports: VersionPorts,
     handover: ServiceHandover,
+    trial: Trial | None,
     *,
     rolls_back: bool,
     was_running: bool,
 ) -> None:
     """Waits until the service's tasks run. On failure, rolls back if ``rolls_back`` is true, and
     raises PhoneError. ``was_running`` is true if the old version was running and healthy before the
-    update; a new version that exits then counts as failed."""
-    name, stage = props["service"], props.get("updating")
-    if stage == HELD or jobs.schedule_of(props["spec"]):
+    update; a new version that exits then counts as failed. A ``trial`` rolls back by itself."""
+    name = props["service"]
+    if jobs.schedule_of(props["spec"]):
         return
     if OWNER_STOPPED_LABEL in props["spec"].get("Labels", ()):
         stopping.await_no_tasks(manager, props["spec"])
@@ -86,14 +88,19 @@ def wait_or_roll_back(
     rolls_back = rolls_back and not handover.was_stopped
     handover.keeps_new_spec = not rolls_back
     has_old_version = rolls_back or (handover.has_old_version and props["takes_back"])
-    startup = _startup(props, ports.new, rolls_back=has_old_version, was_running=was_running)
+    startup = _startup(
+        props, ports.new, rolls_back=has_old_version or trial is not None, was_running=was_running
+    )
+    migration_seconds = JOB_TIMEOUT_SECONDS if trial and trial.attempt.plan.is_by_update else 0
+    if trial:
+        startup = replace(startup, listen_seconds=migration_seconds, check=trial.check)
     try:
         until_done = props.get("until_done", False)
         wait = partial(
             wait_converged,
             manager,
             name,
-            max(props["start_seconds"], JOB_TIMEOUT_SECONDS if stage == TRYING else 0),
+            max(props["start_seconds"], migration_seconds),
             until_done=until_done,
             startup=replace(startup, make_room=handover.make_room),
             echo=echo_once,
@@ -104,7 +111,7 @@ def wait_or_roll_back(
         lines = [str(error), pull_errors.explain(str(error), manager, name, props.get("login", ""))]
         lines.append(filled_folders.read_only_advice(props.get("storage", {}), str(error)))
         # Also after a failed migration, because the services that wait for it keep their version.
-        if props["takes_back"] and not stage and "storage" in props:
+        if props["takes_back"] and not trial and "storage" in props:
             lines += mirror_undo.undo(props["storage"], host_cache.all_hosts(manager))
         if rolls_back:
             outcome = roll_back(
@@ -151,6 +158,7 @@ def choose_ports(
     manager: Engine,
     props: RolloutInputs,
     handover: ServiceHandover,
+    trial: Trial | None,
     before: RolloutOutputs | None = None,
     *,
     rolls_back: bool,
@@ -158,9 +166,6 @@ def choose_ports(
     """Returns the ports to wait for. Call it before the new spec is sent, because it may ask the
     old task. ``before`` is the last rollout."""
     if _is_no_server(props) or OWNER_STOPPED_LABEL in props["spec"].get("Labels", ()):
-        return VersionPorts()
-    if props.get("updating") in (HELD, TRYING):
-        # `cloudlet update` watches the new version's URLs itself, and allows for a long migration.
         return VersionPorts()
     new = old = ServerPorts()
     if not _has_check(props):
@@ -170,7 +175,7 @@ def choose_ports(
         old = _server_ports(recorded_inputs() or before)
     opened = None
     if before is not None and (new or old):
-        opened = handover.listened or opened_ports(manager, props["service"])
+        opened = _old_ports(manager, props["service"], handover, trial)
     awaited, of_old = new.awaited(opened or ()), old.awaited(opened or ())
     if before and opened is not None and of_old.without(opened):
         if _runs_last_deployment(manager, before, props):
@@ -179,6 +184,15 @@ def choose_ports(
     if awaited and _skips_wait(props, before):
         awaited = AwaitedPorts()
     return VersionPorts(new=awaited, old=of_old if rolls_back else AwaitedPorts())
+
+
+def _old_ports(
+    manager: Engine, service: str, handover: ServiceHandover, trial: Trial | None
+) -> frozenset[ContainerPort] | None:
+    """Returns the ports of the service's old task, which may be stopped; ``None`` if unknown."""
+    if trial and (old := trial.attempt.old(service)):
+        return updated_services.listened(old)
+    return handover.listened or opened_ports(manager, service)
 
 
 def _runs_last_deployment(manager: Engine, before: RolloutOutputs, props: RolloutInputs) -> bool:
@@ -230,17 +244,22 @@ def _was_called(name: str, before: RolloutOutputs | None) -> bool:
     return "spec" in before and has_in_settings(before["spec"], [name])
 
 
-def should_roll_back(manager: Engine, props: RolloutInputs, running: ServiceObject) -> bool:
+def should_roll_back(
+    manager: Engine, props: RolloutInputs, running: ServiceObject, trial: Trial | None
+) -> bool:
     """Returns whether a failed update should be rolled back to the ``running`` service spec."""
-    if not props["takes_back"] or props.get("until_done") or "updating" in props:
+    # The old version must not start before a trial has brought the old data back.
+    if trial or not props["takes_back"] or props.get("until_done"):
         return False
     if OWNER_STOPPED_LABEL in running["Spec"].get("Labels", ()):
         return False
     return not one_time.is_one_time(manager, running)
 
 
-def was_healthy(manager: Engine, running: ServiceObject) -> bool:
+def was_healthy(manager: Engine, running: ServiceObject, trial: Trial | None) -> bool:
     """Returns whether the service was healthy before this `up`, as a rollback requires."""
+    if trial and (old := trial.attempt.old(running["Spec"]["Name"])):
+        return old.is_serving
     if not replicas_of(running) or EARLY_LABEL in (running["Spec"].get("Labels") or ()):
         return False
     progress = progress_of(manager, running["Spec"]["Name"])

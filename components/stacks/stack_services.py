@@ -10,12 +10,12 @@ import pulumi_docker as docker
 from pulumi.output import UNKNOWN
 
 from components.compose import Service, secret_marks
+from components.dynamic import lab_lock
 from components.handover.claims import Claims
-from components.images.update_record import Stage, Update
 from components.mounted_folders.last_deployment import image_record, storage_of
-from components.project.own_program import is_in_code
+from components.project import run_options
 from components.remote.swarm_objects import ServiceSpec
-from components.services import holds, idle, spec_changes, spec_secrets, updating
+from components.services import idle, spec_changes, spec_secrets, updating
 from components.services.adoption import idle_service
 from components.services.docker_spec import (
     ServiceReferences,
@@ -30,6 +30,8 @@ from components.services.stack_order import in_dependency_order
 from components.services.start_order import when_started
 from components.services.startup_dependencies import later_names
 from components.storage.gates import Gate
+from components.updates.admission import Decision
+from components.volumes import downgrade_inputs
 
 from . import rollout_restarts
 from .lost_transforms import watched
@@ -56,14 +58,14 @@ class StackServices:
         *,
         gate: Gate | None,
         volume_labels: _Dependency | None,
-        update: Update | None,
     ) -> None:
         self._scope, self._images, self._objects, self._early = scope, images, objects, early
-        self._volume_labels, self._update = volume_labels, update
+        self._volume_labels = volume_labels
         spec = scope.spec
         self._network_names = {key: network.name for key, network in spec.networks.items()}
         references = {f"{spec.name}_{key}": image for key, image in images.references.items()}
         self._gates = {key: [guard] for key, guard in gate(references).items()} if gate else {}
+        self._backed_up = downgrade_inputs.pinned_data(spec) if gate else []
         self._known_secrets = sorted((scope.secret_values | secret_marks.searchable(spec)) - {""})
         self._started: dict[str, _Dependency] = {}
         self._digests: dict[str, pulumi.Output[str]] = {}
@@ -75,19 +77,20 @@ class StackServices:
     def _deploy(self, service: Service) -> None:
         scope, full = self._scope, self._swarm_name(service)
         needs, gate = self._needs(service), self._gates.get(full, ())
-        service, stage = _adapt_to_update(self._update, full, service)
+        if full in run_options.current().long_starts.split():
+            service = updating.with_long_start_period(service)
         # The docker provider waits for two seconds after it creates a network or a service. So both
         # are created in parallel, and only the rollout attaches the service to its networks.
         after = [*gate, *needs, *self._objects.networks]
         service_id: pulumi.Input[str] = ""
         if not service.mode.endswith("job"):
-            early = None if needs or stage else self._early_start(service)
+            early = None if needs else self._early_start(service)
             made, service_id = self._idle_service(service, gate, early)
             after.append(made)
         spec = self._spec(service, self._objects.references)
         self.rollouts[service.name] = rollout = Rollout(
             f"{scope.name}-{service.name}-rollout",
-            self._rollout_args(service, service_id, spec, stage),
+            self._rollout_args(service, service_id, spec),
             pulumi.ResourceOptions(
                 parent=scope.parent, depends_on=after, deleted_with=scope.swarm.end
             ),
@@ -128,7 +131,7 @@ class StackServices:
         name = f"{scope.name}-{service.name}"
 
         def start_early() -> None:
-            if early and not scope.succession.is_successor(full):
+            if early and not scope.succession.is_successor(full) and not self._decision().trial:
                 early.begin()
 
         def create() -> docker.Service:
@@ -166,7 +169,7 @@ class StackServices:
         return service_spec(service, image, platforms.apply(scheduler_platforms), references)
 
     def _rollout_args(
-        self, service: Service, service_id: pulumi.Input[str], spec: ServiceSpec, stage: str
+        self, service: Service, service_id: pulumi.Input[str], spec: ServiceSpec
     ) -> RolloutArgs:
         scope, references = self._scope, self._objects.references
         # With its secret files, so that their values are hidden in the service's log.
@@ -195,7 +198,6 @@ class StackServices:
             spec=spec,
             fill=partial(scope.placeholders.fill_each, source=service),
             late_texts=self._late_texts(service),
-            is_in_code=is_in_code(scope.spec.name),
             file_digest=digest,
             restart_inputs=rollout_restarts.inputs(restarting),
             first_digest=resolved.apply(
@@ -209,7 +211,8 @@ class StackServices:
             ),
             login=self._images.login(service),
             access=scope.swarm.access,
-            updating=stage,
+            trial=self._trial(service),
+            backed_up=self._backed_up,
             later_names=later_names(service, scope.spec) if server_ports(service) else (),
             subnets={network.name: network.subnets for network in networks if network.subnets},
             storage=self._storage(service),
@@ -253,6 +256,36 @@ class StackServices:
             lambda _: storage_of(scope.spec, service.name, gates.roles, gates.edits)
         )
 
+    def _trial(self, service: Service) -> pulumi.Input[dict[str, Any] | None]:
+        """Returns the service's ``TrialProps``, if it has a part in an update."""
+        name = self._swarm_name(service)
+        if name not in self._gates:
+            return None
+        if pulumi.runtime.is_dry_run():
+            # Only the phones know, and a saved plan must allow any answer.
+            return cast("Any", UNKNOWN)
+
+        def when_passed(_: object) -> pulumi.Output[dict[str, Any]] | None:
+            decision, props = self._decision(), dict[str, Any]()
+            if name in decision.forced:
+                props["attempt"] = lab_lock.new_id()
+            if decision.trial:
+                props["plan"] = decision.trial.dump()
+                props["logins"] = {
+                    self._swarm_name(peer): self._images.login(peer)
+                    for peer in self._scope.spec.services.values()
+                }
+            # An image's name may contain a secret, too.
+            return pulumi.Output.secret(props) if props else None
+
+        return pulumi.Output.from_input([*self._gates[name]]).apply(when_passed)
+
+    def _decision(self) -> Decision:
+        """Returns the gate's decision about the stack, once that has passed."""
+        if not self._gates:
+            return Decision()
+        return self._scope.swarm.storage.gates.decisions.get(self._scope.spec.name, Decision())
+
     def _image_volumes(self, service: Service) -> dict[str, Any] | None:
         volumes = self._scope.spec.image_volumes.get(service.name)
         if service.as_compose or volumes is None:
@@ -262,16 +295,3 @@ class StackServices:
 
     def _swarm_name(self, service: Service) -> str:
         return f"{self._scope.spec.name}_{service.name}"
-
-
-def _adapt_to_update(update: Update | None, name: str, service: Service) -> tuple[Service, str]:
-    """Adapts a service to the stage of a `cloudlet update`; also returns that stage's name."""
-    if update is None:
-        return service, ""
-    if update.holds_services:
-        return holds.for_update(service), updating.HELD
-    if update.stage is not Stage.TRYING:
-        return service, updating.STARTING
-    if name in update.health_checked:
-        service = updating.with_long_start_period(service)
-    return service, updating.TRYING

@@ -20,30 +20,32 @@ from components.compose import StackSpec
 from components.compose.data_folders import DataFolder, FolderRole
 from components.compose.secret_places import masked
 from components.images.image_facts import Registries
-from components.images.lock_file import LockFile
+from components.images.lock_file import LockFile, unfinished
 from components.mounted_folders import releases, separate_files
 from components.mounted_folders.importer import Importer, Manager
 from components.mounted_folders.mirroring import Consent, forecasts
 from components.mounted_folders.receipts import Receipts
 from components.names import proxy
+from components.placement import writers
 from components.project import run_log, run_options
 from components.project.folder import lab_folder
 from components.project.hook_threads import in_thread
+from components.remote import host_cache
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import manager_of
 from components.services.stack_order import StackOrder, in_dependency_order
+from components.updates.admission import Admission, Decision
+from components.updates.swarm_lab import Site
 from components.volumes import downgrade_inputs
-from components.volumes.downgrade_check import (
-    DowngradeCheck,
-    Ruling,
-    downgrade_policy,
-    new_image_policy,
-)
+from components.volumes.downgrade_check import DowngradeCheck, Ruling
 from components.volumes.version_model import PlannedService
 from components.volumes.volume_homes import Volumes
 from components.volumes.volume_labels import VolumeLabels
 
 from .cluster import Cluster
+
+# A stack that has waited for a different one is registered within this time.
+_REGISTRATION_SECONDS = 1.0
 
 Gate = Callable[[Mapping[str, pulumi.Input[str]]], Mapping[str, pulumi.Input[pulumi.Resource]]]
 
@@ -54,6 +56,7 @@ class GatedStack(Protocol):
     service_ids: pulumi.Output[dict[str, str]]
     prerequisites: Sequence[pulumi.Input[pulumi.Resource]]
     running_ids: Mapping[str, pulumi.Output[str]]
+    unblocked: pulumi.Output[Any]
 
 
 @dataclass(frozen=True)
@@ -76,8 +79,7 @@ class _Hold:
 class Gates:
     """Data safety checks. Each is a Pulumi output that delays or blocks the services awaiting it.
 
-    ``stacks`` must have a stack before Pulumi evaluates its check. A stack outside ``plan`` fails
-    as soon as it is blocked: other stacks may depend on it in ways that only Pulumi knows.
+    ``stacks`` must have a stack before Pulumi evaluates its check.
     """
 
     def __init__(
@@ -98,6 +100,8 @@ class Gates:
         """The resources that let the phones read scheduled backups, once ``homes`` is done."""
         self.handed_over: dict[str, Callable[[], Awaitable[Collection[str]]]] = {}
         """By stack, the services whose volumes a handover gives to that stack's services."""
+        self.decisions: dict[str, Decision] = {}
+        """What the rollouts of each stack with data must know, once it has passed."""
         self._specs: dict[str, StackSpec] = {}
         self._swarm, self._plan, self._lock, self._homes = swarm, plan, lock, homes
         self._holds: dict[str, asyncio.Future[_Hold]] = {}
@@ -111,9 +115,12 @@ class Gates:
         self._specs[stack] = spec
         has_folders = _spread_mirrors(spec) or _released(spec) or _new_folders(spec)
         has_folders = has_folders or _newly_sharing(spec)
-        if not (_pinned_volumes(spec) or _has_versions(spec) or has_folders):
+        two_writers = writers.refusals(spec)
+        if not (_pinned_volumes(spec) or _has_versions(spec) or has_folders or two_writers):
             return None
         if not self._is_real:
+            for line in two_writers:
+                pulumi.warn(f"{line}. Until then, `up` holds {stack} back")
             for line in masked(forecasts(spec.data_folders, _receipts()), [spec]):
                 pulumi.info(line)
             # A saved plan must have the same dependencies as its `up`.
@@ -141,10 +148,14 @@ class Gates:
 
     async def _decide(self, stack: str, images: Mapping[str, pulumi.Input[str]]) -> _Hold:
         spec, lock = self._specs[stack], self._lock.own(stack)
+        if two_writers := writers.refusals(spec):
+            return _Hold(services={*images}, reasons=two_writers)
+        if lock.update:
+            return _Hold(services={*images}, reasons=[unfinished(stack)])
         doubt = await self._check_volumes(spec)
         starting = {name: image for name, image in images.items() if name not in doubt.services}
         planned = downgrade_inputs.planned(spec, await _resolved(starting), lock)
-        ruling = await self._check_versions(stack, planned) if _has_versions(spec) else Ruling()
+        ruling = await self._check_versions(spec, planned) if _has_versions(spec) else Ruling()
         # The version check comes first: it detects a service that would switch to an empty volume.
         if not (doubt.services or ruling.refusal or ruling.question):
             ruling = await self._check_releases(spec) or await self._import(stack)
@@ -155,14 +166,12 @@ class Gates:
             await self._prepare_start(spec, planned)
         return doubt
 
-    async def _check_versions(self, stack: str, planned: Sequence[PlannedService]) -> Ruling:
-        admission, update = await self._admission, self._lock.own(stack).update
-        options = run_options.current()
-        policy, on_new_image = downgrade_policy(stack, options), new_image_policy(stack, options)
-        ruling = await in_thread(admission.admit, stack, planned, policy, update, on_new_image)
-        for warning in ruling.warnings:
+    async def _check_versions(self, spec: StackSpec, planned: Sequence[PlannedService]) -> Ruling:
+        decision = await in_thread((await self._admission).admit, spec, planned)
+        self.decisions[spec.name] = decision
+        for warning in decision.ruling.warnings:
             pulumi.warn(warning)
-        return ruling
+        return decision.ruling
 
     async def _prepare_start(self, spec: StackSpec, planned: Sequence[PlannedService]) -> None:
         handed_over = self.handed_over.get(spec.name)
@@ -240,24 +249,21 @@ class Gates:
     @cached_property
     def _importer(self) -> asyncio.Future[Importer]:
         async def when_homes_are_labelled() -> Importer:
-            loop, context = asyncio.get_running_loop(), copy_context()
-
-            def log(line: str, *, ephemeral: bool = False) -> None:
-                # Pulumi's log works only in the program's own thread and context.
-                info = partial(pulumi.info, line, ephemeral=ephemeral)
-                loop.call_soon_threadsafe(info, context=context)
-
-            show = partial(log, ephemeral=True)
-            return Importer(*await self._phones(), _receipts(), echo=log, show=show)
+            echo, show = _logger(), _logger(is_status=True)
+            return Importer(*await self._phones(), _receipts(), echo=echo, show=show)
 
         return asyncio.ensure_future(when_homes_are_labelled())
 
     @cached_property
-    def _admission(self) -> asyncio.Future[DowngradeCheck]:
-        async def when_homes_are_labelled() -> DowngradeCheck:
+    def _admission(self) -> asyncio.Future[Admission]:
+        async def when_homes_are_labelled() -> Admission:
             hosts, manager, homes = await self._phones()
             declared = downgrade_inputs.declared(self._specs.values())
-            return DowngradeCheck(hosts, manager, declared, homes, self._registries)
+            # Only a task's own phone has its ports, and the results of its health check.
+            host_cache.remember_all(hosts)
+            site = Site(hosts=hosts, manager=manager, echo=_logger(), show=_logger(is_status=True))
+            check = DowngradeCheck(hosts, manager, declared, homes, self._registries)
+            return Admission(site, check, run_options.current(), self._first)
 
         return asyncio.ensure_future(when_homes_are_labelled())
 
@@ -287,11 +293,28 @@ class Gates:
             return
         # The other stacks wait for those of an update, and so never start if one of these is
         # blocked.
-        names = self._first if stack in self._first else self._plan.order
-        names = names if stack in names else (stack,)
-        holds = [await hold for name, hold in self._holds.items() if name in names]
-        await self._wait_for_others(self._held_services(holds), names)
-        raise self._refusal(stack, holds)
+        is_first = stack in self._first
+        names = [*(self._first if is_first else self._plan.order)]
+        if stack not in names:
+            names.append(stack)
+        while True:
+            holds = [await hold for name, hold in self._holds.items() if name in names]
+            await self._wait_for_others(self._held_services(holds), names)
+            if is_first or not (further := await self._unblocked_stacks(names)):
+                raise self._refusal(stack, holds)
+            names += further
+
+    async def _unblocked_stacks(self, known: Collection[str]) -> list[str]:
+        """Returns the further stacks that wait for nothing now. Only Pulumi knows whether a stack
+        outside the plan depends on a blocked one, and so would never start."""
+        others = {
+            name: asyncio.ensure_future(stack.unblocked.future())
+            for name, stack in self.stacks.items()
+            if name not in known
+        }
+        if others:
+            await asyncio.wait(others.values(), timeout=_REGISTRATION_SECONDS)
+        return [name for name, unblocked in others.items() if unblocked.done()]
 
     async def refuse_if_held(self, stack: str, others: Collection[str]) -> None:
         """Raises pulumi.RunError at once if one of these stacks is blocked. It does not wait for a
@@ -357,6 +380,16 @@ async def _resolved(inputs: Mapping[str, Any]) -> dict[str, Any]:
         # Only with --continue-on-error.
         raise pulumi.RunError("an earlier step has failed, so a stack with data is not deployed")
     return known
+
+
+def _logger(*, is_status: bool = False) -> Callable[[str], None]:
+    """Returns a function for other threads: Pulumi's log works only in the program's own."""
+    loop, context = asyncio.get_running_loop(), copy_context()
+
+    def log(line: str) -> None:
+        loop.call_soon_threadsafe(partial(pulumi.info, line, ephemeral=is_status), context=context)
+
+    return log
 
 
 def _write_question(text: str) -> None:

@@ -43,6 +43,8 @@ def _last_mounts(
         if key == service.service
         or (
             key not in declared
+            # The user has removed that stack by itself, so the new one is no rename of it.
+            and not volume.is_retired
             and _has_run(history, service)
             and _is_renamed(key, volume.record, planned)
         )

@@ -17,12 +17,18 @@ from .image_history import OTHER_DATA, ImageOrigin, is_same_tag
 from .version_model import DeployedService, PlannedService
 
 # See adoption.idle_service.
-_NO_IMAGE = "none"
+NO_IMAGE = "none"
 
 
 def has_data(spec: StackSpec) -> bool:
     """Whether the stack writes anything that outlives a task."""
     return any(service.mounts for service in planned(spec, {}, StackLock()))
+
+
+def pinned_data(spec: StackSpec) -> list[str]:
+    """Returns the stack's written volumes that have a primary phone. An update backs these up."""
+    written = {name for service in planned(spec, {}, StackLock()) for name in service.mounts}
+    return sorted(name for name in written if not name.startswith(OTHER_DATA))
 
 
 def declared(specs: Iterable[StackSpec]) -> list[str]:
@@ -53,9 +59,9 @@ def deployed(specs: Iterable[ServiceSpec]) -> list[DeployedService]:
     for spec in specs:
         labels: Mapping[str, str] = spec.get("Labels") or {}
         container = spec["TaskTemplate"].get("ContainerSpec") or {}
-        image, stack = container.get("Image", _NO_IMAGE), labels.get(NAMESPACE_LABEL)
+        image, stack = container.get("Image", NO_IMAGE), labels.get(NAMESPACE_LABEL)
         mounts = written_volumes(container)
-        if stack and image != _NO_IMAGE and not _is_filler(spec["Name"], mounts):
+        if stack and image != NO_IMAGE and not _is_filler(spec["Name"], mounts):
             service = DeployedService(
                 service=spec["Name"],
                 stack=stack,
@@ -124,7 +130,7 @@ def _written_data(stack: str, service: Service) -> dict[str, str]:
 
 
 def _with_origin(service: PlannedService, written: str, lock: StackLock) -> PlannedService:
-    for update in filter(None, (lock.update, lock.last_update)):
+    if update := lock.last_update:
         old, new = update.old.get(service.service), update.new.get(service.service)
         if old and new and old.digest != new.digest and new.reference() == service.image:
             return replace(

@@ -15,6 +15,7 @@ OTHER_DATA = "@"
 
 # Per service. A downgrade to an image beyond this limit is detected only by its version or date.
 MAX_RUNS = 20
+_SHORT_DIGEST = len("sha256:") + 12
 
 
 class ImageOrigin(StrEnum):
@@ -29,8 +30,8 @@ class ImageOrigin(StrEnum):
 
 @dataclass(frozen=True, kw_only=True)
 class ImageRun:
-    """One entry of an image history. ``update`` is the start time of the `update` command that
-    installed the image, or 0. That time also identifies the pre-update backups."""
+    """One entry of an image history. ``update`` is the time in the names of the backups that were
+    made before the image started, or 0."""
 
     image: str
     origin: ImageOrigin = ImageOrigin.FILES
@@ -95,6 +96,14 @@ def is_same_image(one: str, other: str) -> bool:
 def is_same_tag(one: str, other: str) -> bool:
     """Whether the images differ at most in their digest."""
     return _name(one) == _name(other)
+
+
+def contrast(one: str, other: str) -> list[str]:
+    """Formats two images for comparison. Short digests are shown only if the tags are equal."""
+    parts = [image.partition("@") for image in (one, other)]
+    if parts[0][0] != parts[1][0]:
+        return [name for name, _, _ in parts]
+    return [f"{name}{at}{digest[:_SHORT_DIGEST]}" for name, at, digest in parts]
 
 
 def facts_in(records: Iterable[ImageRecord]) -> dict[str, ImageFacts]:

@@ -125,7 +125,10 @@ class LabRecords:
         if copies := [
             states[name] for phone in holders if name in (states := self._read.get(phone, {}))
         ]:
-            return max(copies, key=lambda copy: (not copy.is_empty, bool(copy.record)))
+            best = max(copies, key=lambda copy: (not copy.is_empty, bool(copy.record)))
+            # A volume keeps its label until the swarm ends.
+            is_retired = name in self.view.homes and not _has_users(name, self.view)
+            return replace(best, is_retired=is_retired)
         if name.startswith(OTHER_DATA):
             return VolumeState()
         return VolumeState(is_reachable=False) if holders else VolumeState(is_empty=True)

@@ -1,7 +1,7 @@
 """Sets a volume's version number on a phone, and moves, restores or checksums its files."""
 
 import time
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.failover.lineage import Generation
@@ -125,3 +125,14 @@ def run(host: Host, script: str, *arguments: str, seconds: float = QUERY_SECONDS
     """Runs a script on the phone, and returns its stdout."""
     with connect(host) as session:
         return run_script(session, script, *arguments, seconds=seconds)
+
+
+def refuse_unmanaged(hosts: Mapping[str, Host], holders: Mapping[str, Collection[str]]) -> None:
+    """Raises PhoneError if a container that cloudlet cannot stop uses one of the volumes
+    on one of its ``holders``."""
+    for volume, phones in holders.items():
+        for phone in phones:
+            if names := unmanaged_users(hosts[phone], volume):
+                raise PhoneError(
+                    f"{volume} is still in use by {', '.join(names)} on {phone}; stop that first"
+                )

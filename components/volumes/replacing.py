@@ -8,11 +8,13 @@ its old files or all its new ones, and after any interruption the caller can sta
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from itertools import chain
 from typing import Protocol
 
 from components.project.hints import hint
 from components.project.sizes import format_size
-from components.remote.ssh import Host, PhoneError
+from components.remote import shell, streams
+from components.remote.ssh import Host, PhoneError, connect
 
 from . import on_phones, stores
 
@@ -138,6 +140,22 @@ def stage_copy(host: Host, name: str, volume: str, *, link: bool = False) -> Non
     ``link``, it makes hard links to save disk space. A service's writes would then change both
     volumes, so ``name`` must be deleted before a service starts."""
     _run(host, "stage", name, volume, *["link"] * link)
+
+
+def stage_from(source: Host, name: str, target: VolumeReplacement) -> None:
+    """Works like :func:`stage_copy` for an unused volume ``name`` on the phone ``source``. Raises
+    PhoneError if the copy's checksum differs."""
+    look = on_phones.run(source, on_phones.FILES, "look", name, seconds=on_phones.FILES_SECONDS)
+    owner, mode, _, *images = look.split()
+    script = shell.script(on_phones.FILES, {"ENCODED_IMAGES": "".join(images)})
+    unpack = shell.command_for_data(script, "unpack", target.volume, target.stack, owner, mode)
+    with connect(source) as reader, connect(target.host) as writer:
+        take = shell.command("take", name, root=True)
+        pieces = streams.receive(reader, take, shell.script(on_phones.FILES))
+        streams.send(writer, unpack, chain([script.encode()], pieces))
+    staged = on_phones.checksum(target.host, target.volume, unpacked=True)
+    if staged != on_phones.checksum(source, name):
+        raise PhoneError(f"{name}: the checksums on the two phones differ")
 
 
 def stage_empty(host: Host, volume: str) -> None:

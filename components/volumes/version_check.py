@@ -95,7 +95,7 @@ def check(
         # No image has migrated an empty volume.
         if not volume.is_empty:
             findings += _version_conflicts(change)
-            new_images += _new_images(change, {service.service for service in deployed})
+            new_images += _new_images(change)
         if volume.is_reachable:
             observed[name] = change.before
             admitted[name] = change.after
@@ -144,7 +144,7 @@ def _version_conflicts(change: _VolumeChange) -> Iterator[Finding]:
     yield from _overtaken(volume, changing, before, staying)
 
 
-def _new_images(change: _VolumeChange, deployed: Collection[str]) -> Iterator[NewImage]:
+def _new_images(change: _VolumeChange) -> Iterator[NewImage]:
     for service in change.changing:
         if service.is_built:
             continue
@@ -154,13 +154,7 @@ def _new_images(change: _VolumeChange, deployed: Collection[str]) -> Iterator[Ne
         )
         histories = [change.before[name] for name in names if change.before[name].runs]
         if histories and not any(history.ends_with(service.image) for history in histories):
-            yield NewImage(
-                service=service.service,
-                volume=change.volume,
-                image=service.image,
-                last=histories[-1].runs[-1].image,
-                is_deployed=service.service in deployed,
-            )
+            yield NewImage(service=service.service, volume=change.volume, image=service.image)
 
 
 def undecided(
@@ -415,7 +409,7 @@ def _runs_with(service: PlannedService, history: History) -> tuple[ImageRun, ...
     if service.replaces and not earlier:
         # The update is older than the record.
         earlier = [ImageRun(image=service.replaces)]
-    if service.update or last.origin is ImageOrigin.UNKNOWN:
+    if service.update > last.update or last.origin is ImageOrigin.UNKNOWN:
         return (*earlier, run)
     # Under a tag such as `latest`, the same image would no longer show its version.
     is_vaguer = len(tag_numbers(service.image)) < len(tag_numbers(last.image))

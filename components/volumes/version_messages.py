@@ -5,11 +5,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from components.project.hints import hint
 from components.project.own_program import is_in_code
 
-from .image_history import OTHER_DATA, ImageOrigin, ImageRun
-from .version_model import Abandoned, Downgrade, Finding, NewImage, Overtaken, Unordered, Unverified
+from . import consent
+from .image_history import OTHER_DATA, ImageOrigin, ImageRun, contrast
+from .version_model import Abandoned, Downgrade, Finding, Overtaken, Risk, Unordered, Unverified
 
-_SHORT_DIGEST = len("sha256:") + 12
-_UPDATE_OFFER = "- To update"
 _INSTALLED = {
     ImageOrigin.FILES: "",
     ImageOrigin.UPDATE: ", which `update` installed,",
@@ -53,31 +52,18 @@ def describe(findings: Sequence[Finding]) -> list[str]:
     return [*dict.fromkeys(lines)]
 
 
-def refusal(stack: str, findings: Sequence[Finding]) -> str:
-    """Returns the error message for a stack that the downgrade check refuses."""
-    return "\n".join([*describe(findings), *_next_steps(stack, findings)])
+def refusal(stack: str, refused: Sequence[Risk], risks: Sequence[Risk]) -> str:
+    """Returns the error message for a stack that the downgrade check holds back. The user has not
+    accepted the ``refused`` ones of its ``risks``."""
+    return "\n".join([*describe(refused), *_next_steps(stack, refused, risks)])
 
 
-def describe_new_images(images: Sequence[NewImage]) -> list[str]:
-    """Returns a line for each service whose new image would start without a backup."""
-    lines: list[str] = []
-    for service, new_image in {image.service: image for image in images}.items():
-        last, image = contrast(new_image.last, new_image.image)
-        data = _data_in(other.volume for other in images if other.service == service)
-        lines.append(f"{service}: {last} → {image} may migrate {data}, and `up` makes no backup")
-    return lines
-
-
-def way_to_back_up(stack: str, images: Sequence[NewImage]) -> str:
-    """Returns the advice on how to install new images so that their migration can be undone."""
-    if is_in_code(stack) or not all(image.is_deployed for image in images):
-        return f"- To back up the data first: `{hint('backup', volumes=stack)}`"
-    return f"{_UPDATE_OFFER} {stack} with a backup and a rollback: `{hint('update', app=stack)}`"
-
-
-def is_update_offered(question: str, stack: str = "") -> bool:
-    """Returns whether the text advises `update` for this stack, or without one for any stack."""
-    return f"{_UPDATE_OFFER} {stack}".rstrip() + " " in question
+def no_backup(stack: str, reason: str, phrases: Iterable[str]) -> str:
+    """Returns the error message for a stack whose data cannot be backed up for its new images."""
+    return (
+        f"{stack} has a new image, but its data cannot be backed up first: {reason}\n"
+        f"- To start the new version anyway, with no rollback: {consent.how_to_write(phrases)}"
+    )
 
 
 def keep_volume(*candidates: Abandoned) -> str:
@@ -101,14 +87,6 @@ def describe_held_service(finding: Downgrade) -> str:
     )
 
 
-def contrast(one: str, other: str) -> list[str]:
-    """Formats two images for comparison. Short digests are shown only if the tags are equal."""
-    parts = [image.partition("@") for image in (one, other)]
-    if parts[0][0] != parts[1][0]:
-        return [name for name, _, _ in parts]
-    return [f"{name}{at}{digest[:_SHORT_DIGEST]}" for name, at, digest in parts]
-
-
 def _abandoned(candidates: Sequence[Abandoned]) -> str:
     first, olds = candidates[0], " or ".join(candidate.old for candidate in candidates)
     start = f"the empty volume {first.volume}"
@@ -126,7 +104,7 @@ def _abandoned(candidates: Sequence[Abandoned]) -> str:
 
 
 def _downgrade(findings: Sequence[Downgrade]) -> str:
-    worst = max(findings, key=lambda finding: finding.blocks)
+    worst = max(findings, key=lambda finding: finding.is_unexpected)
     last = worst.later[-1]
     newer, older = contrast(last.image, worst.image)
     whose = f" of {worst.peer}" if worst.peer else ""
@@ -142,17 +120,20 @@ def _data_in(volumes: Iterable[str]) -> str:
     return f"the data in {', '.join(names)}" if names else "the stack's data"
 
 
-def _next_steps(stack: str, findings: Sequence[Finding]) -> Iterator[str]:
-    downgrades = [finding for finding in findings if isinstance(finding, Downgrade)]
+def _next_steps(stack: str, refused: Sequence[Risk], risks: Sequence[Risk]) -> Iterator[str]:
+    downgrades = [finding for finding in refused if isinstance(finding, Downgrade)]
     # A service cannot go back from an image that only its peer has run.
     newer_runs = [run for downgrade in downgrades if not downgrade.peer for run in downgrade.later]
     yield from _ways_to_keep(stack, downgrades)
     if newer_runs:
         yield from _ways_to_go_back(stack, newer_runs)
-    if any(isinstance(finding, Unverified) for finding in findings):
+    if any(isinstance(finding, Unverified) for finding in refused):
         yield f"- To see what is wrong with the volume's phone: `{hint('status')}`"
-    force = _force_hint(stack, newer_runs)
-    yield f"- To start your files' version on the present data anyway: `{force}`"
+    what = "your files' version on the present data" if downgrades else "it"
+    yield (
+        f"- To start {what} anyway: `{_force_hint(stack, newer_runs)}`, or "
+        f"{consent.how_to_write(map(consent.phrase, risks))}"
+    )
 
 
 def _ways_to_keep(stack: str, downgrades: Sequence[Downgrade]) -> Iterator[str]:
@@ -167,20 +148,19 @@ def _ways_to_keep(stack: str, downgrades: Sequence[Downgrade]) -> Iterator[str]:
 
 
 def _ways_to_go_back(stack: str, newer_runs: Sequence[ImageRun]) -> Iterator[str]:
-    if is_in_code(stack):
+    undo = hint("update", app=stack, undo=True)
+    if any(run.update for run in newer_runs):
+        yield f"- To go back with the data from before the update: `{undo}`"
+    elif is_in_code(stack):
         force = _force_hint(stack, newer_runs)
         yield (
             "- To go back with the data of a backup: write `replicas: 0` for the Stack's services, "
             f"run `{force}` and `{hint('restore', file='<file>', volumes=stack)}`, and start them"
         )
-        return
-    undo = hint("update", app=stack, undo=True)
-    if any(run.update for run in newer_runs):
-        yield f"- To go back with the data from before the update: `{undo}`"
     else:
         restore = hint("restore", file="<file>", volumes=stack, images=True)
         yield f"- To go back with the data of a backup: `{restore}`"
-    if any(run.origin is ImageOrigin.UNKNOWN for run in newer_runs):
+    if any(run.origin is ImageOrigin.UNKNOWN for run in newer_runs) and not is_in_code(stack):
         # An older release recorded its updates only in the lock file.
         yield f"- To undo an update with its data: bring its lock file back, and run `{undo}`"
 

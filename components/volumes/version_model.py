@@ -20,8 +20,8 @@ from .image_history import (
 class PlannedService:
     """A service as the compose files describe it. ``mounts`` maps writable volumes to their paths.
 
-    ``image`` is empty if the service is not about to start. If an `update` command installed the
-    image, ``update`` is that command's start time, and ``replaces`` the previous image. ``imports``
+    ``image`` is empty if the service is not about to start. If an update installs the image,
+    ``update`` is the time of its backups, and ``replaces`` may have the previous image. ``imports``
     has the local folder that each volume would get if it is empty.
     """
 
@@ -38,7 +38,7 @@ class PlannedService:
 
 @dataclass(frozen=True, kw_only=True)
 class DeployedService:
-    """A service as deployed in Swarm. While `update` keeps the service stopped, its data may have
+    """A service as deployed in Swarm. While an update keeps the service stopped, its data may have
     been replaced, so ``image`` is left empty. ``is_as_written`` is true if the deployed tag is the
     one that the compose file named."""
 
@@ -52,11 +52,13 @@ class DeployedService:
 
 @dataclass(frozen=True, kw_only=True)
 class VolumeState:
-    """A volume's image history, and whether the volume is empty and its phone reachable."""
+    """A volume's image history, and whether the volume is empty and its phone reachable. It
+    ``is_retired`` if an earlier `up` has removed its last service from this swarm."""
 
     record: ImageRecord = field(default_factory=dict[str, History])
     is_empty: bool = False
     is_reachable: bool = True
+    is_retired: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -72,9 +74,9 @@ class Downgrade:
     peer: str = ""
 
     @property
-    def blocks(self) -> bool:
-        """Whether the downgrade blocks `up`. It does if a newer image was installed by `update` or
-        by hand rather than from the compose files, because the user may not know of that image."""
+    def is_unexpected(self) -> bool:
+        """Whether a newer image was installed by `update` or by hand rather than from the compose
+        files, so that the user may not know of that image."""
         return any(run.origin is not ImageOrigin.FILES for run in self.later)
 
 
@@ -86,7 +88,6 @@ class Unordered:
     volume: str
     image: str
     last: str
-    blocks = False
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -98,7 +99,6 @@ class Overtaken:
     image: str
     peer: str
     newer: str
-    blocks = False
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -112,7 +112,6 @@ class Abandoned:
     old: str
     folder: str = ""
     is_stale: bool = False
-    blocks = False
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -123,22 +122,20 @@ class Unverified:
     service: str
     volume: str
     image: str
-    blocks = True
 
 
 @dataclass(frozen=True, kw_only=True)
 class NewImage:
-    """``image``, from a registry, would be the next after ``last`` on the data, and may migrate it.
-    `update` can install it only if Swarm has the service under this name: ``is_deployed``."""
+    """``image``, from a registry, would be the next on the data, and may migrate it."""
 
     service: str
     volume: str
     image: str
-    last: str
-    is_deployed: bool
 
 
-Finding = Downgrade | Unordered | Overtaken | Abandoned | Unverified
+# The findings that hold a stack back, unless the user accepts them.
+Risk = Downgrade | Abandoned | Unverified
+Finding = Risk | Unordered | Overtaken
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -150,7 +147,3 @@ class VersionVerdict:
     observed: Mapping[str, ImageRecord]
     admitted: Mapping[str, ImageRecord]
     new_images: Sequence[NewImage] = ()
-
-    @property
-    def blocks(self) -> bool:
-        return any(finding.blocks for finding in self.findings)

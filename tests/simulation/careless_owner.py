@@ -72,7 +72,7 @@ class CarelessOwner(Owner):
         self.up()
 
     def lose_lock_file(self):
-        self.versions.edit(locked=0, pending=None, last=None)
+        self.versions.edit(locked=0, last=None)
         self.up()
 
     def lose_state(self):

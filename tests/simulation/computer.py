@@ -30,7 +30,7 @@ TIMERS = Timers(10)
 SHORTEST_SLEEP = 8
 PATIENCE = 600
 # The tasks of the phones' scripts that change nothing.
-QUERIES = ("report", "state", "checksum", "marks", "room", "incomplete", "list", "images")
+QUERIES = ("report", "state", "checksum", "marks", "room", "incomplete", "list", "images", "kept")
 
 
 class KilledError(BaseException):

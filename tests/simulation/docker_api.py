@@ -1,5 +1,7 @@
 """A phone's Docker, as cloudlet's commands see it."""
 
+from copy import deepcopy
+
 from components.compose.identifiers import NAMESPACE_LABEL, PHONE_LABEL, VOLUME_LABEL
 from components.failover.record import Record
 from components.remote.engine_api import EngineError, NoLeaderError
@@ -8,6 +10,7 @@ from .disk import STACK, VOLUME, Files
 from .service import service_spec
 
 LABEL = VOLUME_LABEL + VOLUME
+JOURNAL = "cloudlet.update"
 
 
 class Engine:
@@ -23,7 +26,7 @@ class Engine:
         if not is_local and self._phone not in self._swarm.quorum():
             raise NoLeaderError(self._phone.name, 503, "no leader")
 
-    def get(self, path, **_):
+    def get(self, path, filters=None, **_):
         self._check(path)
         phone, swarm = self._phone, self._swarm
         match path.split("/")[1:]:
@@ -41,6 +44,10 @@ class Engine:
                 return [self._node(name) for name in swarm.ready]
             case ["nodes", name]:
                 return self._node(name)
+            case ["configs", name]:
+                return self._config(name)
+            case ["configs"] if filters == {"label": [JOURNAL]}:
+                return [*map(self._config, swarm.configs)]
             case ["configs"]:
                 spec = {"Labels": {"cloudlet.record": swarm.record.text}}
                 return [{"Spec": spec}] if swarm.record.epoch else []
@@ -66,7 +73,17 @@ class Engine:
         spec = service_spec(
             own["Name"], self._swarm.version, own["Mode"]["Replicated"]["Replicas"], own["Labels"]
         )
-        return {"Spec": spec, "Version": {"Index": 1}}
+        return {"ID": own["Name"], "Spec": spec, "Version": {"Index": 1}}
+
+    def _config(self, name):
+        if name not in self._swarm.configs:
+            raise EngineError(self._phone.name, 404, "no such config")
+        return {"Spec": deepcopy(self._swarm.configs[name]), "Version": {"Index": 1}}
+
+    def delete(self, path):
+        self._check(path)
+        del self._swarm.configs[path.removeprefix("/configs/")]
+        self._computer.change()
 
     def post(self, path, body, **_):
         self._check(path)
@@ -81,6 +98,11 @@ class Engine:
                 )
             case ["services", _, "update"]:
                 swarm.service = body
+            case ["configs", name, "update"]:
+                swarm.configs[name] = body
+            case ["configs", "create"] if JOURNAL in body["Labels"]:
+                if swarm.configs.setdefault(body["Name"], body) is not body:
+                    raise EngineError(self._phone.name, 409, "the config exists")
             case ["configs", "create"]:
                 if not swarm.commit(Record.parse(body["Labels"]["cloudlet.record"]), "computer"):
                     raise EngineError(self._phone.name, 409, "the config exists")

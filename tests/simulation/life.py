@@ -229,19 +229,13 @@ class Life:
         for _ in range(PATIENCE):
             error = self._command("refresh_up")
             if not error and self.owner.updates.pending:
-                self._end_update()
-                error = self._command("refresh_up")
+                raise RuleError(UPDATE_ENDS, "`up` has succeeded, and left the journal")
             if not error and self.owner.computer.wait_until(self.lab.swarm.serving, 200):
                 return
             if error:
                 self.lab.loop.run(READING_SECONDS)
                 self._command("follow_advice", error)
         raise RuleError(SERVES_AGAIN, f"not after the owner has followed the advice: {error}")
-
-    def _end_update(self):
-        error = self._command("update")
-        if self.owner.updates.pending:
-            raise RuleError(UPDATE_ENDS, f"not in a lab that is well: {error}")
 
     def told(self):
         """The story as text, with the swarm's record wherever it has changed."""

@@ -9,10 +9,11 @@ from components.failover.live_data import LiveData
 from components.failover.protocol import StateMachine
 from components.failover.state import DRAINED
 from components.remote.ssh import PhoneError
+from components.updates.swarm_lab import SwarmLab
 from components.volumes import abandoned, decision, image_records, switching, version_check
 from components.volumes.scan_model import Kind, VolumeScan
 
-from . import rules, updates, versions
+from . import rules, versions
 from .disk import STACK
 
 
@@ -108,7 +109,7 @@ def a_silent_standby_that_may_have_taken_over_is_ignored(patch):
 
 
 def the_old_version_does_not_wait_for_the_standby(patch):
-    patch(updates.Updates, "await_standby", lambda *_: None)
+    patch(SwarmLab, "await_standby", lambda *_: None)
     return {versions.OLD_ON_MIGRATED}
 
 

@@ -25,7 +25,7 @@ from components.volumes.volume_labels import VolumeLabelsProvider
 from .computer import Computer, KilledError
 from .disk import STACK, VOLUME
 from .phone import Phone
-from .updates import Updates
+from .updates import UNWELL, Updates
 from .versions import Versions
 
 PROVIDERS = {
@@ -223,7 +223,7 @@ class Owner:
         if not self.has_failover:
             self._delete_failover()
         self._knows_deployment = True
-        self.is_settled = not self.updates.pending
+        self.is_settled = True
 
     def assign_homes(self):
         phones = [
@@ -376,6 +376,8 @@ class Owner:
         """Follows the first advice that `up` names."""
         error = error or self.run(self.refresh_up)
         os.environ.update(run_options.RunOptions(command="advice").variables())
+        if UNWELL in error:
+            return self.versions.edit(written=self.versions.release(), locked=0)
         for words in re.findall(r"`make ([^`]*)`", error.partition("Next steps:")[2] or error):
             values = dict(word.split("=") for word in words.split() if "=" in word)
             if "KEEP" in values:

@@ -17,6 +17,7 @@ STALE_SECONDS = 25
 
 class Swarm:
     """``id`` is empty while there is no swarm. ``service`` is the spec in Docker's API, or None.
+    ``configs`` has the journal of an unfinished update, by its name.
     ``is_idle``: the service gets no requests. ``holds_proposals``: Raft commits none just now."""
 
     def __init__(self, lab, names):
@@ -29,7 +30,7 @@ class Swarm:
         self._task = self._loop.forever(self._run())
 
     def end(self):
-        self.id, self.service = "", None
+        self.id, self.service, self.configs = "", None, {}
         self.records = [Record()]
         self.labelled, self.availability, self.ready = set(), {}, {}
         self._last_quorum = {}

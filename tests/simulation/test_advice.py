@@ -10,7 +10,6 @@ import pytest
 
 from cloudlet import lifecycle
 from cloudlet.operations.swarm import recover
-from cloudlet.operations.updates import data
 from cloudlet.operations.volumes import delete, standbys
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import Layout
@@ -249,7 +248,7 @@ def test_a_move_says_that_an_unfinished_update_keeps_its_service_stopped(owner, 
     with patch.object(owner.computer, "echo", print):
         assert owner.run(owner.move, "c") == ""
     printed = capsys.readouterr().out
-    assert "app_db stays stopped for an unfinished update; `make update APP=app`" in printed
+    assert "app_db stays stopped until `make up` deploys it" in printed
     assert "starting" not in printed
 
 
@@ -424,7 +423,7 @@ def test_a_full_store_is_enlarged(owner, command):
         return f"{100 * 1024} {(phone.installation.settings.megabytes - 100) * 1024} 9000000 yes"
 
     def update():
-        data.check_room(owner.running_lab(), STACK, owner.updates.locate([VOLUME]))
+        owner.write_newer_tag()
         owner.undo_update()
 
     owner.computer._volume_replace_room = room

@@ -1,174 +1,146 @@
-"""`update` and its rollback. The real steps run, and the real code that copies the data."""
+"""The trial of a new version in `up`, `update`, and its undo. The real ``Attempt`` runs, with the
+real journal and the real code that stops the service and copies the data."""
 
 from dataclasses import replace
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.updates import data, steps
-from cloudlet.operations.volumes.mounted import MountedVolume
+from cloudlet.operations.updates import journals
 from components.failover.interfaces import FailoverError
-from components.images.image_lock import Locked
-from components.images.update_record import Stage, Update
+from components.images.update_record import Stage
+from components.project.errors import CloudletError
 from components.remote.ssh import PhoneError
-from components.volumes.scan_model import HomeError
+from components.updates import journal, services, steps
+from components.updates.attempt import Attempt
+from components.updates.journal import Journal
+from components.updates.swarm_lab import Site, SwarmLab
 
-from .disk import SERVICE, STACK, VOLUME
+from .disk import STACK, VOLUME
 from .rules import RuleError
+from .service import image_of, version_of
 
 OLD_WRITES_RETURN = "the rollback sets aside only writes of a later version"
-UPDATE_ENDS = "one more run ends an update"
+UPDATE_ENDS = "one more `up` ends an update"
+UNWELL = "it does not run well"
 WATCH_SECONDS = 30
-
-
-def _versions(number):
-    return {SERVICE: Locked(image=str(number), digest="", platforms=())}
+_PUT_BACK = SwarmLab.put_back
 
 
 def _number(versions):
-    return int(versions[SERVICE].image)
+    """Returns 0 if no service has run."""
+    return next((version_of(it.reference()) for it in versions.values()), 0)
 
 
 class Updates:
-    """``steps.Lab``."""
-
     def __init__(self, owner):
         self._owner, self._lab, self._computer = owner, owner.lab, owner.computer
         self._versions = owner.versions
         self._broken = set()
-        self._mark_times = {}
-        for name in ("keep", "mark", "marks", "drop"):
+        self._mark_times, self._purposes = {}, {}
+        for name in ("keep", "kept", "mark", "marks", "drop"):
             setattr(self._computer, f"_volume_update_{name}", getattr(self, f"_{name}"))
+        for name in ("watch", "has_served", "await_no_tasks", "put_back"):
+            setattr(self._computer, name, getattr(self, f"_{name}"))
 
     @property
     def pending(self):
-        return self._versions.files.pending
+        return bool(self._lab.swarm.configs)
 
     @property
-    def last(self):
-        return self._versions.files.last
-
-    # The commands, as cloudlet/operations/updates/update.py begins them.
-
-    def update(self):
-        self._run(self.pending or self._prepare())
-
-    def _prepare(self):
-        if not (self._owner.is_settled and self._lab.swarm.serving()):
-            raise OperationError("the owner waits with that")
-        self.locate([VOLUME])
-        old, new = self._lab.swarm.version, self._versions.release()
-        if self._lab.random() < 0.4:
-            self._broken.add(new)
-        return Update(
-            stage=Stage.COPYING,
-            began=self.now(),
-            old=_versions(old),
-            new=_versions(new),
-            volumes=[VOLUME],
-        )
-
-    def undo(self):
-        last = self.pending or self.last
-        if not last:
-            self.update()
-            last = self.last
-        if not last:
-            raise OperationError("there is no update to undo")
-        if last.stage in (Stage.TRYING, Stage.DONE):
-            if steps.sources(last, self.locate([VOLUME])) is None:
-                raise OperationError("the old data is gone")
-            last = replace(
-                last, new=_versions(self._lab.swarm.version or self._versions.files.version)
-            )
-        self._run(steps.undoing(last, self.now()))
-
-    def _run(self, update):
-        self._owner.is_settled = False
-        steps.run(update, self)
-
-    # steps.Lab
+    def site(self):
+        hosts, manager = self._owner.hosts, self._versions.manager
+        return Site(hosts=hosts, manager=manager, echo=self._computer.echo, now=self.now)
 
     def now(self):
         return int(self._lab.time())
 
-    def echo(self, line):
-        self._computer.echo(line)
+    # The rollout of components/stacks/rollout.py, in its Trial.
 
-    def record(self, update):
-        last = None if self.last and self.last.began == update.began else self.last
-        self._versions.edit(pending=update, last=last, locked=_number(update.versions))
-        self._computer.change()
+    def try_out(self, plan, roll_out):
+        attempt = Attempt(plan=plan, site=self.site)
+        try:
+            attempt.begin()
+            with self._versions.manager() as manager:
+                made = journal.read_all(manager)[STACK].update
+            roll_out()
+            attempt.finish()
+        except CloudletError as error:
+            raise PhoneError(f"{error}\n{attempt.roll_back()}") from None
+        self._versions.edit(last=steps.installed(made))
 
-    def close(self, update):
-        last = update if update.stage is Stage.DONE else self.last
-        self._versions.edit(pending=None, last=last, locked=_number(update.versions))
+    # The commands, as cloudlet/operations/updates begins them.
+
+    def update(self):
+        if not (self._owner.is_settled and self._lab.swarm.serving()):
+            raise OperationError("the owner waits with that")
+        versions = self._versions
+        before, new = versions.files, versions.release()
+        if self._lab.random() < 0.4:
+            self._broken.add(new)
+        self._owner.is_settled = False
+        versions.edit(locked=new)
+        try:
+            self._owner.up()
+        except CloudletError as error:
+            if self.pending or self._lab.swarm.version == new:
+                raise
+            self._computer.echo(str(error))
+            versions.files = before
+        versions.commit()
+
+    def undo(self):
+        if not (self.pending or self._versions.files.last):
+            self.update()
+        lab = self._open_undo()
+        last, before = replace(lab.journal.update, is_undo=True), self._versions.files
+        is_started = last.stage in (Stage.TRYING, Stage.DONE)
+        if is_started and steps.sources(last, lab.locate([VOLUME])) is None:
+            raise OperationError("the old data is gone")
+        self._owner.is_settled = False
+        lab.record(undoing := steps.undoing(last, self.now()))
+        self._versions.edit(locked=_number(last.old) or before.locked, last=None)
+        if not steps.roll_back(undoing, lab).is_done:
+            self._versions.files = before
         self._versions.commit()
-        self._computer.change()
 
-    def locate(self, volumes):
-        places = data.locate(self._owner.running_lab(), volumes)
-        if not places.homes:
-            raise OperationError(f"no phone has {VOLUME}")
-        return places
+    def _open_undo(self):
+        last = self._versions.files.last
+        with self._versions.manager() as manager:
+            if pending := journal.take_over(manager, STACK):
+                return SwarmLab(site=self.site, journal=pending)
+            if not (last and last.old):
+                raise OperationError("there is no update to undo")
+            present = services.observe(manager, STACK, [VOLUME])
+        old = image_of(_number(last.old))
+        present = {name: journals._with_image(it, old) for name, it in present.items()}
+        written = Journal(
+            stack=STACK, update=last, services=present, needs=dict.fromkeys(present, ())
+        )
+        return SwarmLab(site=self.site, journal=written)
 
-    def _manager(self):
-        swarm = self._lab.swarm
-        if not swarm.service:
-            raise OperationError("the lab is not running")
-        self._computer.any_manager(self._owner.hosts.values(), swarm.id)
+    # In the place of the waits for tasks.
 
-    def stop(self, _update):
-        self._manager()
-        self._versions.start(self._lab.swarm.version, is_held=True)
-        self._computer.change()
+    def _is_well(self):
+        return bool(self._lab.swarm.serving()) and self._lab.swarm.version not in self._broken
+
+    def _watch(self, *_):
+        self._computer.sleep(WATCH_SECONDS)
+        self._versions.manager()
+        return "" if self._is_well() else UNWELL
+
+    def _has_served(self, _manager, pending, _seconds):
+        return self._lab.swarm.version == _number(pending.update.new) and self._is_well()
+
+    def _await_no_tasks(self, *_):
         self._computer.wait_until(lambda: not self._lab.swarm.serving(), 60)
 
-    def release(self, _update):
-        """No other stack mounts the volume."""
-
-    def keep(self, volume, name, phone, *, is_replaced):
-        data.keep(self._owner.hosts[phone], volume, name, STACK, link=is_replaced)
-
-    def put_back(self, name, source, volume, home, mark):
-        hosts, used = self._owner.hosts, MountedVolume(name=volume, stack=STACK, services=())
-        rules, old = self._lab.rules, _number(self.pending.old)
-        if (copy := self._computer.reach(hosts[source]).volumes.aside.get(name)) and (
+    def _put_back(self, lab, name, source, *rest):
+        rules, old = self._lab.rules, _number(lab.journal.update.old)
+        if (copy := self._computer.reach(self._owner.hosts[source]).volumes.aside.get(name)) and (
             rules.served & ~copy.writes & self._versions.writes[old] and not rules.has_chosen
         ):
             raise RuleError(OLD_WRITES_RETURN, f"the copy lacks writes of version {old}")
         with rules.replacing():
-            return data.put_back(name, hosts[source], used, hosts[home], mark)
-
-    def await_standby(self, volumes, home, mark):
-        data.await_standby(self._owner.hosts, STACK, home, dict.fromkeys(volumes, mark), self.echo)
-
-    def drop(self, name, phone):
-        data.drop(self._owner.hosts[phone], name)
-
-    def up(self):
-        try:
-            self._owner.up()
-        except (PhoneError, HomeError) as error:
-            self.echo(str(error))
-            return False
-        return True
-
-    def resume(self, update):
-        self._manager()
-        self._versions.admit_unless_refused()
-        self._manager()
-        self._versions.start(_number(update.old))
-        self._computer.change()
-
-    def mismatch(self, update):
-        self._manager()
-        is_wanted = self._lab.swarm.version == _number(update.versions)
-        return "" if is_wanted else "a different version runs"
-
-    def watch(self, _update):
-        self._computer.sleep(WATCH_SECONDS)
-        self._manager()
-        is_well = self._lab.swarm.serving() and self._lab.swarm.version not in self._broken
-        return "" if is_well else "it does not run well"
+            return _PUT_BACK(lab, name, source, *rest)
 
     # volume_update.sh
 
@@ -178,10 +150,15 @@ class Updates:
             raise FailoverError(f"this phone does not serve {VOLUME}, or a container uses it")
         return phone.volumes.visible
 
-    def _keep(self, phone, _volume, name, *_):
+    def _keep(self, phone, _volume, name, stack, purpose, *_):
         earlier = phone.volumes.aside.get(name)
         phone.volumes.aside[name] = self._idle_files(phone).copy(generation=0)
+        self._purposes[phone, name] = f"{purpose} {stack}"
         phone.on_removed(earlier)
+
+    def _kept(self, phone):
+        names = (name for name in phone.volumes.aside if (phone, name) in self._purposes)
+        return "".join(f"{name} {self._purposes[phone, name]}\n" for name in names)
 
     def _mark(self, phone, _volume, mark):
         """The time of the folder travels with a snapshot, as the mark does."""

@@ -1,17 +1,23 @@
-"""The versions in the owner's files, the real version check of `up`, and the rules for both.
+"""The versions in the owner's files, the real admission of `up`, and the rules for both.
 
 A version is a number, and each of its writes is a migration that no earlier version can read.
 """
 
+import os
 from collections import defaultdict
+from contextlib import nullcontext
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import cache, partial
+from unittest.mock import patch
 
 from cloudlet.operations.errors import OperationError
+from components import compose
 from components.images.update_record import Update
-from components.services.holds import Hold
+from components.placement.pipeline import Ingress, place
+from components.project import run_options
+from components.updates.admission import Admission
 from components.volumes import image_records
-from components.volumes.downgrade_check import DowngradeCheck, Policy
+from components.volumes.downgrade_check import DowngradeCheck
 from components.volumes.image_history import ImageOrigin
 from components.volumes.scan_model import HomeError
 from components.volumes.version_model import Downgrade, PlannedService
@@ -26,17 +32,24 @@ OLD_ON_MIGRATED = "no image starts unasked on data that a later one wrote"
 @dataclass(frozen=True)
 class Checkout:
     """The compose file names the ``service``, and has the version ``written``. The lock file has
-    the one that an update has ``locked``, an update that is ``pending``, and the ``last`` one."""
+    the one that an update has ``locked``. ``last`` is the last update."""
 
     service: str = SERVICE
     written: int = 1
     locked: int = 0
-    pending: Update | None = None
     last: Update | None = None
 
     @property
     def version(self):
         return self.locked or self.written
+
+
+@cache
+def _stack(service, volume):
+    key, name = (it.removeprefix(f"{STACK}_") for it in (service, volume))
+    text = f"{{services: {{{key}: {{image: app, volumes: ['{name}:{TARGET}']}}}}, volumes: {{{name}}}}}"
+    spec = compose.load(text, source="app.yml", stack=STACK, variables={}, read=str)
+    return place({STACK: spec}, Ingress(routing="mesh", entry_phone="a"))[STACK]
 
 
 class Versions:
@@ -72,15 +85,15 @@ class Versions:
 
     def keep(self):
         """The effect of `update KEEP=1`."""
-        with self._manager() as manager:
+        with self.manager() as manager:
             records = image_records.LabRecords(self._owner.hosts, image_records.view_of(manager))
         for finding in records.check([self._planned()], ()).findings:
             if isinstance(finding, Downgrade):
-                self.edit(locked=version_of(finding.later[-1].image), pending=None)
+                self.edit(locked=version_of(finding.later[-1].image))
 
     # `up`.
 
-    def _manager(self):
+    def manager(self):
         return self._computer.any_manager(self._owner.hosts.values(), self._lab.swarm.id)
 
     def _planned(self, volume=VOLUME):
@@ -91,56 +104,62 @@ class Versions:
             service=files.service, image=image, mounts={volume: TARGET}, origin=origin
         )
 
-    def _admit(self, policy, volume=VOLUME):
+    def _check(self):
         homes = (self._owner.state.outputs("Volumes") or {}).get("homes", {})
-        admission = DowngradeCheck(self._owner.hosts, self._manager, [self.files.service], homes)
-        return admission.admit(STACK, [self._planned(volume)], policy, self.files.pending)
+        return DowngradeCheck(self._owner.hosts, self.manager, [self.files.service], homes)
 
-    def admit_unless_refused(self):
-        if refusal := self._admit(Policy.WARN).refusal:
-            raise HomeError(refusal)
+    def _admit(self, volume=VOLUME, forced=""):
+        admission = Admission(self._owner.updates.site, self._check(), run_options.RunOptions())
+        with patch.dict(os.environ, {run_options.FORCE: forced}) if forced else nullcontext():
+            return admission.admit(_stack(self.files.service, volume), [self._planned(volume)])
+
+    def _is_intended_downgrade(self):
+        """Whether the files only go back from versions that the owner has written into them."""
+        findings = self._check().verdict([self._planned()]).findings
+        return findings and all(
+            isinstance(it, Downgrade) and not it.is_unexpected for it in findings
+        )
 
     def deploy(self):
         """The gate of components/storage/gates.py, and the rollout."""
         files, swarm, counts = self.files, self._lab.swarm, self._owner.successes
-        ruling = self._admit(Policy.ASK)
-        if ruling.refusal:
-            counts["refused_versions"] += 1
-            raise HomeError(ruling.refusal)
-        if ruling.question:
+        decision = self._admit()
+        if decision.ruling.refusal and self._is_intended_downgrade():
             counts["accepted_downgrades"] += 1
-            self._computer.echo(ruling.question)
+            self._computer.echo(decision.ruling.refusal)
             self.accept(files.version)
-            self.admit_unless_refused()
-        is_held = bool(files.pending and files.pending.holds_services)
+            decision = self._admit(forced=STACK)
+        if decision.ruling.refusal:
+            counts["refused_versions"] += 1
+            raise HomeError(decision.ruling.refusal)
         is_current = swarm.version == files.version and swarm.service["Name"] == files.service
-        if not is_current or files.pending or Hold.UPDATE in swarm.service["Labels"]:
-            self._manager()
-            self.start(files.version, is_held=is_held)
-            if not is_held:
-                self._computer.wait_restarted()
+        if decision.trial:
+            self._owner.updates.try_out(decision.trial, partial(self._roll_out, files.version))
+        elif decision.forced or not is_current:
+            self._roll_out(files.version)
 
-    def start(self, version, *, is_held=False):
+    def _roll_out(self, version):
+        self.manager()
         if version != self._accepting:
             self._accepting = 0
-        spec = partial(service_spec, self.files.service, version)
-        self._lab.swarm.service = spec(0, {Hold.UPDATE: "1"}) if is_held else spec()
+        self._lab.swarm.service = service_spec(self.files.service, version)
         self._lab.swarm.stir()
+        self._computer.wait_restarted()
 
     def try_renamed_volume(self):
-        """The owner renames the volume, and takes that back when `up` asks."""
+        """The owner renames the volume, and takes that back when `up` refuses it."""
         if not (self._owner.is_settled and self._lab.rules.served):
             raise OperationError("the owner waits with that")
-        self._manager()
-        ruling = self._admit(Policy.ASK, f"{VOLUME}_renamed")
-        self._computer.echo(ruling.question or ruling.refusal)
-        if not (ruling.question or ruling.refusal):
-            raise RuleError(NEVER_EMPTY, "the service would leave its data without a question")
+        self.manager()
+        refusal = self._admit(f"{VOLUME}_renamed").ruling.refusal
+        self._computer.echo(refusal)
+        if not refusal:
+            raise RuleError(NEVER_EMPTY, "the service would leave its data without consent")
 
     # The rule.
 
     def accept(self, version):
-        """The owner has answered a question that lets this version start on today's data."""
+        """The owner has let this version start on today's data."""
         self._accepting = version
         self._accepted[version] |= sum(self.writes.values())
 

@@ -9,18 +9,24 @@ from cloudlet.operations.backup import archive
 from cloudlet.operations.volumes import homes, volume_files
 from components.project import hints, polling
 from components.remote import parallel
+from components.updates import services, watching
+from components.updates.swarm_lab import SwarmLab
 from components.volumes import failover, image_records, on_phones
 
 # The modules whose clock, threads, connections and output are imitated.
 PACKAGES = (
     "components.volumes.",
     "cloudlet.operations.volumes.",
-    "cloudlet.operations.updates.data",
+    "components.updates.data",
 )
 
 
 def _same_thread(target, **_):
     return SimpleNamespace(start=target)
+
+
+def _update_service(manager, name, spec, _login):
+    manager.post(f"/services/{name}/update", spec)
 
 
 class Wiring:
@@ -59,6 +65,9 @@ class Wiring:
             for name, imitation in everywhere.items()
             if hasattr(module, name)
         ]
+        stopping = SimpleNamespace(
+            await_no_tasks=self._method("await_no_tasks"), await_no_containers=lambda *_: None
+        )
         transfers = ("describe", "download", "unpack")
         patches += [
             (polling.clock, "now", self._method("monotonic")),
@@ -70,6 +79,12 @@ class Wiring:
             (archive, "contents", lambda file, _, wanted: [(it, [[file.copy()]]) for it in wanted]),
             (failover, "_install", self._method("install")),
             *((volume_files, name, self._method(name)) for name in transfers),
+            (watching, "watch", self._method("watch")),
+            (SwarmLab, "put_back", self._method("put_back")),
+            (services, "has_served", self._method("has_served")),
+            (services, "stopping", stopping),
+            (services, "update_service", _update_service),
+            (services, "wait_converged", lambda *_, **__: self.computer.wait_restarted()),
             (homes, "find_homes", find_homes),
             (hints, "lab_folder", lambda: None),
             (hints, "is_checkout", lambda _: True),

@@ -1,25 +1,28 @@
 """A lab in memory, on which the real `update`, `take-over` and data checks of `up` run.
 
-Only registry, phones, Swarm and Pulumi's engine are imitated. Release N of an image has the tag
-1.N.0, and migrates the data that it starts on to schema N.
+Only registry, phones, Swarm, Pulumi's engine and the waits for tasks are imitated. Release N of an
+image has the tag 1.N.0, and migrates the data that it starts on to schema N.
 """
 
 import copy
 import hashlib
 import json
+import os
 import sys
 from contextlib import nullcontext
 from dataclasses import asdict, dataclass, field, replace
+from datetime import UTC, datetime
 from email.message import Message
 from types import SimpleNamespace
+from unittest.mock import patch
 
 from cloudlet.operations import prompts, recorded
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.operations.lifecycle import take_over
+from cloudlet.operations.lifecycle import obstacles, take_over
 from cloudlet.operations.swarm import moved
-from cloudlet.operations.updates import services, watching
-from cloudlet.operations.updates.running_lab import RunningLab
+from cloudlet.operations.updates import pages
+from cloudlet.operations.updates.running_lab import RunningLab, RunningStack
 from cloudlet.operations.updates.versions import locked
 from cloudlet.operations.volumes import homes
 from components.compose import load_compose
@@ -35,18 +38,32 @@ from components.mounted_folders.mirroring import Mirror
 from components.mounted_folders.receipts import Receipts
 from components.placement.groups import volume_groups
 from components.placement.pipeline import Ingress, place
+from components.project import run_options
+from components.project.errors import CloudletError
 from components.project.run_options import RunOptions
 from components.remote import engine_api, scripts, ssh, swarm_api
+from components.remote.engine_api import EngineError
 from components.remote.ssh import Host, PhoneError, UnreachableError
-from components.services import holds
-from components.services.holds import Hold
-from components.volumes import downgrade_inputs
-from components.volumes.downgrade_check import DowngradeCheck, downgrade_policy, new_image_policy
+from components.run import begin_run
+from components.services import holds, stack_order, stopping, waiting
+from components.storage.gates import with_dependents
+from components.updates import attempt, pulling, services, watching
+from components.updates.admission import Admission, Decision
+from components.updates.swarm_lab import Site
+from components.updates.trial import taking_part
+from components.volumes import downgrade_check, downgrade_inputs
+from components.volumes.downgrade_check import DowngradeCheck
 from components.volumes.folder_record import FolderRecord
 from components.volumes.volume_homes import VolumesProvider
 from tests.unit.compose_app import ROLLOUT
 
 SERVICE_LABEL = "com.docker.swarm.service.name"
+# The tasks of the phones' scripts with which an update changes something.
+CHANGES = ("write", "keep", "stage", "commit", "mark", "drop")
+
+
+def _timestamp(moment):
+    return datetime.fromtimestamp(moment, UTC).isoformat()
 
 
 class Releases:
@@ -69,6 +86,14 @@ class Releases:
     def number(self, image):
         return self.numbers[image.partition("@")[2]]
 
+    def told(self, number):
+        labels = {"org.opencontainers.image.version": f"1.{number}.0"}
+        told = {
+            "date": {"created": f"2026-01-01T00:{number:02}:00Z"},
+            "label": {"config": {"Labels": labels}},
+        }
+        return told.get(self.evidence, {})
+
     def answer(self, name, what):
         kind, _, key = what.partition("/")
         digest = self.tags.get(name, {}).get(key, key)
@@ -79,13 +104,7 @@ class Releases:
         elif kind == "manifests":
             body = {"config": {"digest": digest}}
         else:
-            number = self.numbers[digest]
-            labels = {"org.opencontainers.image.version": f"1.{number}.0"}
-            told = {
-                "date": {"created": f"2026-01-01T00:{number:02}:00Z"},
-                "label": {"config": {"Labels": labels}},
-            }
-            body = {"os": "linux", "architecture": "arm64", **told.get(self.evidence, {})}
+            body = {"os": "linux", "architecture": "arm64", **self.told(self.numbers[digest])}
         headers = Message()
         headers["Docker-Content-Digest"] = digest
         return SimpleNamespace(headers=headers, read=json.dumps(body).encode)
@@ -99,6 +118,7 @@ class Data:
     generation: int = 0
     is_imported: bool = False
     stops_filler: bool = False
+    purpose: str = ""
 
 
 class Machine:
@@ -107,7 +127,7 @@ class Machine:
     def __init__(self, lab, name, free):
         self.lab, self.phone, self.free = lab, name, free
         self.volumes, self.staged, self.awaited, self.containers = {}, {}, "", []
-        self.unnamed = {}
+        self.unnamed, self.images = {}, set()
 
     def script(self, name, *words, settings=None, **_):
         if name == "inventory.sh":
@@ -117,7 +137,10 @@ class Machine:
             )
             awaited = (f"awaited {line}" for line in self.awaited.splitlines())
             return "\n".join([f"room {self.free} {self.free}", *copies, *awaited])
-        return getattr(self, f"do_{words[0]}")(*words[1:], *(settings or {}).values()) or ""
+        printed = getattr(self, f"do_{words[0]}")(*words[1:], *(settings or {}).values())
+        if words[0] in CHANGES:
+            self.lab.on_change()
+        return printed or ""
 
     def do_list(self):
         return "".join(
@@ -141,11 +164,15 @@ class Machine:
     def do_room(self, _name):
         return f"1 {self.free} {self.free} no"
 
-    def do_keep(self, volume, name, *_):
-        self.volumes[name] = replace(copy.deepcopy(self._idle(volume)), generation=0)
+    def do_keep(self, volume, name, stack, purpose, *_):
+        kept = copy.deepcopy(self._idle(volume))
+        self.volumes[name] = replace(kept, generation=0, purpose=f"{purpose} {stack}")
+
+    def do_kept(self):
+        return "".join(f"{key} {it.purpose}\n" for key, it in self.volumes.items() if it.purpose)
 
     def do_stage(self, name, volume, *_):
-        self.staged[volume] = copy.deepcopy(self.volumes[name])
+        self.staged[volume] = replace(copy.deepcopy(self.volumes[name]), purpose="")
 
     def do_commit(self, volume, _stack, generation, _name):
         self._idle(volume)
@@ -203,32 +230,75 @@ class Machine:
         state = "down" if name in self.lab.off else "ready"
         return {"ID": f"id-{name}", "Spec": spec, "Status": {"State": state}}
 
-    def get(self, path, filters=None, **_):
-        swarm = self.lab.swarm
+    def _service(self, name):
+        if name not in self.lab.swarm:
+            raise EngineError(self.phone, 404, f"no such service: {name}")
+        version = {"Index": self.lab.revisions.get(name, 0)}
+        return {"ID": name, "Spec": copy.deepcopy(self.lab.swarm[name]), "Version": version}
+
+    def _task(self, name):
+        lab = self.lab
+        since, state = lab.since.get(name, 0), "failed" if lab.crashes(name) else "running"
+        return {
+            "ID": f"{name}.{since}",
+            "ServiceID": name,
+            "Slot": 1,
+            "NodeID": f"id-{lab.labels.get(lab.tasks[name][1], ['a'])[0]}",
+            "Spec": lab.swarm[name]["TaskTemplate"],
+            "CreatedAt": _timestamp(since),
+            "DesiredState": "shutdown" if lab.crashes(name) else "running",
+            "Status": {"State": state, "Timestamp": _timestamp(since)},
+        }
+
+    def _config(self, name):
+        if name not in self.lab.configs:
+            raise EngineError(self.phone, 404, f"no such config: {name}")
+        return {"Spec": copy.deepcopy(self.lab.configs[name]), "Version": {"Index": 1}}
+
+    def get(self, path, filters=None, **_):  # noqa: PLR0911  one for each path
+        lab, filters = self.lab, filters or {}
         match path.split("/")[1:]:
             case ["info"]:
+                info = {"Name": self.phone, "Architecture": "aarch64"}
                 node = {"NodeID": f"id-{self.phone}"}
-                return {"Name": self.phone, "Architecture": "aarch64", "Swarm": node}
+                return info | {"Swarm": node, "SystemTime": _timestamp(lab.time)}
             case ["containers", "json"]:
                 return self._containers()
             case ["nodes"]:
-                return [*map(self._node, self.lab.members)]
+                return [*map(self._node, lab.members)]
             case ["nodes", key]:
                 return self._node(key.removeprefix("id-")) | {"Version": {"Index": 1}}
             case ["services"]:
-                return [{"Spec": copy.deepcopy(it)} for it in swarm.values()]
+                return [*map(self._service, lab.swarm)]
             case ["services", name]:
-                return {"Spec": copy.deepcopy(swarm[name]), "Version": {"Index": 1}}
+                return self._service(name)
             case ["tasks"]:
-                task = {"ID": "task", "DesiredState": "running", "Status": {"State": "running"}}
-                used = (it for key, (_, it) in self.lab.tasks.items() if key in filters["service"])
-                return [task | {"NodeID": f"id-{self.lab.labels.get(it, ['a'])[0]}"} for it in used]
+                return [self._task(it) for it in lab.tasks if it in filters.get("service", [it])]
+            case ["configs"]:
+                wanted = {*filters["label"]}
+                names = (key for key, it in lab.configs.items() if wanted <= {*it["Labels"]})
+                return [*map(self._config, names)]
+            case ["configs", name]:
+                return self._config(name)
+            case ["images", *name, "json"]:
+                if (image := "/".join(name)) not in self.images:
+                    raise EngineError(self.phone, 404, f"no such image: {image}")
+                told = lab.releases.told(lab.releases.number(image))
+                return {key.title(): value for key, value in told.items()}
         raise PhoneError(f"no such object: {path}")
+
+    def delete(self, path):
+        del self.lab.configs[path.removeprefix("/configs/")]
+        self.lab.on_change()
 
     def post(self, path, spec, **_):
         if path.startswith("/services/"):
-            self.lab.swarm[spec["Name"]] = spec
-            self.lab.schedule()
+            self.lab.send(spec)
+        elif path.startswith("/configs/"):
+            if path == "/configs/create" and spec["Name"] in self.lab.configs:
+                raise EngineError(self.phone, 409, "the config exists")
+            self.lab.configs[spec["Name"]] = spec
+            self.lab.on_change()
         elif path.startswith("/nodes/"):
             labels = spec["Labels"]
             for volume, phones in self.lab.labels.items():
@@ -241,7 +311,11 @@ class Machine:
 class ImitatedLab:
     """The phones a and b; b has more room, and so gets the volumes. ``stacks`` has the compose
     files, which share one folder. ``starts`` has each task's start, with the schema that it met.
-    ``settings`` has each stack's settings, and ``options`` are those of each `up`."""
+    ``settings`` has each stack's settings, and ``options`` are those of each `up`.
+
+    ``broken`` and ``unhealthy`` have images, each as its name and release. The first ones crash at
+    once, the others while they are watched. With a ``fault``, no service runs well.
+    ``on_change`` is called after each change on a phone, in the swarm or in the lock file."""
 
     def __init__(self, folder, monkeypatch, evidence="date"):
         self.folder, self.releases = folder, Releases(evidence)
@@ -251,8 +325,9 @@ class ImitatedLab:
         self.swarm, self.labels, self.tasks, self.starts, self.said = {}, {}, {}, [], []
         self.lose_state()
         self.time, self.fault, self.planned, self.specs = 10**9, "", {}, {}
-        self.options = self._run = RunOptions()
-        self.settings = {}
+        self.options = RunOptions()
+        self.settings, self.configs, self.revisions, self.since = {}, {}, {}, {}
+        self.broken, self.unhealthy, self.on_change = set(), set(), lambda: None
         self._connect(monkeypatch)
 
     def _connect(self, monkeypatch):
@@ -271,15 +346,23 @@ class ImitatedLab:
         for owner, name, imitation in [
             (Upstream, "_request", self._request),
             (lock, "load", lambda *_: self.locks),
-            (lock, "save", lambda _, __, it: setattr(self, "lock_text", lock_file.write(it))),
+            (lock, "save", self._save_lock),
             (lock, "stacks_of", lambda _: self.specs),
             (homes, "stacks", lambda *_: [self.specs]),
             (homes.last_deployed, "read", lambda _: None),
             (recorded, "read", lambda _: self._recorded()),
-            (services, "read", lambda _: self._services()),
-            (watching, "answering_pages", lambda *_: []),
-            (watching, "watch", lambda *_: self.fault),
-            (RunningLab, "now", lambda _: self.time),
+            (pages, "answering", lambda *_: []),
+            (watching, "watch", self._watch),
+            (services, "wait_converged", self._converge),
+            (services, "update_service", lambda _, __, spec, ___: self.send(spec)),
+            (services, "opened_ports", lambda *_: None),
+            (stopping, "await_no_tasks", lambda *_: None),
+            (stopping, "await_no_containers", lambda *_: None),
+            (attempt, "Thread", lambda **_: SimpleNamespace(start=lambda: None)),
+            (pulling, "_pull_on", self._pull),
+            (downgrade_check, "drain", lambda _, service: self.swarm.pop(service)),
+            (obstacles, "other_run", lambda _: ""),
+            (RunningStack, "now", lambda _: self.now()),
             (take_over, "refuse_old", lambda _: None),
             (take_over, "current_layout", lambda: SimpleNamespace(generated=self.folder)),
             (first_copy, "copy_all", self._copy_all),
@@ -313,15 +396,33 @@ class ImitatedLab:
         versions = {name: locked(it) for name, it in self.rolled_out.items()}
         return recorded.RecordedState(versions=versions, looked_up=self.looked_up)
 
-    def _services(self):
-        return {
-            name: services.RunningService(
-                stack=spec["Labels"][NAMESPACE_LABEL],
-                image=spec["TaskTemplate"]["ContainerSpec"]["Image"],
-                is_stopped=Hold.UPDATE in spec["Labels"],
-            )
-            for name, spec in self.swarm.items()
-        }
+    def _save_lock(self, _stack, _configured, locks):
+        self.lock_text = lock_file.write(locks)
+        self.on_change()
+
+    def _pull(self, _site, host, _stack, image, _login):
+        self.machines[host.name].images.add(image)
+        return False
+
+    def now(self):
+        self.time += 1
+        return self.time
+
+    def _release_of(self, service):
+        image = self.tasks[service][0]
+        return image.partition(":")[0], self.releases.number(image)
+
+    def crashes(self, service):
+        return service in self.tasks and self._release_of(service) in self.broken
+
+    def _converge(self, _manager, service, **_):
+        if self.fault or self.crashes(service):
+            raise waiting.ServiceFailedError(self.fault or f"{service} crashes")
+
+    def _watch(self, _manager, names, *_):
+        failing = self.broken | self.unhealthy
+        faulty = [it for it in names if it in self.tasks and self._release_of(it) in failing]
+        return self.fault or "".join(f"{it} keeps failing" for it in faulty)
 
     def _export(self):
         kind = "pulumi-python:dynamic/cloudlet:"
@@ -379,10 +480,18 @@ class ImitatedLab:
 
     def lose_state(self):
         self.stored, self.looked_up, self.rolled_out, self.storage = {}, {}, {}, {}
+        self._sent = {}
 
     def end_swarm(self):
         self.swarm, self.labels, self.tasks, self.members = {}, {}, {}, []
-        self.has_new_router, self.has_leader = False, True
+        self.has_new_router, self.has_leader, self.configs = False, True, {}
+
+    def send(self, spec):
+        name, before = spec["Name"], dict(self.tasks)
+        self.swarm[name], self.revisions[name] = spec, self.revisions.get(name, 0) + 1
+        self.schedule()
+        self.since |= {key: self.time for key, it in self.tasks.items() if before.get(key) != it}
+        self.on_change()
 
     def schedule(self):
         """Starts and stops tasks, as Swarm does."""
@@ -418,21 +527,26 @@ class ImitatedLab:
         self.time += 60
         return RunningLab(
             lab=self.deployed,
+            stack=stack,
             spec=self.specs[stack],
             specs=self.specs,
-            deploy=lambda name: self.up(replace(self.options, updating=name)),
+            deploy=lambda it: self.up(replace(it, unattended=self.options.unattended)),
             echo=self.said.append,
         )
+
+    def stack_in_code(self, stack):
+        self.time += 60
+        return RunningStack(lab=self.deployed, stack=stack, echo=self.said.append)
 
     def take_over(self):
         self.read_files()
         take_over.forget_state(self.deployed, self.said.append, yes=True)
         return self.up()
 
-    def up(self, options=None):
+    def up(self, options=None, force=""):
         """Returns the exit code. ``planned`` then has the image that each service was to get."""
         self.read_files()
-        self._run = options or self.options
+        begin_run()
         is_taken_over = not self.stored
         self._assign_volumes()
         declared = downgrade_inputs.declared(self.specs.values())
@@ -448,17 +562,40 @@ class ImitatedLab:
                     is_known = known.partition("@")[0] == image
                     image = looked_up[place_] = known if is_known else self.releases.resolve(image)
                 self.planned[name] = image
-        admitted = [spec for spec in self.specs.values() if self._admits(check, spec)]
-        for spec in admitted:
-            self._roll_out(spec)
-        if is_held := len(admitted) < len(self.specs):
+        with patch.dict(os.environ, {run_options.FORCE: force}):
+            has_failed = not self._deploy(check, options or self.options)
+        if has_failed:
             self.looked_up |= looked_up
         else:
             self.swarm = {name: it for name, it in self.swarm.items() if name in declared}
             self.storage = {name: it for name, it in self.storage.items() if name in declared}
             self.looked_up = looked_up
         self.schedule()
-        return int(is_held)
+        return int(has_failed)
+
+    def _deploy(self, check, options):
+        """Does what the gates and Pulumi's engine do. Returns whether all stacks are deployed."""
+        order = stack_order.arrange(self.specs)
+        first, held = order.with_needs(options.updating), set()
+        site = Site(hosts=self.hosts, manager=self._manager, echo=self._say, now=self.now)
+        admission = Admission(site, check, options, first)
+        for names in (first, [name for name in order.order if name not in first]):
+            decisions = {name: self._admit(admission, self.specs[name]) for name in names}
+            refused = (self.specs[name] for name in names if decisions[name] is None)
+            held = with_dependents(self.specs, order, downgrade_inputs.declared(refused))
+            try:
+                for name in names:
+                    self._roll_out(self.specs[name], decisions[name], held, site)
+            except CloudletError as error:
+                # Pulumi starts no operation after a failure.
+                self._say(str(error))
+                return False
+            if held:
+                return False
+        return True
+
+    def _say(self, line):
+        self.said.append(line)
 
     def _assign_volumes(self):
         props = {
@@ -474,19 +611,28 @@ class ImitatedLab:
         settled = used - {*self.stored.get("doubts", ())}
         self.labels |= {volume: self.stored["homes"][volume] for volume in settled}
 
-    def _admits(self, check, spec):
+    def _admit(self, admission, spec):
+        """Returns the decision; ``None`` if the stack is held back."""
         own = self.locks.own(spec.name)
-        planned = downgrade_inputs.planned(spec, self.planned, own)
         doubts = self.stored.get("doubts", {})
         pinned = (name for it in spec.services.values() for name in it.pinned_volumes)
-        if reasons := [doubts[name] for name in pinned if name in doubts]:
-            self.said += reasons
-            return False
-        policy = downgrade_policy(spec.name, self._run)
-        on_new_image = new_image_policy(spec.name, self._run)
-        ruling = check.admit(spec.name, planned, policy, own.update, on_new_image)
-        self.said += [*ruling.warnings, ruling.refusal, ruling.question]
-        return not (ruling.refusal or ruling.question) and self._import(spec)
+        reasons = {doubts[name] for name in pinned if name in doubts}
+        if reasons or own.update:
+            self._say("\n".join(reasons) or lock_file.unfinished(spec.name))
+            return None
+        planned, decision = downgrade_inputs.planned(spec, self.planned, own), Decision()
+        if downgrade_inputs.has_data(spec):
+            decision = admission.admit(spec, planned)
+        for line in filter(None, [*decision.ruling.warnings, decision.ruling.refusal]):
+            self._say(line)
+        if decision.ruling.refusal or not self._import(spec):
+            return None
+        admission.prepare_start(spec, planned, self._handed_over())
+        return decision
+
+    def _handed_over(self):
+        """Returns the services in Pulumi's state that the files no longer have."""
+        return self._sent.keys() - {*downgrade_inputs.declared(self.specs.values())}
 
     def local_rows(self):
         return {it.name for it in self.folder.glob("data/*")}
@@ -519,30 +665,42 @@ class ImitatedLab:
             for it in folders
         }
 
-    def _roll_out(self, spec):
-        update = self.locks.own(spec.name).update
-        for key, service in spec.services.items():
-            name = f"{spec.name}_{key}"
-            if not service.image.startswith("acme/"):
-                # The helper that unpacks a small folder into the volume of its own name.
-                has_files = any(it.role is FolderRole.MIRROR for it in spec.data_folders)
-                if has_files and not self.data(name).stops_filler:
-                    self.data(name).rows |= self.local_rows()
+    def _roll_out(self, spec, decision, held, site):
+        for service in stack_order.in_dependency_order(spec.services):
+            name = f"{spec.name}_{service.name}"
+            if name in held or not (wanted := self._wanted(spec, service)):
                 continue
-            mounts = [
-                {"Type": "volume", "Source": it.source, "Target": it.target}
-                | {"ReadOnly": it.read_only}
-                for it in service.mounts
-            ]
-            wanted = {"ContainerSpec": {"Image": self.planned[name], "Mounts": mounts}}
             # Pulumi does not see what others have done to an unchanged service.
-            if update or self.swarm.get(name, {}).get("TaskTemplate") != wanted:
-                self.swarm[name] = {
-                    "Name": name,
-                    "Labels": {NAMESPACE_LABEL: spec.name},
-                    "Mode": {"Replicated": {"Replicas": 1}},
-                    "TaskTemplate": wanted,
-                }
-            if update and update.holds_services:
-                holds.begin(self.swarm[name], Hold.UPDATE)
+            if name in decision.forced or name not in self.swarm or self._sent.get(name) != wanted:
+                props = {"plan": decision.trial.dump()} if decision.trial else {}
+                with taking_part(name, "swarm", props, lambda: site):
+                    self._stop_predecessors(spec)
+                    self.send(copy.deepcopy(wanted))
+                    self._converge(None, name)
+                self._sent[name] = wanted
             self.rolled_out[name] = self.planned[name]
+
+    def _stop_predecessors(self, spec):
+        volumes = {name for it in spec.services.values() for name in it.pinned_volumes}
+        for name in self._handed_over() & self.tasks.keys():
+            if self.tasks[name][1] in volumes:
+                holds.begin(self.swarm[name], holds.Hold.HANDOVER)
+
+    def _wanted(self, spec, service):
+        name = f"{spec.name}_{service.name}"
+        if not service.image.startswith("acme/"):
+            # The helper that unpacks a small folder into the volume of its own name.
+            has_files = any(it.role is FolderRole.MIRROR for it in spec.data_folders)
+            if has_files and not self.data(name).stops_filler:
+                self.data(name).rows |= self.local_rows()
+            return None
+        mounts = [
+            {"Type": "volume", "Source": it.source, "Target": it.target, "ReadOnly": it.read_only}
+            for it in service.mounts
+        ]
+        return {
+            "Name": name,
+            "Labels": {NAMESPACE_LABEL: spec.name},
+            "Mode": {"Replicated": {"Replicas": 1}},
+            "TaskTemplate": {"ContainerSpec": {"Image": self.planned[name], "Mounts": mounts}},
+        }

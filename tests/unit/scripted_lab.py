@@ -3,7 +3,6 @@
 A row is a file. A task of release N, if N is not 0, migrates its data: it adds the file schema-N.
 """
 
-import copy
 import io
 import json
 import re
@@ -35,11 +34,9 @@ from components.project.own_program import record_in_code
 from components.remote import logins, streams
 from components.remote.ssh import Host, PhoneError
 from components.run import begin_run
-from components.services import holds, waiting
+from components.services import waiting
 from components.services.docker_spec import ServiceReferences, service_spec
-from components.services.holds import Hold
-from components.volumes import downgrade_check, downgrade_inputs, volume_labels
-from components.volumes.downgrade_check import Policy
+from components.volumes import volume_labels
 from components.volumes.volume_homes import VolumesProvider
 from tests.advised import advised, arguments
 from tests.unit.compose_app import ROLLOUT
@@ -152,7 +149,7 @@ class ScriptedLab(ImitatedLab):
         self.machines["a"].has_free(5000)
         self.machines["b"].has_free(50000)
         self.removed, self.phones, self.in_code = set(), {"a": {}, "b": {}}, []
-        self.has_backups, self._forced, self._sent = False, "", {}
+        self.has_backups = False
         self.name, self._agrees = "lab", True
         self.said = SimpleNamespace(append=self._answer)
         (folder / "Pulumi.lab.yaml").touch()
@@ -175,7 +172,7 @@ class ScriptedLab(ImitatedLab):
         leader = SimpleNamespace(id="id-a", phone="a", reachable=True, state="ready", leader=True)
         for owner, name, imitation in [
             (resolve_name("cloudlet.cli.commands.up:run"), "callback", self._up_command),
-            (lifecycle, "deploy", lambda *_, **__: self.up()),
+            (lifecycle, "deploy", lambda _, options=None, **__: self.up(options)),
             (prepare, "folder", _nothing),
             (prepare, "stack", lambda *_, **__: self.deployed.stack),
             (prepare, "authority", _nothing),
@@ -186,7 +183,6 @@ class ScriptedLab(ImitatedLab):
             (volume_labels, "manager_of", self._manager),
             (volume_labels, "await_tasks", _nothing),
             (volume_labels.host_cache, "all_hosts", lambda _: self.hosts),
-            (downgrade_check, "drain", lambda _, service: self.swarm.pop(service)),
             (age_file, "_WORK", 1),
             (backup, "FOLDER", self.folder),
             (backup, "list_nodes", lambda _: [leader]),
@@ -324,13 +320,9 @@ class ScriptedLab(ImitatedLab):
             raise waiting.ServiceFailedError(f"{service} {fault}")
 
     def _up_command(self, force, refresh, **_):
-        self._forced = force
         if refresh:
             self._sent = {}
-        try:
-            return self.up()
-        finally:
-            self._forced = ""
+        return self.up(force=force or "")
 
     def _assign_volumes(self):
         groups = volume_groups(self.specs.values())
@@ -350,36 +342,18 @@ class ScriptedLab(ImitatedLab):
         settled = {name: it for name, it in self.stored["homes"].items() if name not in doubts}
         volume_labels.VolumeLabelsProvider().create({"homes": settled, "users": []})
 
-    def _admits(self, check, spec):
-        doubts = self.stored.get("doubts", {})
-        pinned = (name for it in spec.services.values() for name in it.pinned_volumes)
-        if reasons := {doubts[name] for name in pinned if name in doubts}:
-            print(*reasons, sep="\n")
-            return False
-        own = self.locks.own(spec.name)
-        planned = downgrade_inputs.planned(spec, self.planned, own)
-        policy = Policy.FORCE if spec.name == self._forced else Policy.WARN
-        ruling = check.admit(spec.name, planned, policy, own.update)
-        print(*ruling.warnings, ruling.refusal, sep="\n")
-        if not ruling.refusal:
-            check.prepare_start(spec, planned)
-        return not ruling.refusal
+    def _say(self, line):
+        print(line)
 
-    def _roll_out(self, spec):
-        update = self.locks.own(spec.name).update
+    def _import(self, _spec):
+        return True
+
+    def _wanted(self, spec, service):
         networks = {key: it.name for key, it in spec.networks.items()}
         around = ServiceReferences(
             stack=spec.name, networks=networks, secrets={}, configs={}, conceal=str
         )
-        for key, service in spec.services.items():
-            name = f"{spec.name}_{key}"
-            wanted = service_spec(service, self.planned[name], [], around)
-            if update and update.holds_services:
-                holds.begin(wanted, Hold.UPDATE)
-            # Pulumi does not see what others have done to an unchanged service.
-            if update or name not in self.swarm or self._sent.get(name) != wanted:
-                self._sent[name], self.swarm[name] = wanted, copy.deepcopy(wanted)
-            self.rolled_out[name] = self.planned[name]
+        return service_spec(service, self.planned[f"{spec.name}_{service.name}"], [], around)
 
 
 def _nothing(*_, **__):

@@ -1,9 +1,7 @@
-from functools import partial
-
 import click
 
 from cloudlet import lifecycle
-from cloudlet.cli import daily_options, options, prepare, questions, update_offer
+from cloudlet.cli import daily_options, options, prepare, questions
 from cloudlet.cli.root import Section, command
 from cloudlet.simulator.topology import SimulatedLab
 from cloudlet.toolchain import lab_files
@@ -29,7 +27,7 @@ from components.project.selection import is_simulated
 @click.option(
     "--unattended",
     is_flag=True,
-    help="Answer no to every question, and install new tags of stacks with data as updates.",
+    help="Answer no to every question, and do not try a version again that has failed.",
 )
 @options.trial_seconds
 @options.yes
@@ -75,7 +73,4 @@ def run(  # noqa: PLR0913  one for each option
     questions.prune(prepared, prune)
     questions.renew(prepared, renew, yes=yes)
     questions.before_up(prepared, yes=yes)
-    offer = partial(update_offer.offer, stack=stack, seconds=seconds, verbose=verbose)
-    return lifecycle.up(
-        stack, phones_run=early, yes=yes, refresh_first=refresh, verbose=verbose, offer=offer
-    )
+    return lifecycle.up(stack, phones_run=early, yes=yes, refresh_first=refresh, verbose=verbose)

@@ -31,7 +31,8 @@ def run(
     stack: str,
 ) -> int:
     """List newer images, or update APP. A failed update is rolled back, with its data."""
-    from cloudlet.operations.updates import running_lab, update
+    from cloudlet.operations.updates import listing, running_lab, update
+    from cloudlet.operations.updates import undo as undoing
     from cloudlet.operations.updates.keep import keep as keep_installed
 
     if unattended:
@@ -46,8 +47,14 @@ def run(
             raise OperationError(f"name a stack, as in `{hint('update', app='wiki', undo=True)}`")
         if keep:
             raise OperationError(f"name a stack, as in `{hint('update', app='wiki', keep=True)}`")
-        return update.show(prepare.lab(stack), echo)
+        return listing.show(prepare.lab(stack), echo)
     lab = prepare.lab(stack)
+    if undo and app in lab.configured.program_stacks:
+        with running_lab.exclusively(lab, echo):
+            undoing.undo_in_program(
+                running_lab.RunningStack(lab=lab, stack=app, echo=echo), yes=yes
+            )
+        return 0
     prepare.authority(lab.stack)
     questions.before_up(lab.stack, yes=yes)
     deploy = partial(lifecycle.deploy, stack, yes=yes, verbose=verbose)
@@ -55,6 +62,6 @@ def run(
         if keep:
             keep_installed(opened)
         else:
-            act = update.undo if undo else update.update
+            act = undoing.undo if undo else update.update
             act(opened, yes=yes)
     return 0

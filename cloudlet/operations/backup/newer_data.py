@@ -13,8 +13,8 @@ from components.project.hints import hint
 from components.remote.engine_api import engine
 from components.remote.ssh import Host
 from components.volumes import downgrade_holds, image_records, in_swarm
+from components.volumes.image_history import contrast
 from components.volumes.scan_model import VolumeScan
-from components.volumes.version_messages import contrast
 from components.volumes.version_model import DeployedService, Downgrade
 
 from .archive import Backup
@@ -45,7 +45,7 @@ def check(
             continue
         older = image_records.older_than(volume, kept.record, deployed, {phone: hosts[phone]})
         if phone == backup.phone and (
-            blocking := [downgrade for downgrade in older if downgrade.blocks]
+            blocking := [downgrade for downgrade in older if downgrade.is_unexpected]
         ):
             back = hint("restore", file=str(file), volumes=stack, images=True)
             raise OperationError(

@@ -62,7 +62,7 @@ def restore(
     *,
     yes: bool,
     wanted: str = "",
-    with_images: Callable[[str], int] | None = None,
+    with_images: running_lab.Deploy | None = None,
 ) -> None:
     """Restores the lab after :func:`restore_folder`, with confirmation. Safe to repeat.
 
@@ -99,7 +99,7 @@ def _into_running(
     opened: OpenedBackup,
     wanted: str,
     echo: Callable[[str], None],
-    with_images: Callable[[str], int] | None,
+    with_images: running_lab.Deploy | None,
     *,
     yes: bool,
 ) -> None:

@@ -172,8 +172,10 @@ def _services(seen: HealthReport) -> Iterator[Problem]:
         yield from service_problems.of_stacks(
             seen.lab.configured.stacks, seen.running, seen.recorded
         )
-        # `update` has stopped their services, and only `update` starts them again.
-        updating = {problem.subject for problem in unfinished(seen.lab.configured)}
+        # The update's own problem says what to do.
+        updating = {
+            problem.subject for problem in _updates(seen) if problem.kind == "update-unfinished"
+        }
         off = seen.cluster.out_of_service
         for problem in service_problems.of_services(seen.running, seen.recorded, failures, off):
             stack = seen.recorded.stacks.get(problem.subject)
@@ -184,6 +186,14 @@ def _services(seen: HealthReport) -> Iterator[Problem]:
         stacks = seen.lab.configured.all_stacks
         yield from task_reports.endangered_data(seen.running, seen.answered, stacks)
         yield from foreign.unpinned_volumes(seen.running, seen.recorded)
+
+
+def _updates(seen: HealthReport) -> list[Problem]:
+    configured, snapshot = seen.lab.configured, seen.running or running.NOTHING
+    open_updates = [*unfinished(configured, snapshot.updating)]
+    stacks = {problem.subject for problem in open_updates}
+    ended = failed(configured, snapshot.service_objects)
+    return [*open_updates, *(problem for problem in ended if problem.subject not in stacks)]
 
 
 def _dns(seen: HealthReport) -> Iterable[Problem]:
@@ -260,8 +270,7 @@ def _unchecked(seen: HealthReport) -> Iterator[Problem]:
 CHECKS: Sequence[Callable[[HealthReport], Iterable[Problem]]] = (
     _phones,
     lambda seen: seen.in_doubt,
-    lambda seen: unfinished(seen.lab.configured),
-    lambda seen: failed(seen.lab.configured),
+    _updates,
     lambda seen: seen.service_faults,
     lambda seen: job_problems.of_jobs(seen.running or running.NOTHING, time.time()),
     lambda seen: seen.name_faults,

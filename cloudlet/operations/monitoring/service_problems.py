@@ -16,8 +16,7 @@ from components.project.hints import hint
 from components.project.own_program import is_in_code
 from components.project.program_terms import lab_source
 from components.services.listening import LISTEN_TIMEOUT_SECONDS
-from components.volumes.image_history import is_same_image
-from components.volumes.version_messages import contrast
+from components.volumes.image_history import contrast, is_same_image
 
 EARLY_EXIT = "exit code 0, although the service should keep running"
 _ELSEWHERE = "where you made it, because cloudlet did not deploy it"

@@ -20,7 +20,7 @@ from .events import SIGNATURE, UNKNOWN, begun, messages
 from .model import Plan
 
 # These inputs only serve the preview.
-_NOT_COMPARED: Final = frozenset({"__provider", "in_code", SERVICE_PLAN, KNOWN_SECRETS})
+_NOT_COMPARED: Final = frozenset({"__provider", "backed_up", "trial", SERVICE_PLAN, KNOWN_SECRETS})
 _BUILT: Final = "[built]"
 # By type, the input whose change replaces a resource.
 _REPLACED_BY: Final = {"Membership": "address", "Rollout": "service", "Network": "name"}

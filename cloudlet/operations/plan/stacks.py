@@ -49,6 +49,7 @@ def _services(steps: Sequence[PreviewStep], stack: str, phones: int) -> Iterator
     checks = [step for step in steps if step.type == "Compatibility"]
     rollouts = [step for step in steps if step.type == "Rollout"]
     users_service_changes = any(rollout.action and not _is_filler(rollout) for rollout in rollouts)
+    backed_up = _backed_up(rollouts)
     for rollout in rollouts:
         comes_or_goes = rollout.action in (PlanAction.ADD, PlanAction.REMOVE)
         if _is_filler(rollout) and comes_or_goes and users_service_changes:
@@ -59,11 +60,33 @@ def _services(steps: Sequence[PreviewStep], stack: str, phones: int) -> Iterator
         bare = Item(kind=ItemKind.SERVICE, name=name, stack=stack, action=action)
         eligible = sum(evictions.eligible_count(check, name) for check in checks)
         item = _service(rollout, bare, eligible or phones)
+        if backed_up and action is PlanAction.CHANGE and _is_stopped_for_backup(rollout):
+            item = _with_backup(item or bare, backed_up)
         # A change of a phone can evict even a service that does not change itself.
         if action is PlanAction.CHANGE and (lost := _lost_phones(rollout, name, checks)):
             yield _with_eviction(item or bare, lost)
         elif item:
             yield item
+
+
+def _backed_up(rollouts: Sequence[PreviewStep]) -> Sequence[str]:
+    """Returns the volumes that a stack's new image makes `up` back up."""
+    for rollout in rollouts:
+        edited = section(rollout.new, SERVICE_PLAN).get("edited", ())
+        if "image" in edited and "built" not in rollout.new:
+            return rollout.new.get("backed_up", ())
+    return ()
+
+
+def _is_stopped_for_backup(rollout: PreviewStep) -> bool:
+    """Returns whether the service runs before and after this `up`."""
+    runs = all(_replicas(props) != 0 for props in (rollout.outputs, rollout.new))
+    return runs and "job" not in rollout.new and not _is_filler(rollout)
+
+
+def _with_backup(item: Item, volumes: Sequence[str]) -> Item:
+    remark = f"stops while {', '.join(volumes)} {'is' if len(volumes) == 1 else 'are'} backed up"
+    return replace(item, remarks=(*item.remarks, remark), effects=(Effect.PAUSE,))
 
 
 def _is_filler(rollout: PreviewStep) -> bool:
@@ -103,8 +126,6 @@ def _service(rollout: PreviewStep, item: Item, phones: int) -> Item | None:
     edited = {*plan["edited"], *rollout.outputs.get("drifted_keys", ())}
     if "drift" in rollout.outputs:
         remarks.append("is repaired")
-    if "updating" in rollout.new:
-        remarks.append("its update has not ended")
     handover = section(rollout.new, "handover")
     if handover.get("pauses"):
         remarks.append("stops for a handover")

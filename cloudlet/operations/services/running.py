@@ -1,6 +1,6 @@
 """Queries a manager for the swarm's services, tasks and nodes."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
@@ -45,6 +45,7 @@ from components.services.task_records import (
     tasks_by_service,
     unrecovered,
 )
+from components.updates import journal
 
 # For the details of a stopped task. Without an answer, it keeps Swarm's state and error.
 PHONE_TIMEOUT_SECONDS = 5.0
@@ -149,6 +150,8 @@ class SwarmSnapshot:
     """The tasks in Swarm's history, oldest first."""
     other_tasks: Sequence[Task] = ()
     """The rest: tasks that are stopping or lost their phone, and a job's starting ones."""
+    updating: Collection[str] = ()
+    """The stacks that have an unfinished update."""
     # The responses to /services and /tasks. They are parsed again if a task's state is corrected.
     service_objects: Sequence[ServiceObject] = field(default=(), compare=False, repr=False)
     task_objects: Sequence[TaskObject] = field(default=(), compare=False, repr=False)
@@ -204,7 +207,8 @@ def _with_unhealthy_exits(snapshot: SwarmSnapshot, phones: Mapping[str, Host]) -
     tasks = unhealthy_exits.mark(snapshot.task_objects, hosts, PHONE_TIMEOUT_SECONDS)
     if tasks == [*snapshot.task_objects]:
         return snapshot
-    return parse(snapshot.service_objects, tasks, snapshot.nodes)
+    marked = parse(snapshot.service_objects, tasks, snapshot.nodes)
+    return replace(marked, updating=snapshot.updating)
 
 
 def read_from(host: Host, seconds: float = LIST_TIMEOUT_SECONDS) -> SwarmSnapshot:
@@ -215,7 +219,8 @@ def read_from(host: Host, seconds: float = LIST_TIMEOUT_SECONDS) -> SwarmSnapsho
     """
     with engine(host, seconds) as client:
         services, tasks = client.get("/services", status=True), client.get("/tasks")
-        return parse(services, tasks, nodes.parse(client.get("/nodes")))
+        snapshot = parse(services, tasks, nodes.parse(client.get("/nodes")))
+        return replace(snapshot, updating=[*journal.read_all(client)])
 
 
 def parse(

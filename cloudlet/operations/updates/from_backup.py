@@ -20,9 +20,10 @@ from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.project.own_program import is_in_code
 from components.remote.ssh import connect
+from components.updates import data, steps
 from components.volumes import replacing
 
-from . import data, renames, rollback, steps, update
+from . import journals, renames, rollback, undo
 from .running_lab import RunningLab
 from .versions import Offer
 
@@ -113,9 +114,9 @@ def restore_with_images(
         OperationError, PhoneError: the backup lacks a volume, or the old version does not run.
     """
     stack, lab = app.stack, app.lab
-    if pending := app.own_lock().update:
-        raise OperationError(lock_file.unfinished(stack, pending))
-    volumes, uncopied = data.written_data(stack, app.specs)
+    if app.own_lock().update or journals.pending(app):
+        raise OperationError(lock_file.unfinished(stack))
+    volumes, uncopied = rollback.written_data(stack, app.specs)
     saved = {
         volume.name: volume
         for volume in backup.volumes
@@ -126,7 +127,9 @@ def restore_with_images(
             f"the old images must not start on the present data of {', '.join(lacking)}; name the "
             f"whole stack {stack}, and a backup that has all its volumes"
         )
-    homes = app.locate(volumes).homes
+    homes = data.locate(lab.hosts, app.manager, volumes).homes
+    if lost := sorted({*volumes} - homes.keys()):
+        raise OperationError(f"no phone has {', '.join(lost)}; `{hint('up')}` creates it")
     old = versions_in(backup, stack)
     back = Update(
         stage=Stage.DONE,
@@ -139,7 +142,7 @@ def restore_with_images(
     )
     back = rollback.with_present_names(app, back)
     rollback.check_users(app, back)
-    back = update.from_what_runs(app, back)
+    back = undo.from_what_runs(app, back)
     lines = [
         f"This rolls {stack} back to {backup.day}, and sets its present data aside:",
         *differences(
@@ -158,10 +161,7 @@ def restore_with_images(
         with connect(host) as session:
             stage = partial(volume_files.unpack, session, copy, pieces)
             replacing.replace([target], stage, app.echo)
-    lock.name_in_lab(lab.stack, lab.configured, app.echo)
-    update.report(
-        app, app.run(steps.undoing(back, app.now())), wanted=steps.UpdateOutcome.ROLLED_BACK
-    )
+    app.echo(undo.go_back(app, back))
 
 
 def before_update(lab: DeployedLab, stack: str, made: float) -> Iterator[str]:

@@ -1,28 +1,20 @@
 """Compares the image versions in the compose and lock files with those installed in the lab."""
 
-import sys
 from collections.abc import Collection, Mapping
-from contextlib import suppress
 from dataclasses import replace
-from itertools import pairwise
 
 from cloudlet.operations import recorded
 from cloudlet.operations.configuration import lock
-from cloudlet.operations.errors import OperationError
-from components.images import image_lock, lock_file
+from components.images import image_lock
 from components.images.image_lock import Locked
-from components.images.update_record import Stage, Update
-from components.names import proxy
-from components.project.run_options import RunOptions
-from components.remote.ssh import PhoneError
-from components.services import stack_order
+from components.images.update_record import Stage, Update, Versions
+from components.updates import data, steps
 from components.volumes import downgrade_inputs, image_records
-from components.volumes.downgrade_check import Policy, downgrade_policy, new_image_policy, rule
 from components.volumes.image_history import ImageRecord, is_same_image
 from components.volumes.version_model import VersionVerdict
 
-from . import data, renames, steps, versions
-from .running_lab import RunningLab
+from . import renames, versions
+from .running_lab import RunningLab, RunningStack
 
 
 def in_files(app: RunningLab) -> dict[str, str]:
@@ -42,68 +34,66 @@ def in_files(app: RunningLab) -> dict[str, str]:
 
 
 def check(app: RunningLab, images: Mapping[str, str]) -> VersionVerdict:
-    """Checks whether these images would be a downgrade for the stack's volumes. Also adds the
-    running images to each volume's list of images that used it, so that its backup names them."""
+    """Checks whether these images would be a downgrade for the stack's volumes."""
     with app.manager() as manager:
         records = image_records.LabRecords(
             app.lab.hosts, image_records.view_of(manager), app.registries
         )
     planned = downgrade_inputs.planned(app.spec, images, app.own_lock())
-    verdict = records.check(planned, downgrade_inputs.declared(app.specs.values()))
-    # A full disk must not prevent the rollback that frees space.
-    with suppress(PhoneError):
-        records.store(verdict.observed)
-    return verdict
+    return records.check(planned, downgrade_inputs.declared(app.specs.values()))
 
 
-def confirm_update(app: RunningLab, images: Mapping[str, str], *, yes: bool) -> None:
-    """Raises OperationError if `up` would refuse these images, or the user declines a downgrade."""
-    ruling = rule(app.stack, check(app, images), Policy.ASK)
-    if ruling.refusal:
-        raise OperationError(ruling.refusal)
-    question = ruling.question or "\n".join(ruling.warnings)
-    # In a script, `up` warns instead.
-    if question and (app.is_unattended or sys.stdin.isatty()):
-        app.confirm(question, yes=yes)
+def pinnable(app: RunningLab, update: Update) -> Update:
+    """Returns the update of a journal with only the versions that a lock file can have."""
+    last = app.own_lock().last_update
+    if last and last.began == update.began:
+        update = replace(update, rebuilt=last.rebuilt, pages=last.pages, serving=last.serving)
+    built = {f"{app.stack}_{key}" for key, service in app.spec.services.items() if service.build}
+    known = [*recorded.read(app.lab.stack).versions.values(), *app.own_lock().images.values()]
+
+    def pins(side: Versions) -> Versions:
+        return {
+            name: versions.locked(version.reference(), known)
+            for name, version in side.items()
+            if version.digest and (name not in built or name in update.rebuilt)
+        }
+
+    return replace(update, old=pins(update.old), new=pins(update.new))
 
 
-def check_needed_stacks(app: RunningLab) -> None:
-    """Raises OperationError if `up` would refuse a stack that must be deployed before this one.
-    The update would stop its stack, and could not start the new version."""
-    options = RunOptions(updating=app.stack, unattended=app.is_unattended)
-    for name in stack_order.arrange(app.specs).with_needs(app.stack)[:-1]:
-        needed = replace(app, spec=app.specs[name])
-        if name in proxy.STACKS or not downgrade_inputs.has_data(needed.spec):
-            continue
-        policy, on_new_image = downgrade_policy(name, options), new_image_policy(name, options)
-        pending = needed.own_lock().update
-        refusal = rule(name, check(needed, in_files(needed)), policy, pending, on_new_image).refusal
-        if pending and app.is_unattended:
-            refusal = lock_file.unfinished(name, pending)
-        if refusal:
-            raise OperationError(
-                f"{app.stack} needs {name}, which must be deployed first; nothing was done\n"
-                f"{refusal}"
-            )
-
-
-def forgotten_update(app: RunningLab) -> Update | None:
-    """Returns the Swarm stack's last image update if the lock file does not record it. The update
-    is reconstructed from the list of past images that the phones store with each volume."""
+def last_update_of(app: RunningLab) -> Update | None:
+    """Returns the stack's last update that has not been undone. The lock file has only those of the
+    command `update`, and may be older than the lab."""
     images, stack_lock = in_files(app), app.own_lock()
-    update = last_update(check(app, images).observed, images)
-    known = stack_lock.last_update
+    known, volumes = stack_lock.last_update, downgrade_inputs.pinned_data(app.spec)
+    others = (spec for name, spec in app.specs.items() if name != app.stack)
+    shared = {
+        mount.source for spec in others for one in spec.services.values() for mount in one.mounts
+    }
+    update = on_phones(app, images, volumes, shared)
     if update is None or (known and known.began >= update.began):
-        return None
+        return known
     # After an undo, the history ends with the previous update. A repeated command must not undo
     # that one, too, unless the files ask for its old version.
     is_wanted = all(is_same_image(images[key], new.reference()) for key, new in update.new.items())
-    if stack_lock.undone > update.began and is_wanted:
+    return known if stack_lock.undone > update.began and is_wanted else update
+
+
+def on_phones(
+    app: RunningStack,
+    images: Mapping[str, str],
+    volumes: Collection[str],
+    shared: Collection[str] = (),
+) -> Update | None:
+    """Reconstructs the last update of the services that have ``images``, from the image histories
+    of their ``volumes``. A release up to 0.10.0 has made no backup of the ``shared`` ones."""
+    with app.manager() as manager:
+        view = image_records.view_of(manager)
+    states = image_records.LabRecords(app.lab.hosts, view).volumes(volumes)
+    records = {volume: state.record for volume, state in states.items()}
+    if (update := last_update(records, images)) is None:
         return None
-    exclusive, others = data.written_data(app.stack, app.specs)
-    # A second stack may have begun to share a volume since the update.
-    pinned = {name for service in app.spec.services.values() for name in service.pinned_volumes}
-    places = data.locate(app.lab, [*exclusive, *pinned.intersection(others)])
+    places = data.locate(app.lab.hosts, app.manager, volumes)
     copies = {
         volume: holders[0]
         for volume in places.homes
@@ -111,34 +101,33 @@ def forgotten_update(app: RunningLab) -> Update | None:
     }
     old = dict(update.old)
     for volume, phone in copies.items():
-        # A service that this update left alone may have got a newer image since.
+        # The backup knows all services, and also what a forced downgrade has replaced.
         copy = image_records.read(app.lab.host(phone)).get(steps.copy_name(volume, update.began))
         then = replace(update, old=_last_versions(copy.record if copy else {}, app.stack), new={})
-        old = {**renames.followed(then, images).old, **old}
-    volumes = [name for name in sorted(places.homes) if name in exclusive or name in copies]
-    return replace(update, old=old, volumes=volumes, copies=copies)
+        old |= renames.followed(then, images).old
+    backed_up = {*copies, *(volume for volume in update.volumes if volume not in shared)}
+    return replace(update, old=old, volumes=sorted(backed_up), copies=copies)
 
 
 def last_update(records: Mapping[str, ImageRecord], services: Collection[str]) -> Update | None:
     """Reconstructs these services' last update from the volumes' image history. Does no I/O."""
-    changes = [
-        (name, before, run)
-        for record in records.values()
+    histories = [
+        (volume, name, record[name].runs)
+        for volume, record in records.items()
         for name in services
         if name in record
-        for before, run in pairwise(record[name].runs)
-        if run.update and "@" in before.image
     ]
-    if not changes:
+    began = max((run.update for _, _, runs in histories for run in runs), default=0)
+    if not began:
         return None
-    began = max(run.update for _, _, run in changes)
-    changes = [change for change in changes if change[2].update == began]
-    return Update(
-        stage=Stage.DONE,
-        began=began,
-        old={name: versions.locked(before.image) for name, before, _ in changes},
-        new={name: versions.locked(run.image) for name, _, run in changes},
-    )
+    old, new, volumes = dict[str, Locked](), dict[str, Locked](), set[str]()
+    for volume, name, runs in histories:
+        for index in (index for index, run in enumerate(runs) if run.update == began):
+            volumes.add(volume)
+            new[name] = versions.locked(runs[index].image)
+            if index and "@" in runs[index - 1].image:
+                old[name] = versions.locked(runs[index - 1].image)
+    return Update(stage=Stage.DONE, began=began, old=old, new=new, volumes=sorted(volumes))
 
 
 def _last_versions(record: ImageRecord, stack: str) -> dict[str, Locked]:

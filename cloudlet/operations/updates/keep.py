@@ -5,14 +5,15 @@ from dataclasses import replace
 from cloudlet.operations import recorded
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
-from components.images import lock_file
-from components.images.update_record import Stage, Update, Versions
+from components.images.update_record import Stage, Versions
 from components.project.hints import hint
+from components.updates import data, services, steps
+from components.updates.swarm_lab import SwarmLab
 from components.volumes import image_records
 from components.volumes.image_history import is_same_image
 from components.volumes.version_model import Downgrade
 
-from . import data, installed, renames, services, steps, update, versions
+from . import installed, journals, renames, undo, versions
 from .running_lab import RunningLab
 
 
@@ -23,44 +24,47 @@ def keep(app: RunningLab) -> None:
     Raises:
         OperationError, PhoneError: a rollback has replaced data, or the stack does not start.
     """
-    lab, stack_lock = app.lab, app.own_lock()
-    pending = stack_lock.update
-    if pending and pending.stage is Stage.COPYING:
-        # The installed version is still the old one.
-        update.undo(app, yes=True)
-        return
+    in_lock = journals.move_out_of_lock(app)
+    lab = journals.pending(app)
+    pending = installed.pinnable(app, lab.journal.update) if lab else in_lock
     if pending:
         pending = renames.followed(pending, installed.in_files(app))
-        if pending.stage is Stage.RESTORING:
-            pending = _cancel_rollback(app, pending)
-        app.release(pending)
-    kept = _missing_in_files(app)
-    if not kept and not pending:
+    if pending and pending.stage in (Stage.COPYING, Stage.RESTARTING):
+        # The installed version is the old one.
+        app.echo(undo.go_back(app, pending, lab))
+        return
+    if lab:
+        _close(app, lab)
+    kept = {**(pending.new if pending else {}), **_missing_in_files(app)}
+    if not kept:
         app.echo(f"{app.stack} has no version that your files would revert")
         return
-    if pending and pending.stage is Stage.TRYING:
+    lock.name_in_lab(app.lab.stack, app.lab.configured, app.echo)
+    stack_lock, last = app.own_lock(), installed.last_update_of(app)
+    if pending:
         last = steps.installed(pending)
-    else:
-        last = installed.forgotten_update(app) or stack_lock.last_update
-    kept = {**(pending.versions if pending else {}), **kept}
-    lock.name_in_lab(lab.stack, lab.configured, app.echo)
-    app.save(replace(stack_lock.with_versions(app.spec, kept), update=None, last_update=last))
+        stack_lock = stack_lock.at_stage(app.spec, last).with_result(last)
+    app.save(replace(stack_lock.with_versions(app.spec, kept), last_update=last))
     if not app.up():
         raise OperationError(f"`up` has failed. Remove the cause, and run `{hint('up')}`")
-    if app.stopped():
-        # `update` has stopped them without Pulumi, so `up` may have seen nothing to do.
-        with app.manager() as manager:
-            services.resume(manager, app.stack, kept)
     names = ", ".join(sorted({version.name() for version in kept.values()}))
-    app.echo(f"{app.stack} keeps {names}. Commit {lock.name_of(lab.stack, lab.configured)}")
+    app.echo(f"{app.stack} keeps {names}. Commit {app.lock_name}")
 
 
-def _cancel_rollback(app: RunningLab, pending: Update) -> Update:
-    if not data.cancel_rollback(app.lab, pending, app.locate(pending.volumes)):
-        unfinished = lock_file.unfinished(app.stack, pending)
-        raise OperationError(f"the rollback may already have replaced data, and {unfinished}")
-    app.echo(f"the rollback of {app.stack} has changed no data, and is cancelled")
-    return replace(pending, stage=Stage.TRYING)
+def _close(app: RunningLab, lab: SwarmLab) -> None:
+    """Ends the update as it is. Only `up` starts the stack, whose services may have old images."""
+    update = lab.journal.update
+    if update.stage is Stage.RESTORING:
+        if not data.cancel_rollback(app.lab.hosts, update, lab.locate(update.volumes)):
+            raise OperationError(
+                f"the rollback of {app.stack} may already have replaced data; "
+                f"`{hint('up')}` ends it"
+            )
+        app.echo(f"the rollback of {app.stack} has changed no data, and is cancelled")
+    with app.manager() as manager:
+        others = {*services.held(manager, lab.journal)} - app.services().keys()
+        services.start(manager, lab.journal, others)
+    lab.close()
 
 
 def _missing_in_files(app: RunningLab) -> Versions:

@@ -1,31 +1,47 @@
 """Finds the updates that have not ended or have failed, for `status`."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 
 from cloudlet.operations.problems import Problem
+from components.compose.identifiers import NAMESPACE_LABEL, ROLLED_BACK_LABEL
 from components.config.lab import LabConfig
 from components.images import lock_file
 from components.images.image_lock import LockError
 from components.images.lock_file import StackLock
 from components.names import proxy
 from components.project import user_files
+from components.project.hints import hint
+from components.remote.swarm_objects import ServiceObject
 
 
-def unfinished(lab: LabConfig) -> Iterator[Problem]:
-    """Yields a problem for each unfinished update."""
-    for stack, stack_lock in _stack_locks(lab).items():
-        if stack_lock.update:
-            message = lock_file.unfinished(stack, stack_lock.update)
-            yield Problem(kind="update-unfinished", subject=stack, message=message)
+def unfinished(lab: LabConfig, with_journal: Collection[str]) -> Iterator[Problem]:
+    """Yields a problem for each unfinished update. The stacks ``with_journal`` have one."""
+    in_lock = {stack for stack, stack_lock in _stack_locks(lab).items() if stack_lock.update}
+    for stack in sorted({*in_lock, *with_journal}):
+        message = f"the update of {stack} has not ended; `{hint('up')}` ends it"
+        if stack in in_lock:
+            message = lock_file.unfinished(stack)
+        yield Problem(kind="update-unfinished", subject=stack, message=message)
 
 
-def failed(lab: LabConfig) -> Iterator[Problem]:
-    """Yields a problem for each stack that unattended runs keep from a version that has failed."""
+def failed(lab: LabConfig, services: Iterable[ServiceObject]) -> Iterator[Problem]:
+    """Yields a problem for each stack that does not have the version that it should get, because
+    that was rolled back."""
+    messages: dict[str, str] = {}
+    for spec in (service["Spec"] for service in services):
+        labels = spec.get("Labels") or {}
+        if ROLLED_BACK_LABEL in labels:
+            stack = labels.get(NAMESPACE_LABEL, "")
+            messages[stack] = (
+                f"the last update of {stack} was rolled back; write the old tags into its files, "
+                f"or correct them, and run `{hint('up')}`"
+            )
     for stack, stack_lock in _stack_locks(lab).items():
         if stack_lock.is_held_back and not stack_lock.update:
-            message = lock_file.held_back(stack, stack_lock)
-            yield Problem(kind="update-failed", subject=stack, message=message)
+            messages[stack] = lock_file.held_back(stack, stack_lock)
+    for stack, message in messages.items():
+        yield Problem(kind="update-failed", subject=stack, message=message)
 
 
 def _stack_locks(lab: LabConfig) -> dict[str, StackLock]:

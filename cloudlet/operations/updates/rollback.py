@@ -1,38 +1,52 @@
 """Checks that rolling back an update's data is safe, and asks the user to confirm it."""
 
 from collections.abc import Collection, Mapping
+from dataclasses import replace
 from datetime import datetime
 from itertools import product
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.volumes import downtime, homes
+from cloudlet.operations.volumes import homes
 from components.compose import StackSpec, storage
 from components.images import image_facts, image_lock
 from components.images.release_order import NO_FACTS, Order, compare, is_same_application
-from components.images.update_record import Stage, Update
+from components.images.update_record import Update
 from components.project.durations import format_duration
 from components.project.hints import hint
-from components.volumes import advice, anonymous_volumes, image_records
+from components.updates import data, services
+from components.volumes import advice, anonymous_volumes, image_records, on_phones
 from components.volumes.decision import decide
-from components.volumes.image_history import is_same_image
-from components.volumes.version_messages import contrast
+from components.volumes.image_history import contrast, is_same_image
 
-from . import data, installed, renames
-from .running_lab import RunningLab
+from . import installed, renames
+from .running_lab import RunningLab, RunningStack
 from .versions import Offer
 
 
-def confirm_resumed(app: RunningLab, update: Update, *, yes: bool) -> None:
-    """Asks before a resumed update rolls its data back. Raises OperationError if declined."""
-    if not update.volumes:
-        return
-    lines = [question(app, update)]
-    if update.stage is Stage.TRYING:
-        check_volumes(app, update)
-        check_users(app, update)
-        keep = hint("update", app=app.stack, keep=True)
-        lines.append(f"To keep the new version and its data instead, run `{keep}`.")
-    app.confirm("\n".join(lines), yes=yes)
+def written_data(stack: str, specs: Mapping[str, StackSpec]) -> tuple[list[str], list[str]]:
+    """Returns two lists of the volumes and host paths that the Swarm stack may write: its own ones
+    that have a primary phone, and those that have none or are shared with other stacks."""
+    own_services = specs[stack].services.values()
+    others = [
+        service for name in specs if name != stack for service in specs[name].services.values()
+    ]
+    written = {
+        mount.source
+        for service in own_services
+        for mount in service.mounts
+        if not mount.read_only and mount.source
+        if storage.is_local_data(mount)
+        or storage.is_remote(mount.volume_driver, mount.volume_driver_options)
+    }
+    # A service that is not pinned may have a different volume of this name on each phone.
+    unpinned = {
+        mount.source
+        for one in own_services
+        for mount in one.mounts
+        if mount.source not in one.pinned_volumes
+    }
+    shared = {mount.source for service in others for mount in service.mounts}
+    return sorted(written - unpinned - shared), sorted(written & (unpinned | shared))
 
 
 def with_present_names(app: RunningLab, update: Update) -> Update:
@@ -62,18 +76,20 @@ def with_present_names(app: RunningLab, update: Update) -> Update:
             "file has changed; nothing was done. First give each service its former name and "
             f"image again, and run `{hint('up')}`"
         )
-    return followed
+    # The lock file has only the times of builds, but the services need their images.
+    rebuilt = {name: old for name, old in update.old.items() if name in update.rebuilt}
+    return replace(followed, old={**rebuilt, **followed.old})
 
 
-def check_users(app: RunningLab, update: Update) -> None:
+def check_users(app: RunningStack, update: Update) -> None:
     """Raises OperationError if a container that the rollback does not cover would block it, or
     would migrate the old data again."""
-    places = app.locate(update.volumes)
-    downtime.refuse_unmanaged(app.lab.hosts, {key: [home] for key, home in places.homes.items()})
-    others = app.other_users(update.volumes)
+    places = data.locate(app.lab.hosts, app.manager, update.volumes)
+    on_phones.refuse_unmanaged(app.lab.hosts, {key: [home] for key, home in places.homes.items()})
     with app.manager() as manager:
+        stopping = services.members(manager, app.stack, update.volumes) if update.volumes else {}
         anonymous_volumes.refuse_stop(
-            manager, app.lab.hosts, others, app.lab.configured.compose_stacks
+            manager, app.lab.hosts, stopping, app.lab.configured.compose_stacks
         )
         deployed = image_records.view_of(manager).deployed
     covered = renames.origins(
@@ -111,7 +127,7 @@ def check_users(app: RunningLab, update: Update) -> None:
 
 def check_volumes(app: RunningLab, update: Update) -> None:
     """Raises OperationError if the stack's volumes have changed so that a rollback is unsafe."""
-    written = data.written_data(app.stack, app.specs)[0]
+    written = written_data(app.stack, app.specs)[0]
     if change := changed_volumes(app.spec, update, written, installed.in_files(app)):
         raise OperationError(
             f"{change}, so the old version would not get its old data. First write the images and "
@@ -139,14 +155,14 @@ def changed_volumes(
     return ""
 
 
-def question(app: RunningLab, last: Update) -> str:
-    """Returns the confirmation prompt that lists what a rollback changes."""
+def question(app: RunningStack, last: Update, written: Collection[str]) -> str:
+    """Returns the prompt that lists what a rollback changes, and which ``written`` data stays."""
     day = datetime.fromtimestamp(last.began).astimezone().strftime("%Y-%m-%d %H:%M")
     lines = [
         f"This rolls {app.stack} back to {day}, {format_duration(app.now() - last.began)} ago:"
     ]
     for name, old in last.old.items():
-        if name in last.new and last.new[name] != old:
+        if name in last.new and last.new[name] != old and name not in last.rebuilt:
             offer = Offer(service=name, runs=last.new[name].reference(), target=old.reference())
             lines.append(f"- {name}: {' → '.join(offer.in_words())}")
     lines += [
@@ -158,9 +174,10 @@ def question(app: RunningLab, last: Update) -> str:
         for volume in last.volumes:
             best = decide(volume, scan).best
             lines.append(f"- {volume}: {advice.describe(best) if best else 'its present data'}")
-        if users := app.other_users(last.volumes):
+        with app.manager() as manager:
+            members = services.members(manager, app.stack, last.volumes)
+        if users := sorted(members.keys() - app.services().keys()):
             lines.append(f"This also restarts {', '.join(users)} with the old data.")
-    written, others = data.written_data(app.stack, app.specs)
-    if uncopied := sorted({*written, *others} - {*last.volumes}):
+    if uncopied := sorted({*written} - {*last.volumes}):
         lines.append(f"The old version gets {', '.join(uncopied)} as the new version has left it.")
     return "\n".join(lines)

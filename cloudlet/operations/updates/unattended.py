@@ -9,12 +9,12 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from components.compose import StackSpec
 from components.images.lock_file import StackLock
-from components.images.update_record import Update
 from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.remote.swarm_api import any_manager
 from components.services import stack_order
 from components.stacks.loading import variables_without_value
+from components.updates import journal
 from components.volumes import downgrade_inputs
 
 from . import services, update, versions
@@ -80,9 +80,7 @@ def _is_superseded(stack_lock: StackLock, asked: Mapping[str, str]) -> bool:
     """Returns whether an update was rolled back, and the files name a different tag by now."""
     tags = {name: image.partition("@")[0] for name, image in asked.items() if image}
     tried = stack_lock.failed.items()
-    return not stack_lock.update and any(
-        tags.get(name, old.image) != old.image for name, old in tried
-    )
+    return any(tags.get(name, old.image) != old.image for name, old in tried)
 
 
 def _checked_specs(lab: DeployedLab) -> dict[str, StackSpec]:
@@ -110,22 +108,10 @@ def _end_unfinished(
     echo: Callable[[str], None],
 ) -> Failures:
     locks, order = lock.load(lab.stack, lab.configured), stack_order.arrange(specs).order
-    pending = {name: record for name in order if (record := locks.own(name).update)}
-    for name, unfinished in pending.items():
-        _check_volumes(specs[name], unfinished)
+    with any_manager(lab.managers, lab.swarm_id) as manager:
+        in_swarm = journal.read_all(manager)
+    pending = [name for name in order if name in in_swarm or locks.own(name).update]
     return _update_each(pending, open_stack, echo)
-
-
-def _check_volumes(spec: StackSpec, unfinished: Update) -> None:
-    """Raises OperationError if the files have dropped a volume of the update. No stack may then be
-    deployed, because `up` does not hold a stack in the middle of its update."""
-    mounted = {volume for service in spec.services.values() for volume in service.pinned_volumes}
-    if dropped := sorted({*unfinished.volumes} - mounted):
-        raise OperationError(
-            f"stacks.{spec.name} no longer mounts {', '.join(dropped)}, but its update has not "
-            f"ended, so nothing was done. Revert that edit until "
-            f"`{hint('update', app=spec.name)}` or an unattended run has ended the update"
-        )
 
 
 def _update_each(

@@ -17,7 +17,7 @@ from components.images.lock_file import StackLock
 from components.images.registry_login import login_for
 from components.images.tag_versions import tag_of
 from components.remote.parallel import REGISTRY_LIMIT, map_all
-from components.volumes.version_messages import contrast
+from components.volumes.image_history import contrast
 
 from .services import RunningService
 
@@ -52,6 +52,11 @@ class Offer:
     @property
     def changes(self) -> bool:
         return self.target != self.runs
+
+    @property
+    def has_digest(self) -> bool:
+        """Whether the running image is pinned by a digest."""
+        return "@" in self.runs
 
     @property
     def may_cross_major(self) -> bool:

@@ -4,12 +4,10 @@ from collections.abc import Callable, Collection, Mapping
 from functools import partial
 
 from cloudlet.operations.errors import OperationError
-from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.units import SECOND
 from components.project.hints import hint
 from components.project.polling import wait_until
 from components.remote.engine_api import Engine
-from components.remote.ssh import Host
 from components.remote.swarm_api import update_spec
 from components.services import holds, job_runs, jobs, missed_stops, stopping
 from components.services.health_checks import checked_tasks
@@ -26,16 +24,6 @@ STOP_TIMEOUT_SECONDS = 60.0
 Holders = Mapping[str, Collection[str]]
 
 
-def refuse_unmanaged(hosts: Mapping[str, Host], holders: Holders) -> None:
-    """Raises OperationError if a container that cloudlet cannot stop uses one of the volumes."""
-    for volume, phones in holders.items():
-        for phone in phones:
-            if names := on_phones.unmanaged_users(hosts[phone], volume):
-                raise OperationError(
-                    f"{volume} is still in use by {', '.join(names)} on {phone}; stop that first"
-                )
-
-
 def refuse_unnamed_data(
     lab_homes: Homes, volumes: Collection[str], stacks: Collection[str]
 ) -> None:
@@ -50,7 +38,7 @@ def refuse_unnamed_data(
 def stop(lab_homes: Homes, holders: Holders, echo: Callable[[str], None]) -> None:
     """Stops the volumes' services, and waits until no container uses the volumes. Raises
     OperationError if a container keeps running."""
-    refuse_unmanaged(lab_homes.hosts, holders)
+    on_phones.refuse_unmanaged(lab_homes.hosts, holders)
     grace = 0
     if lab_homes.swarm_id:
         with lab_homes.manager() as manager:
@@ -106,10 +94,7 @@ def describe_held(manager: Engine, volumes: Collection[str]) -> list[str]:
     """Returns a line for each of the volumes' services that a different command keeps stopped."""
     lines: list[str] = []
     for name, spec in sorted(services_of(manager, volumes).items()):
-        if Hold.UPDATE in holds.of(spec):
-            update = hint("update", app=spec.get("Labels", {}).get(NAMESPACE_LABEL, ""))
-            lines.append(f"{name} stays stopped for an unfinished update; `{update}` continues it")
-        elif holds.of(spec):
+        if holds.of(spec):
             lines.append(f"{name} stays stopped until `{hint('up')}` deploys it")
     return lines
 

@@ -2,7 +2,7 @@
 
 import re
 import time
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from cloudlet.operations.labs import DeployedLab
@@ -11,7 +11,7 @@ from components.project.sizes import format_size
 from components.volumes import advice, choosing, inventory, standby, stores
 from components.volumes.scan_model import Copy, HomeError, Kind, VolumeScan
 
-from . import backup_status, incomplete, set_aside_files, standbys
+from . import backup_status, incomplete, set_aside_files, standbys, update_copies
 from .homes import Homes, find_homes
 
 COLUMNS = ("volume", "phone", "size", "services", "copies", "kept as", "last write")
@@ -42,7 +42,8 @@ def listing(lab: DeployedLab) -> str:
         else []
     )
     archives = set_aside_files.find(homes.answering)
-    text = report(homes, copied, incomplete.find(homes.answering), archives)
+    of_updates = update_copies.find(homes.answering)
+    text = report(homes, copied, incomplete.find(homes.answering), archives, of_updates)
     if not lab.configured.backup and homes.groups:
         reason = backup_status.why_none(lab.configured)
         text += f"\nThe phones make no backups, because {reason}."
@@ -58,6 +59,7 @@ def report(
     copied: Iterable[backup_status.LastCopy],
     unfinished: Iterable[incomplete.IncompleteCopy] = (),
     archives: Iterable[set_aside_files.Archive] = (),
+    of_updates: Sequence[update_copies.UpdateCopy] = (),
 ) -> str:
     """Formats the volumes' copies as a table, followed by a line for each problem."""
     listed = [copy for copy in homes.scan.all_copies if _is_listed(copy)]
@@ -73,7 +75,10 @@ def report(
     lines = table([COLUMNS, *sorted(rows)]) if rows else ["The lab has no volume."]
     lines += _phone_problems(homes.scan)
     lines += _volume_problems(homes)
-    lines += sorted(stores.kept_as(copy.name, copy.phone) for copy in listed if copy.name)
+    set_aside = {(copy.name, copy.phone) for copy in listed if copy.name}
+    set_aside -= {(copy.kept.name, copy.kept.phone) for copy in of_updates}
+    lines += sorted(stores.kept_as(name, phone) for name, phone in set_aside)
+    lines += update_copies.notes(of_updates)
     lines += [leftover.note() for leftover in leftovers]
     return "\n".join(lines)
 

@@ -34,7 +34,7 @@ def admit_staged(
             replacement.volume, staged, deployed, lab_homes.answering
         )
         lines = [*map(describe_held_service, findings)]
-        if any(finding.blocks for finding in findings):
+        if any(finding.is_unexpected for finding in findings):
             remedy = f"write it into the compose file and run `{hint('up')}`"
             if not is_in_code(replacement.stack):
                 remedy = (

@@ -208,15 +208,11 @@ class FollowedLab:
             has_ended = lambda: process.poll() is not None  # noqa: E731
             wait_for(lambda: has_ended() or self.stage(name) == stage, SECONDS, pause=0.05)
             assert not has_ended(), log.read_text()
-            # Into the stage: `up` needs some seconds to reach the service.
-            time.sleep(3 if stage in ("trying", "restarting") else 0.5)
             os.killpg(process.pid, signal.SIGKILL)
         print(f"killed at {stage}, recorded as {self.stage(name)}:\n{log.read_text()}")
 
     def stage(self, name):
-        file = self.follower.folder / LOCK
-        stacks = yaml.safe_load(file.read_text()).get("stacks", {}) if file.exists() else {}
-        return stacks.get(name, {}).get("update", {}).get("stage")
+        return app.stage(self.lab, name)
 
     def _ask(self, name, path):
         task = f"$(docker ps -q -f name={name}_web)"

@@ -128,7 +128,7 @@ class Lab:
 
     def pulumi(self, *arguments: str) -> Run:
         """``pulumi`` as ``make`` runs it; everything it prints is kept in :attr:`output`."""
-        done = self._run(self._pulumi(*arguments))
+        done = self._run(self.pulumi_command(*arguments))
         self.output += done.output
         return done
 
@@ -159,7 +159,7 @@ class Lab:
 
     def outputs(self, *, secrets: bool = False) -> dict[str, Any]:
         show = ["--show-secrets"] if secrets else []
-        command = self._pulumi("stack", "output", "--json", *show)
+        command = self.pulumi_command("stack", "output", "--json", *show)
         done = subprocess.run(
             command, cwd=ROOT, env=self.environment, capture_output=True, text=True, check=True
         )
@@ -193,7 +193,7 @@ class Lab:
     @contextmanager
     def running_up(self, text: str, command: str = "up") -> Iterator[subprocess.Popen[str]]:
         """An `up` that has printed ``text`` and goes on; afterwards it must have ended."""
-        process = self.start(self._pulumi(command, "--yes", "--skip-preview"), ctrl_c=True)
+        process = self.start(self.pulumi_command(command, "--yes", "--skip-preview"), ctrl_c=True)
         assert process.stdout is not None
         seen = ""
         limit = threading.Timer(self.seconds, os.killpg, (process.pid, signal.SIGKILL))
@@ -251,7 +251,7 @@ class Lab:
         )
         return sorted(listed.split())
 
-    def _pulumi(self, *arguments: str) -> list[str]:
+    def pulumi_command(self, *arguments: str) -> list[str]:
         own = ["--stack", self.stack, "--non-interactive"]
         if arguments[0] != "stack":
             own += ["--config-file", str(self.config)]

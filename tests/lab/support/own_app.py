@@ -20,7 +20,8 @@ class OwnApp:
 
     def __init__(self, own_stack, beside=None, **keys):
         self.lab, self.name, self.image = own_stack.lab, own_stack.name, app.new_repository()
-        self._stack, self._keys, self._beside = own_stack, keys, beside or {}
+        self._stack, self.keys, self.beside = own_stack, keys, beside or {}
+        self.volumes = app.COMPOSE["volumes"]
         self.lab.on(PHONE, f"rm -f {app.REFUSED}")
         start_without_lock_file(self.lab)
         self.release("1.0", 1)
@@ -33,10 +34,9 @@ class OwnApp:
 
     def write(self, tag, service="web", **settings):
         """``settings`` are those of the stack in the lab's file."""
-        web = app.COMPOSE["services"]["web"] | {"image": f"{self.image}:{tag}", **self._keys}
-        self._stack.write(
-            json.dumps(app.COMPOSE | {"services": {service: web, **self._beside}}), **settings
-        )
+        web = app.COMPOSE["services"]["web"] | {"image": f"{self.image}:{tag}", **self.keys}
+        document = {"services": {service: web, **self.beside}, "volumes": self.volumes}
+        self._stack.write(json.dumps(document), **settings)
 
     def update(self, *options):
         return app.update(self.lab, self.name, *options)

@@ -2,6 +2,7 @@
 
 import shlex
 import shutil
+from functools import cached_property
 
 import yaml
 
@@ -63,6 +64,41 @@ class Project:
 
     def pulumi(self, words):
         return self.run(f"pulumi {words}")
+
+
+class Team(Project):
+    """Only `pulumi login` says where the state is, and the passphrase is the team's own."""
+
+    @cached_property
+    def exports(self):
+        lines = self.lab._run(cloudlet("env")).ok().output.splitlines()
+        return "\n".join(it for it in lines if it.startswith("export "))
+
+    def attempt(self, line):
+        script = f"""
+            {self.exports}
+            unset STACK PULUMI_BACKEND_URL PULUMI_CONFIG_PASSPHRASE_FILE
+            export PULUMI_CREDENTIALS_PATH={self.folder.parent} PATH={self.environment}/bin:$PATH
+            export PULUMI_CONFIG_PASSPHRASE=of-the-team CLOUDLET_BACKUP_PASSPHRASE=of-the-backup
+            {self.finds_wheel}
+            cd {shlex.quote(str(self.folder))}
+            {line}
+        """
+        done = self.lab._run(["sh", "-ec", script])
+        print(f"$ {line} ({done.seconds:.0f} s)\n{done.output}", flush=True)
+        return done
+
+    def run(self, line):
+        return self.attempt(line).ok().output
+
+    def up(self):
+        return self.pulumi("up --yes --skip-preview")
+
+    def list_phones(self, *names):
+        file = self.folder / "Pulumi.own.yaml"
+        content = yaml.safe_load(file.read_text())
+        content["config"]["own:phones"] = {name: phones(self.lab)[name] for name in names}
+        file.write_text(yaml.safe_dump(content))
 
 
 def login(lab):

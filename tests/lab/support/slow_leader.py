@@ -83,7 +83,7 @@ def run_with_frozen_leader(lab, command, step, delay=0.0, during=None):
     # Asked in advance, because some steps take less time than the question.
     leader = PHONES[0] if is_blank(lab) else members_lab.leader(lab)
     started, lines, frozen = time.monotonic(), [], None
-    process = lab.start(lab._pulumi(command, "--yes", "--skip-preview"))
+    process = lab.start(lab.pulumi_command(command, "--yes", "--skip-preview"))
     limit = threading.Timer(lab.seconds, os.killpg, (process.pid, signal.SIGKILL))
     limit.start()
     with process, ThreadPoolExecutor() as pool:

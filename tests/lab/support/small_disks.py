@@ -8,8 +8,8 @@ HOGGED = ("phone-1", "phone-3")
 IS_SMALL = "findmnt -no SOURCE /var/lib/docker | grep -q ^/dev/loop"
 
 
-def ensure_small_disks(lab):
-    """Reboots each phone of HOGGED that has no small disk yet."""
+def ensure_small_disks(lab, phones=HOGGED):
+    """Reboots each phone that has no small disk yet."""
 
     def is_small(phone):
         try:
@@ -18,10 +18,10 @@ def ensure_small_disks(lab):
             return False
         return True
 
-    for phone in HOGGED:
+    for phone in phones:
         FAULTS.bound_disk(phone)
-    assert wait_for(lambda: all(map(is_small, HOGGED)), 180)
-    for phone in HOGGED:
+    assert wait_for(lambda: all(map(is_small, phones)), 180)
+    for phone in phones:
         # This waits for the end of the boot.
         lab.lab("start", phone).ok()
 

@@ -4,10 +4,11 @@ import json
 import os
 import secrets
 import signal
+import threading
 import time
-from contextlib import contextmanager
-
-import yaml
+from contextlib import contextmanager, suppress
+from itertools import pairwise
+from pathlib import Path
 
 from cloudlet.simulator.topology import SimulatedLab
 from load_test.owner.releases import publish
@@ -36,6 +37,14 @@ if [ "$(cat /data/schema 2>/dev/null)" != "$SCHEMA" ]; then
     touch /data/rows
     sed -i "s/^[0-9]*:/$SCHEMA:/" /data/rows
     sleep "${MIGRATES_FOR:-0}"
+fi
+if [ -n "$FILLS_DISK" ]; then
+    fallocate -l "$(($(df -Pk /data | awk 'NR == 2 { print $4 }') * 1024))" /data/index
+    head -c 1000000000 /dev/zero >/data/rest
+fi
+if [ -n "$DIES_AT_ONCE" ]; then
+    echo "fatal: the migration is incomplete"
+    exit 1
 fi
 echo "$SCHEMA" >/files/schema
 mkdir -p /tmp/www/cgi-bin
@@ -84,10 +93,10 @@ def lock_file(lab):
 
 def stage(lab, stack="notes"):
     """That of the update that has not ended; None if there is none."""
-    if not lock_file(lab).exists():
-        return None
-    own = yaml.safe_load(lock_file(lab).read_text()).get("stacks", {}).get(stack, {})
-    return own.get("update", {}).get("stage")
+    listed = f"docker config ls -q -f label=cloudlet.update={stack}"
+    shown = '{{index .Spec.Labels "cloudlet.update.progress"}}'
+    progress = lab.on("phone-1", f"{listed} | xargs -r docker config inspect -f '{shown}'").strip()
+    return json.loads(progress)["stage"] if progress else None
 
 
 def version():
@@ -101,6 +110,25 @@ def version():
 def rows(new=""):
     """All rows, after it has added the ``new`` one."""
     return str(http(PORT, f"/cgi-bin/rows?{new}")[1]).split()
+
+
+@contextmanager
+def downtime():
+    """Yields a function that returns the longest time without an answer during the block."""
+    answers, stop = [time.monotonic()], threading.Event()
+
+    def poll():
+        while not stop.wait(0.2):
+            if version():
+                answers.append(time.monotonic())
+
+    poller = threading.Thread(target=poll)
+    poller.start()
+    try:
+        yield lambda: max(later - earlier for earlier, later in pairwise(answers))
+    finally:
+        stop.set()
+        poller.join()
 
 
 def await_version(wanted, seconds=60):
@@ -140,10 +168,20 @@ def assert_old_version_with_every_row(lab):
     assert not refusals(lab)
 
 
-@contextmanager
 def update_until(lab, text, stack="notes", *options, delay=0.2):
-    """Kills an update with -9, and all that it has started, when it has printed ``text``."""
-    with lab.start(lab.command("update", stack, "--yes", *options)) as process:
+    """Works like :func:`run_until` for `update`."""
+    return run_until(lab, lab.command("update", stack, "--yes", *options), text, delay)
+
+
+def up_until(lab, text, delay=0.2):
+    """Works like :func:`run_until` for a plain `pulumi up`."""
+    return run_until(lab, lab.pulumi_command("up", "--yes", "--skip-preview"), text, delay)
+
+
+@contextmanager
+def run_until(lab, command, text, delay):
+    """Kills a command with -9, and all that it has started, when it has printed ``text``."""
+    with lab.start(command) as process:
         seen = ""
         for line in process.stdout:
             seen += line
@@ -151,7 +189,16 @@ def update_until(lab, text, stack="notes", *options, delay=0.2):
                 break
         assert text in seen, seen
         # Into the step, which begins after its line.
-        time.sleep(3 if text.startswith("starting") else delay)
-        os.killpg(process.pid, signal.SIGKILL)
+        time.sleep(delay)
+        _kill_session(process.pid)
         yield
-        print(f"$ update, until {text!r}\n{seen}{process.stdout.read()}")
+        print(f"$ until {text!r}\n{seen}{process.stdout.read()}")
+
+
+def _kill_session(session):
+    """Pulumi's official plugins have process groups of their own, and would go on with the step."""
+    os.killpg(session, signal.SIGKILL)
+    for pid in (int(path.name) for path in Path("/proc").glob("[0-9]*")):
+        with suppress(ProcessLookupError):
+            if os.getsid(pid) == session:
+                os.kill(pid, signal.SIGKILL)

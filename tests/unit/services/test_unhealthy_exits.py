@@ -10,7 +10,7 @@ from cloudlet.operations.monitoring import service_problems, task_reports
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import ps, running
 from cloudlet.operations.updates import services as update_services
-from cloudlet.operations.updates.trial import HealthSample, Rules, Trial, judge
+from components.updates.health import HealthSample, Rules, Health, judge
 from components.compose.model import ENDLESS
 from components.remote import host_cache
 from components.remote.ssh import Host, UnreachableError
@@ -128,7 +128,7 @@ def test_the_next_up_starts_the_server_again(swarm, update):
 
 def test_an_update_of_the_image_fails_its_trial(swarm):
     seen = HealthSample(at=0, services={NAME: swarm.progress()})
-    trial = judge(Rules(healthy_seconds=0, timeout_seconds=60), Trial(), seen)
+    trial = judge(Rules(healthy_seconds=0, timeout_seconds=60), Health(), seen)
     assert trial.fault == f"{NAME} has failed"
 
 

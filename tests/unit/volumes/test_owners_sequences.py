@@ -12,7 +12,7 @@ from contextlib import ExitStack
 import pytest
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.updates import update
+from cloudlet.operations.updates import undo, update
 from tests.unit.imitated_lab import ImitatedLab
 from tests.unit.two_computers import Household
 
@@ -218,7 +218,7 @@ class Owner:
         image, volume = self.tasks.get("z_job", ("", ""))
         migrates = image.startswith(SERVER) and volume == self.volume
         try:
-            update.undo(self.lab.application(self.files["stack"]), yes=True)
+            undo.undo(self.lab.application(self.files["stack"]), yes=True)
         except OperationError as error:
             self.lab.said.append(str(error))
             assert self.lab.tasks == self.tasks, "a failed undo has stopped a service"

@@ -11,7 +11,7 @@ import pytest
 from fake_phone import wait_for
 from volume_phone import HOST, VOLUMES, listed, with_volumes
 
-from cloudlet.operations.updates import data
+from components.updates import data
 from cloudlet.operations.volumes import incomplete
 from cloudlet.operations.volumes.mounted import MountedVolume
 from components.remote.ssh import PhoneError

@@ -47,7 +47,7 @@ def test_older_versions_are_refused_and_undo_can_be_cancelled_and_finds_its_serv
     notes.assert_serves("1.2", MIGRATED)
     assert notes.set_aside() == before
 
-    assert "restarting second_job" in notes.update("--undo", "--yes").ok().output
+    assert "This also restarts second_job" in notes.update("--undo", "--yes").ok().output
     notes.assert_serves("1.0", app.ROWS)
     data, _files = notes.set_aside()
     assert app.rows_in(lab, PHONE, data) == MIGRATED

@@ -1,4 +1,4 @@
-"""After `kill -9` or a power cut at each step of an update, one more run ends it."""
+"""After `kill -9` or a power cut at each step of an update, one more `pulumi up` ends it."""
 
 import os
 
@@ -18,15 +18,13 @@ CUTS_AT_EACH_STEP = os.environ.get("CLOUDLET_UPDATE_CUTS") == "all"
 
 @pytest.fixture(scope="class")
 def notes(own_stack):
-    made = OwnApp(own_stack, deploy=app.QUICK)
-    made.release("1.1", 2, dies_after=3)
-    return made
+    return OwnApp(own_stack, deploy=app.QUICK)
 
 
 def interrupt(notes, step, *, cut_power=False):
-    """Runs `update` until it prints ``step``. Then the computer fails, and perhaps the phone."""
+    """Runs `up` until it prints ``step``. Then the computer fails, and perhaps the phone."""
     cut_power = cut_power or CUTS_AT_EACH_STEP
-    with app.update_until(notes.lab, step, notes.name):
+    with app.up_until(notes.lab, step.format(notes.name), delay=0):
         if cut_power:
             power.cut_power([PHONE])
     if cut_power:
@@ -35,28 +33,60 @@ def interrupt(notes, step, *, cut_power=False):
     assert notes.stage()
 
 
-class TestInterruptedUpdate:
-    def test_each_run_of_a_failing_update_gets_one_step_further(self, notes):
-        interrupt(notes, f"stopping {notes.name}")
-        interrupt(notes, f"copying {notes.name}_data")
-        interrupt(notes, f"copying {notes.name}_files", cut_power=True)
-        interrupt(notes, "starting the new version")
-        interrupt(notes, f"watching {notes.name}")
-        interrupt(notes, f"putting the old data back into {notes.name}_data")
+def up(lab):
+    done = lab.up()
+    print(done.output)
+    return done
 
-    def test_status_names_the_update_and_up_starts_nothing_on_half_restored_data(self, lab, notes):
-        advice = problems(lab)["update-unfinished", notes.name]
-        assert f"`make update APP={notes.name}` ends it" in advice
-        printed = lab.pulumi("up", "--refresh", "--yes", "--skip-preview").ok().output
-        assert "its services stay stopped" in printed
-        assert lab.tasks() == []
 
-    def test_each_run_of_the_rollback_gets_one_step_further(self, notes):
-        interrupt(notes, f"putting the old data back into {notes.name}_files", cut_power=True)
-        interrupt(notes, "starting the old version")
-
-    def test_one_more_run_ends_with_the_old_version_and_every_row(self, lab, notes):
-        assert "again, with its old data" in notes.update("--yes").output
-        assert app.version() == "1.0"
+class TestInterruptedFailure:
+    @pytest.mark.parametrize(
+        ("step", "cut_power"),
+        [
+            ("{}: stopping its services", False),
+            ("copying {}_files", True),
+            ("{}: watching the new version", False),
+            ("putting the old data back into {}_data", False),
+            ("putting the old data back into {}_files", True),
+            ("{}: starting the old version", False),
+        ],
+    )
+    def test_one_more_up_ends_with_the_old_version_and_every_row(self, lab, notes, step, cut_power):
+        notes.release("1.1", 2, dies_after=7)
+        notes.write("1.1")
+        interrupt(notes, step, cut_power=cut_power)
+        assert ("update-unfinished", notes.name) in problems(lab)
+        assert f"runs {notes.image}:1.0 again" in up(lab).output
         notes.assert_serves("1.0", app.ROWS)
         assert ("update-unfinished", notes.name) not in problems(lab)
+
+    def test_taking_the_edit_back_after_a_kill_brings_the_old_version(self, lab, notes):
+        interrupt(notes, "{}: watching the new version")
+        notes.write("1.0")
+        up(lab).ok()
+        notes.assert_serves("1.0", app.ROWS)
+        lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
+
+
+class TestInterruptedSuccess:
+    @pytest.mark.parametrize(
+        ("schema", "step"), [(2, "copying {}_data"), (3, "{}: watching the new version")]
+    )
+    def test_one_more_up_ends_with_the_new_version_and_every_row(self, lab, notes, schema, step):
+        notes.release(tag := f"1.{schema}", schema)
+        notes.write(tag)
+        interrupt(notes, step)
+        up(lab).ok()
+        notes.assert_serves(tag, [f"{schema}:ada", f"{schema}:bob"])
+        assert len(notes.set_aside()) == 2
+
+    def test_plugins_that_outlive_the_engine_do_not_disturb_the_next_up(self, lab, notes):
+        notes.release("1.4", 4, migrates_for=5)
+        notes.write("1.4")
+        lab.kill_up_when(f"copying {notes.name}_data")
+        up(lab).ok()
+        notes.assert_serves("1.4", ["4:ada", "4:bob"])
+
+    def test_that_update_can_be_undone(self, notes):
+        notes.update("--undo", "--yes").ok()
+        notes.assert_serves("1.3", ["3:ada", "3:bob"])

@@ -45,7 +45,8 @@ class TestOlderVersions:
         assert "so it stays stopped until" in restore_after_down(lab, backup).ok().output
         assert wait_for(lambda: not lab.tasks(), 30)
         notes.write("1.0")
-        assert "goes back to an older version" in lab.up().ok().output
+        assert "goes back to an older version" in lab.up().output
+        follow(lab, lab.up().output, "To start")
         notes.assert_serves("1.0", [*app.ROWS, "1:later"])
 
     def test_a_held_service_gets_no_update(self, notes):

@@ -20,12 +20,14 @@ DB = {
 }
 
 
-def run_with(stack, volume, replicas):
+def run_with(stack, volume, replicas, *, is_forced=False):
     services = {
         "web": WEB | {"restart": "always", "deploy": QUICK | {"replicas": replicas}},
         "db": DB | {"volumes": [f"{volume}:/var/lib/postgresql/data"]},
     }
     stack.write(yaml.safe_dump({"services": services, "volumes": {volume: {}}}), "compose")
+    # The manual forces the two steps that change the volume.
+    stack.lab.environment["CLOUDLET_FORCE"] = stack.name if is_forced else ""
     stack.lab.up().ok()
 
 
@@ -44,13 +46,13 @@ def test_a_dump_brings_the_rows_into_a_new_volume_and_the_old_one_leads_back(lab
     # As `docker stack deploy`, `up` does not wait for the end of a task that is no longer wanted.
     assert wait_for(lambda: not lab.on("phone-1", web), 15)
     dump = in_db(own_stack, "pg_dump -U notes notes")
-    run_with(own_stack, "new", replicas=0)
+    run_with(own_stack, "new", replicas=0, is_forced=True)
     in_db(own_stack, psql, dump)
     run_with(own_stack, "new", replicas=1)
     assert lab.on("phone-1", web)
     written = in_db(own_stack, f"{psql} -Atq", f"insert into notes values ('later'); {rows}")
     assert written.split() == ["Größe", "later"]
-    run_with(own_stack, "old", replicas=1)
+    run_with(own_stack, "old", replicas=1, is_forced=True)
     assert in_db(own_stack, f"{psql} -At", rows).split() == ["Größe"]
 
 

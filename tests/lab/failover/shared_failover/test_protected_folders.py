@@ -68,7 +68,10 @@ class TestFoldersOfAProtectedStack:
 
     def test_a_failed_update_starts_the_old_version_with_both_folders(self, lab, site):
         versioned_app.release(site.image, "1.1", 2, dies_after=3)
-        assert "again, with its old data" in versioned_app.update(lab, site.name, "--yes").output
+        assert (
+            "again, with its data from before"
+            in versioned_app.update(lab, site.name, "--yes").output
+        )
         assert site.shows() == ["1.0", "released", "saved"]
 
     def test_after_down_a_computer_without_the_release_fetches_it(self, lab, site):

@@ -1,4 +1,4 @@
-"""A failed update of a stack with failover is rolled back, although its runs are killed and its
+"""A failed new tag of a stack with failover is rolled back, although `pulumi up` is killed and the
 primary phone dies. No standby brings migrated data back."""
 
 from types import SimpleNamespace
@@ -46,39 +46,40 @@ def notes(lab, own_stack):
     change_settings(lab, stacks=stacks, lock=str(app.lock_file(lab)))
     lab.up().ok()
     app.write_rows()
-    app.release(image, "1.1", 2, dies_after=3)
+    app.release(image, "1.1", 2, dies_after=7)
+    app.write_stack(lab, f"{image}:1.1", name, {"forwarder": FORWARDER}, **WEB)
     return SimpleNamespace(name=name, old=await_standby(lab, name))
 
 
-def kill_update_at(lab, stack, text):
-    with app.update_until(lab, text, stack):
+def kill_up_at(lab, text):
+    with app.up_until(lab, text):
         pass
 
 
 @pytest.mark.promise("after-failover")
 class TestThePrimaryDiesDuringARollback:
     def test_the_standby_gets_the_data_that_the_new_version_has_migrated(self, lab, notes):
-        kill_update_at(lab, notes.name, f"watching {notes.name}")
+        kill_up_at(lab, f"{notes.name}: watching")
         schema = f"cat {in_snapshot(notes.name)}/schema"
         until(lab, lambda: read(lab, notes.old.standby, schema) == "2\n", stack=notes.name)
 
-    def test_the_next_run_finds_that_the_new_version_fails(self, lab, notes, capsys):
-        kill_update_at(lab, notes.name, f"putting the old data back into {notes.name}_data")
-        assert f"{notes.name}_web keeps failing" in capsys.readouterr().out
+    def test_the_next_run_finds_that_the_new_version_fails(self, lab, notes):
+        kill_up_at(lab, f"putting the old data back into {notes.name}_data")
+        assert app.stage(lab, notes.name) == "restoring"
 
     def test_no_version_starts_while_the_old_data_is_on_the_dead_phone(self, lab, notes):
         name, old = notes.name, notes.old
         with switched_off(lab, old.home):
             until(lab, lambda: record(lab, name).home == old.standby, stack=name)
-            printed = app.update(lab, name, "--yes").output
+            printed = lab.up().output
             assert f"the old data of {name}_data is on {old.home}" in printed
             assert app.version() is None
 
     def test_the_old_version_serves_every_row_on_the_new_primary(self, lab, notes):
         name, old = notes.name, notes.old
         assert await_standby(lab, name)[1:3] == (old.standby, old.home)
-        kill_update_at(lab, name, "waiting until the standby")
-        assert "again, with its old data" in app.update(lab, name, "--yes").output
+        kill_up_at(lab, "waiting until the standby")
+        assert "again, with its data from before the update" in lab.up().output
         assert record(lab, name).home == old.standby
         assert (app.stage(lab, name), app.version(), app.rows()) == (None, "1.0", app.ROWS)
         assert "refused" not in lab.on(old.standby, f"ls {app.VOLUMES}/{name}_data/_data")

@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from tests.lab.support import small_swarm
-from tests.lab.support.following import APPS, GUIDE, TRIAL, FollowedLab
+from tests.lab.support.following import APPS, GUIDE, FollowedLab
 from tests.lab.support.harness import wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
@@ -86,7 +86,7 @@ def test_risky_commits_are_refused_and_change_nothing(lab, site):
     site.change_settings(rename_phone)
     site.revert(assert_refused("the phone phone-1", "up"))
     site.write("notes", site.version("notes"), volume="renamed")
-    site.revert(assert_refused("leaves its data in notes_data", "up"))
+    site.revert(assert_refused("leaves its data in notes_data", "up --force notes"))
     site.follower.run("mv apps/notes/.env ~").ok()
     assert_refused("GREETING would be deployed without a value", "preview")
     site.follower.run("mv ~/.env apps/notes; ~/follow --retry").ok()
@@ -106,19 +106,13 @@ def test_the_round_after_a_kill_ends_a_good_update(site, stage):
 
 
 @pytest.mark.parametrize("stage", ["restoring", "restarting"])
-def test_the_round_after_a_kill_ends_a_rollback_or_names_the_command(site, stage):
+def test_the_round_after_a_kill_ends_a_rollback(site, stage):
     site.add_row("notes")
     old = site.version("notes")
     site.write("notes", site.release("notes", crashes=True))
     commit = site.push()
     site.kill_round_at("notes", stage)
-    needs_person = site.stage("notes") == "restoring"
-    following = site.round()
-    if needs_person:
-        assert "run `cloudlet update notes --stack school` at a terminal" in following.output
-        site.pull()
-        assert "with its old data" in site.admin.run("cloudlet update notes --yes").output
-        site.push()
+    site.round()
     site.assert_serves("notes", old)
     site.revert(commit)
     site.round().ok()
@@ -139,7 +133,7 @@ def test_automatic_updates_keep_one_copy_and_try_a_bad_release_once(lab, site):
     site.release("wiki", days_old=2)
     rounds = [site.round(nightly=True) for _ in range(5)]
     assert [done.status for done in rounds] == [1, 0, 0, 0, 0]
-    assert sum(done.output.count("starting the new version") for done in rounds) == 1
+    assert ["copying wiki_data" in done.output for done in rounds] == [True, *[False] * 4]
     site.assert_serves("wiki", good)
     assert len(site.copies("wiki") - before) == 2
     assert site.problems() == {("update-failed", "wiki")}
@@ -149,15 +143,13 @@ def test_automatic_updates_keep_one_copy_and_try_a_bad_release_once(lab, site):
     site.round().ok()
 
 
-def test_an_admin_deploys_between_rounds_and_is_offered_the_update(lab, site):
+def test_an_admin_deploys_between_rounds_and_gets_a_backup(lab, site):
     site.pull()
-    before = site.copies("blog")
+    earlier = site.copies("blog")
     site.write("blog", new := site.release("blog"))
-    # Enter accepts the offer.
-    command = f"cloudlet up {TRIAL}"
-    assert "Update blog now, with a backup?" in site.admin.run(command, typed="\n").ok().output
+    site.admin.run("cloudlet up").ok()
     site.assert_serves("blog", new)
-    assert len(site.copies("blog") - before) == 1
+    assert len(site.copies("blog") - earlier) == 1
     tasks = lab.tasks()
     site.push()
     site.round().ok()

@@ -2,16 +2,14 @@
 
 import shlex
 import shutil
-from functools import cached_property
 
 import pytest
-import yaml
 
 from tests import library_example
 from tests.advised import advised
-from tests.lab.support.harness import cloudlet, wait_for
+from tests.lab.support.harness import wait_for
 from tests.lab.support.installing import ODD_NAME
-from tests.lab.support.own_project import SECRET, Project, inside, phones
+from tests.lab.support.own_project import SECRET, Team, inside
 from tests.lab.support.released import lend_pulumi
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
@@ -36,40 +34,7 @@ REFACTORING = {
 }
 
 
-class Team(Project):
-    """Only `pulumi login` says where the state is, and the passphrase is the team's own."""
-
-    @cached_property
-    def exports(self):
-        lines = self.lab._run(cloudlet("env")).ok().output.splitlines()
-        return "\n".join(it for it in lines if it.startswith("export "))
-
-    def attempt(self, line):
-        script = f"""
-            {self.exports}
-            unset STACK PULUMI_BACKEND_URL PULUMI_CONFIG_PASSPHRASE_FILE
-            export PULUMI_CREDENTIALS_PATH={self.folder.parent} PATH={self.environment}/bin:$PATH
-            export PULUMI_CONFIG_PASSPHRASE=of-the-team CLOUDLET_BACKUP_PASSPHRASE=of-the-backup
-            {self.finds_wheel}
-            cd {shlex.quote(str(self.folder))}
-            {line}
-        """
-        done = self.lab._run(["sh", "-ec", script])
-        print(f"$ {line} ({done.seconds:.0f} s)\n{done.output}", flush=True)
-        return done
-
-    def run(self, line):
-        return self.attempt(line).ok().output
-
-    def up(self):
-        return self.pulumi("up --yes --skip-preview")
-
-    def list_phones(self, *names):
-        file = self.folder / "Pulumi.own.yaml"
-        content = yaml.safe_load(file.read_text())
-        content["config"]["own:phones"] = {name: phones(self.lab)[name] for name in names}
-        file.write_text(yaml.safe_dump(content))
-
+class Shop(Team):
     def sql(self, text, phone="phone-1"):
         psql = f'PGPASSWORD=$POSTGRES_PASSWORD psql -h 127.0.0.1 -U postgres -Atc "{text}"'
         return inside(self.lab, phone, "shop_db", f"sh -c {shlex.quote(psql)}").splitlines()
@@ -85,7 +50,7 @@ class Team(Project):
 
 @pytest.fixture(scope="module")
 def team(lab, environment, tmp_path_factory):
-    made = Team(lab, environment, tmp_path_factory.mktemp("team") / ODD_NAME)
+    made = Shop(lab, environment, tmp_path_factory.mktemp("team") / ODD_NAME)
     shutil.rmtree(made.folder)
     lend_pulumi(made.folder)
     library_example.write(made.folder)

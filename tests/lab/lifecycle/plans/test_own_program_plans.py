@@ -19,7 +19,7 @@ def stack(arguments):
 CASES = {
     "image and memory": (
         [MEMORY, ("shop.yml", ":14", ":13"), ("__main__.py", "plum-jam", "plum-pie")],
-        ["postgres:13-alpine", "300M", "[new secret]", "older version", "will not roll back"],
+        ["postgres:13-alpine", "300M", "[new secret]", "older version", "backs up shop_data"],
     ),
     "unknown Output": (
         [MEMORY, ("__main__.py", '"plum-jam"', "pulumi.output.UNKNOWN")],

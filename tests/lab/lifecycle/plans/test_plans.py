@@ -58,7 +58,7 @@ def base_commit(schools):
 
 def outcome(plan):
     """Everything but the notes, most of which say what `up` does on its way."""
-    about_data = [it for it in plan.notes if "will not roll back" in it]
+    about_data = [it for it in plan.notes if "pauses the stack and backs up" in it]
     # Only a state says which phone has a volume.
     items = [re.sub(r"stays on phone-\d", "stays on its phone", str(it)) for it in plan.items]
     return items, plan.errors, plan.warnings, about_data

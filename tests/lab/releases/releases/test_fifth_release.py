@@ -60,9 +60,10 @@ def old(lab, tmp_path_factory):
 
 def test_its_interrupted_update_resumes_and_only_a_filled_folder_restarts_once(old):
     before = containers(old)
-    assert stage(old) == "trying"
+    assert "stage: trying" in lock_file(old).read_text()
     assert "has failed" not in update(old, "notes", "--seconds=1").ok().output
     assert (stage(old), containers(old)) == (None, before)
+    assert "stage: trying" not in lock_file(old).read_text()
     assert (app.rows(), app.version()) == (["before", "after"], "1.1")
     old.pulumi("preview", "--expect-no-changes").ok()
 

@@ -10,10 +10,10 @@ import shutil
 import pytest
 
 from tests.lab.support import sqlite_app as app
-from tests.lab.support import terminal, versioned_app
+from tests.lab.support import versioned_app
 from tests.lab.support.daily_stack import problems
 from tests.lab.support.harness import wait_for
-from tests.lab.support.next_steps import assert_serves, command, follow
+from tests.lab.support.next_steps import assert_serves, follow
 from tests.lab.support.versioned_app import lock_file, stage, update
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
@@ -90,16 +90,11 @@ def test_a_second_computer_without_state_and_lock_file_can_keep_the_update(notes
     assert_serves(notes, "1.1", ["ada", "bob"])
 
 
-def test_a_resumed_update_asks_before_a_rollback_and_ignores_a_different_stack(notes):
-    with versioned_app.update_until(notes, "watching notes"):
+def test_an_interrupted_update_that_has_served_stays_and_ignores_a_different_stack(notes):
+    with versioned_app.update_until(notes, "watching the new version"):
         pass
     app.rows("eve")
-    broken = {"entrypoint": ["false"], "deploy": {"restart_policy": {"condition": "none"}}}
-    app.write_stack(notes, f"{IMAGE}:1.0", **broken)
-    asked = update(notes, "notes", "--seconds=1")
-    assert (asked.status, stage(notes)) == (1, "trying")
-    assert "All writes since then are set aside" in asked.output
-
+    assert stage(notes) == "trying"
     write(notes, "1.0", absent={"image": f"{IMAGE}:no-such-tag"})
     done = update(notes, "notes", "--seconds=1").ok()
     assert "`up` has failed, but notes is deployed" in done.output
@@ -107,20 +102,19 @@ def test_a_resumed_update_asks_before_a_rollback_and_ignores_a_different_stack(n
     assert_serves(notes, "1.2", ["ada", "bob", "eve"])
 
 
-def test_a_renamed_volume_is_in_the_plan_and_up_asks_at_a_terminal(notes):
+def test_a_renamed_volume_is_in_the_plan_and_up_holds_it_back(notes):
     write(notes, "1.0", source="db")
     assert "leaves its data in notes_data" in notes.pulumi("preview").ok().output
     assert "has left notes_data since" in update(notes, "notes", "--undo", "--yes").output
-    with terminal.running(command(notes, "up"), notes.environment, status=1) as screen:
-        screen.until("starts on the empty volume notes_db")
-        screen.answer("Type yes", "no")
-    print(screen.screen)
+    refused = notes.up()
+    assert (bool(refused.status), "starts on the empty volume notes_db" in refused.output) == (
+        True,
+        True,
+    )
     assert_serves(notes, "1.2", ["ada", "bob", "eve"])
 
-    warned = notes.up().ok().output
-    assert app.rows() == []
     file = notes.folder / "notes" / "compose.yml"
-    named = {"db": {"name": re.search("`name: (.*?)`", warned)[1]}}
+    named = {"db": {"name": re.search("`name: (.*?)`", refused.output)[1]}}
     file.write_text(json.dumps(json.loads(file.read_text()) | {"volumes": named}))
     assert "starts on the empty volume" not in notes.up().ok().output
     assert_serves(notes, "1.2", ["ada", "bob", "eve"])

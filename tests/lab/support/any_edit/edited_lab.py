@@ -131,6 +131,9 @@ class EditedLab:
         (folder / "swarm.json").write_text(json.dumps(self._look([])))
 
     def _write(self, sites: Sequence[Site]) -> None:
+        # An invented edit may give a service a different volume, which its owner must accept.
+        names = (stack.name for site in sites for stack in site.stacks.values())
+        self._lab.environment["CLOUDLET_FORCE"] = " ".join(names)
         folder = self._folder / "apps"
         shutil.rmtree(folder, ignore_errors=True)
         files.write(sites, folder, self.memory_mb)
@@ -223,7 +226,7 @@ class EditedLab:
 
     def _pulumi(self, *arguments: str) -> Run:
         lab, started = self._lab, time.monotonic()
-        process = lab.start(lab._pulumi(*arguments, "--yes"), stdin=subprocess.DEVNULL)
+        process = lab.start(lab.pulumi_command(*arguments, "--yes"), stdin=subprocess.DEVNULL)
         try:
             output, _ = process.communicate(timeout=self._up_seconds)
         except subprocess.TimeoutExpired as error:

@@ -304,7 +304,7 @@ def test_five_good_releases_leave_one_automatic_copy_and_that_of_a_person(automa
         automatic.release("base")
         assert (automatic.night(), automatic.runs) == ([], {"base": 0, "shop": 0, "wiki": number})
     assert (len(automatic.copies("wiki")), manual in automatic.copies("wiki")) == (2, True)
-    update.undo(automatic.application("wiki"), yes=True)
+    undo.undo(automatic.application("wiki"), yes=True)
     automatic.starts = []
     assert (automatic.night(), automatic.starts, automatic.runs["wiki"]) == ([], [], 5)
     automatic.assert_safe()

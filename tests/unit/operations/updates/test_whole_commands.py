@@ -8,7 +8,7 @@ import pytest
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.swarm import carry_over
-from cloudlet.operations.updates import update
+from cloudlet.operations.updates import undo, update
 from cloudlet.operations.updates.keep import keep
 from cloudlet.operations.volumes import homes, in_place, move
 from components.remote.ssh import PhoneError
@@ -116,7 +116,7 @@ def test_a_second_stack_that_falls_behind_is_named_once_and_also_starts_after_do
 def test_undo_follows_a_service_whose_name_a_different_one_has_taken(updated, is_deployed):
     write(updated, "latest", "app").stacks["x"]["services"]["web"] = {"image": f"{OTHER}:1"}
     assert not (is_deployed and updated.up())
-    run(updated, update.undo)
+    run(updated, undo.undo)
     assert updated.tasks["x_web"][0].startswith(OTHER)
     assert (runs(updated)["x_app"], updated.data("x_data").rows) == (0, {"old"})
     assert copies(updated) == [{"old", "new"}]
@@ -125,13 +125,13 @@ def test_undo_follows_a_service_whose_name_a_different_one_has_taken(updated, is
 def test_undo_stops_nothing_if_it_cannot_find_its_service(updated):
     write(updated, "1", "app", image=OTHER).up()
     with pytest.raises(OperationError, match="cannot give x_web the old version"):
-        run(updated, update.undo)
+        run(updated, undo.undo)
     assert (runs(updated), copies(updated)) == ({"x_app": 0}, [{"old"}])
 
 
 def test_undo_restarts_a_second_stack_on_its_volume(updated):
     write(updated, "1", stack="y", image=OTHER).up()
-    run(updated, update.undo)
+    run(updated, undo.undo)
     assert "This also restarts y_web" in said(updated)
     assert (runs(updated), updated.data("x_data").rows) == ({"x_web": 0, "y_web": 0}, {"old"})
 
@@ -139,11 +139,11 @@ def test_undo_restarts_a_second_stack_on_its_volume(updated):
 def test_undo_stops_nothing_if_a_second_stack_would_migrate_the_data_again(updated):
     write(updated, "1.2.0", stack="y").up()
     with pytest.raises(OperationError, match=r"y_web runs acme/app:1\.2\.0, and would migrate"):
-        run(updated, update.undo)
+        run(updated, undo.undo)
     assert runs(updated) == {"x_web": 2, "y_web": 2}
 
 
-@pytest.mark.parametrize("command", [update.update, update.undo])
+@pytest.mark.parametrize("command", [update.update, undo.undo])
 def test_nothing_stops_while_a_container_outside_the_swarm_has_the_volume(updated, command):
     updated.releases.publish(APP)
     mine = {"Names": ["/mine"], "Labels": {}, "Mounts": [{"Name": "x_data"}]}
@@ -155,9 +155,9 @@ def test_nothing_stops_while_a_container_outside_the_swarm_has_the_volume(update
 
 def test_an_undo_that_leaves_the_new_version_fails_keeps_the_old_copy_and_can_be_repeated(updated):
     with pytest.raises(OperationError, match=r"(?s)x_web runs .* instead of .*rollback has failed"):
-        update.undo(replace(updated.application("x"), deploy=lambda _: 0), yes=True)
+        undo.undo(replace(updated.application("x"), deploy=lambda _: 0), yes=True)
     assert copies(updated) == [{"old"}, {"old", "new"}]
-    run(updated, update.undo)
+    run(updated, undo.undo)
     assert (runs(updated), updated.data("x_data").rows) == ({"x_web": 0}, {"old"})
 
 
@@ -170,24 +170,24 @@ def test_an_update_that_leaves_the_old_version_is_no_success(lab):
 def test_the_old_copy_outlasts_an_unhealthy_start_if_the_disk_has_room(updated, free, kept):
     updated.fault, updated.machines["b"].free = "x_web has failed", free
     with pytest.raises(OperationError, match="is not healthy"):
-        run(updated, update.undo)
+        run(updated, undo.undo)
     assert copies(updated) == [*kept, {"old", "new"}]
 
 
 @pytest.mark.parametrize("step", ["do_keep", "do_commit"])
 def test_an_undo_that_has_changed_no_data_can_be_cancelled_and_begun_again(updated, step):
     write(updated, "1", stack="y", image=OTHER).up()
-    interrupt(updated, update.undo, step)
+    interrupt(updated, undo.undo, step)
     assert not runs(updated)
     keep(updated.application("x"))
     assert (runs(updated), copies(updated)) == ({"x_web": 2, "y_web": 0}, [{"old"}])
     assert updated.data("x_data").rows == {"old", "new"}
-    run(updated, update.undo)
+    run(updated, undo.undo)
     assert runs(updated)["x_web"] == 0
 
 
 def test_an_undo_that_has_replaced_data_is_not_cancelled_and_resumes_with_success(updated):
-    interrupt(updated, update.undo, "do_mark")
+    interrupt(updated, undo.undo, "do_mark")
     with pytest.raises(OperationError, match="may already have replaced data"):
         keep(updated.application("x"))
     run(updated, update.update)
@@ -203,14 +203,14 @@ def test_an_update_can_be_cancelled_during_its_backup(lab):
 def test_a_repeated_undo_does_not_undo_the_update_before(updated):
     updated.releases.publish(APP)
     run(updated, update.update)
-    run(updated, update.undo)
+    run(updated, undo.undo)
     with pytest.raises(OperationError, match="no update to undo"):
-        run(updated, update.undo)
+        run(updated, undo.undo)
 
 
 def test_a_lock_file_with_a_conflict_is_rebuilt_before_and_after_an_undo(lab):
     run(write(lab, "1.1.0"), update.update)
-    for command, number in ((lambda *_, **__: None, 1), (update.undo, 0)):
+    for command, number in ((lambda *_, **__: None, 1), (undo.undo, 0)):
         run(lab, command)
         lab.lock_text = f"<<<<<<< HEAD\n{lab.lock_text}=======\n>>>>>>> theirs\n"
         run_lock(lab)
@@ -223,7 +223,7 @@ def test_a_damaged_lock_file_stays_if_only_it_has_the_facts(updated, reason):
     if "state" in reason:
         updated.lose_state()
     else:
-        interrupt(updated, update.undo, "do_mark")
+        interrupt(updated, undo.undo, "do_mark")
     damaged = updated.lock_text = updated.lock_text.replace("  x:", "\tx:")
     with pytest.raises(OperationError, match=reason):
         run_lock(updated)
@@ -323,7 +323,7 @@ def move_volume(app, *, yes):
     move.move(app.lab, "x_data", "a", print, copy=True, yes=yes)
 
 
-@pytest.mark.parametrize("command", [restore_in_place, move_volume, update.update, update.undo])
+@pytest.mark.parametrize("command", [restore_in_place, move_volume, update.update, undo.undo])
 def test_no_command_stops_a_service_with_unnamed_data(updated, monkeypatch, command):
     updated.releases.publish(APP)
     updated.machines["b"].unnamed = {"x_web": "/var/lib/store"}

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cloudlet.operations.updates.trial import HealthSample, Rules, Trial, judge
+from components.updates.health import HealthSample, Rules, Health, judge
 from components.services.convergence import Progress
 
 RULES = Rules(healthy_seconds=60, timeout_seconds=3600, serving=["web"])
@@ -15,7 +15,7 @@ def task(name="one", **changes):
 
 def watched(progress=lambda _: task(), page=lambda _: "", service="web"):
     """The second of the verdict, and the fault."""
-    trial = Trial()
+    trial = Health()
     for second in range(5000):
         seen = HealthSample(
             at=second, services={service: progress(second)}, pages={"/": page(second)}

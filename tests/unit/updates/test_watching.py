@@ -8,7 +8,7 @@ import swarm_answers
 from fake_manager import Manager
 
 from cloudlet.operations.updates import watching
-from cloudlet.operations.updates.trial import Rules
+from components.updates.health import Rules
 from components.remote.engine_api import EngineError
 
 

@@ -9,8 +9,11 @@ from dataclasses import dataclass, field, replace
 
 from components.project.durations import format_duration
 from components.services.convergence import Progress
+from components.services.task_records import COMPLETED, has_failed
 
-# A wifi drop ends a task, too, and a service may fail while its database migrates.
+# In `up`, a new version must stay healthy for this long.
+TRIAL_SECONDS = 15.0
+# A service may fail while its database migrates.
 MAX_EXITS = 3
 # A proxy answers 502, and an application in maintenance 503. Only 500 is the application's fault.
 _BROKEN = "error 500"
@@ -37,7 +40,7 @@ class HealthSample:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Trial:
+class Health:
     """The progress of the health check after an update. It ends when ``has_passed`` or the error
     ``fault`` is set. ``culprit`` names the failed service, ``awaited`` what is not healthy yet."""
 
@@ -51,33 +54,43 @@ class Trial:
     ends: Counter[str] = field(default_factory=Counter[str])
 
 
-def judge(rules: Rules, before: Trial, seen: HealthSample) -> Trial:
-    """Returns the health watch's state after one more observation. Start with ``Trial()``."""
+def judge(rules: Rules, before: Health, seen: HealthSample) -> Health:
+    """Returns the health watch's state after one more observation. Start with ``Health()``."""
     tasks = {
         name: frozenset(task for task, _ in progress.placed)
         for name, progress in seen.services.items()
     }
-    ended = +Counter({name: len(before.tasks.get(name, ids) - ids) for name, ids in tasks.items()})
+    gone = {name: before.tasks.get(name, ids) - ids for name, ids in tasks.items()}
+    exits = Counter(
+        name for name, ids in gone.items() for task in ids if _has_exited(seen.services[name], task)
+    )
+    ended = any(gone.values())
     awaited = _awaited(seen)
     broken = [address for address, fault in seen.pages.items() if _BROKEN in fault]
-    trial = Trial(
+    health = Health(
         awaited=awaited,
         healthy_since=None if awaited or ended else _since(before.healthy_since, seen.at),
         broken_since=_since(before.broken_since, seen.at) if broken else None,
         tasks=tasks,
-        ends=before.ends + ended,
+        ends=before.ends + exits,
     )
     for name, progress in seen.services.items():
-        if fault := _fault(progress, trial.ends[name], must_run=name in rules.serving):
-            return replace(trial, fault=f"{name} {fault}", culprit=name)
-    if trial.healthy_since is not None:
-        return replace(trial, has_passed=seen.at - trial.healthy_since >= rules.healthy_seconds)
-    if trial.broken_since is not None and seen.at - trial.broken_since > _broken_seconds(rules):
-        return replace(trial, fault=f"{broken[0]} keeps reporting the {_BROKEN}")
+        if fault := _fault(progress, health.ends[name], must_run=name in rules.serving):
+            return replace(health, fault=f"{name} {fault}", culprit=name)
+    if health.healthy_since is not None:
+        return replace(health, has_passed=seen.at - health.healthy_since >= rules.healthy_seconds)
+    if health.broken_since is not None and seen.at - health.broken_since > _broken_seconds(rules):
+        return replace(health, fault=f"{broken[0]} keeps reporting the {_BROKEN}")
     if seen.at > rules.timeout_seconds:
         waited = format_duration(int(rules.timeout_seconds))
-        return replace(trial, fault=f"after {waited}, {awaited or 'tasks still end'}")
-    return trial
+        return replace(health, fault=f"after {waited}, {awaited or 'tasks still end'}")
+    return health
+
+
+def _has_exited(progress: Progress, task_id: str) -> bool:
+    """Returns false for a task that Swarm has replaced, as after a wifi drop."""
+    task = progress.tasks.get(task_id)
+    return task is None or has_failed(task) or task["Status"]["State"] == COMPLETED
 
 
 def _broken_seconds(rules: Rules) -> float:

@@ -1,0 +1,216 @@
+"""Decides, in the program, whether a stack with data may be deployed, and whether that is a trial.
+
+It first ends the update that an interrupted run has left, or lets this run continue it.
+"""
+
+import os
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, field, replace
+from threading import Lock
+
+from components.compose import StackSpec
+from components.compose.identifiers import ROLLED_BACK_LABEL
+from components.images.update_record import Stage, Update
+from components.project import run_options
+from components.project.errors import CloudletError
+from components.project.hints import hint
+from components.project.run_options import RunOptions
+from components.services.holds import Hold
+from components.volumes import consent, downgrade_inputs, version_messages
+from components.volumes.consent import Consent
+from components.volumes.downgrade_check import DowngradeCheck, Ruling, rule
+from components.volumes.image_history import OTHER_DATA, is_same_image
+from components.volumes.version_model import Downgrade, PlannedService, Unverified, VersionVerdict
+
+from . import data, journal, plan, services, steps
+from .health import TRIAL_SECONDS
+from .plan import TrialPlan
+from .swarm_lab import Site, SwarmLab, describe
+
+
+@dataclass(frozen=True, kw_only=True)
+class Decision:
+    """``forced`` names the services that must be rolled out, whatever Pulumi's state says."""
+
+    ruling: Ruling = field(default_factory=Ruling)
+    trial: TrialPlan | None = None
+    forced: Collection[str] = ()
+
+
+class Admission:
+    """The decisions of one run. ``needed`` has the stacks that the target of `update` needs."""
+
+    def __init__(
+        self, site: Site, check: DowngradeCheck, options: RunOptions, needed: Collection[str] = ()
+    ) -> None:
+        self._site, self._check, self._options, self._needed = site, check, options, needed
+        self._unfinished: Collection[str] | None = None
+        # Two stacks may share a volume, and therefore its image record.
+        self._mutex = Lock()
+
+    def admit(self, spec: StackSpec, planned: Sequence[PlannedService]) -> Decision:
+        """Checks the stack's ``planned`` services. Unless a trial must back the data up first, it
+        records on the phones which images use each volume."""
+        with self._mutex:
+            try:
+                resumed = self._settle(spec.name, planned)
+            except CloudletError as error:
+                refusal = f"the last update of {spec.name} has not ended, and cannot now: {error}"
+                return Decision(ruling=Ruling(refusal=refusal))
+            verdict = self._without_undone(spec.name, self._check.verdict(planned))
+            given = Consent.of(spec, run_options.forced())
+            ruling, trial = rule(spec.name, verdict, given), None
+            if resumed and not ruling.refusal:
+                trial = self._resumed(spec, planned, resumed)
+            elif not ruling.refusal and self._needs_backup(spec.name, planned, verdict):
+                refusal, trial = self._plan(spec, planned, verdict, given)
+                ruling = replace(ruling, refusal=refusal)
+            starts_now = not (ruling.refusal or trial)
+            warnings = self._check.record(spec.name, verdict, planned if starts_now else None)
+            return Decision(
+                ruling=replace(ruling, warnings=[*ruling.warnings, *warnings]),
+                trial=trial,
+                forced={*self._left_by_updates(spec), *(trial.awaited if trial else ())},
+            )
+
+    def prepare_start(
+        self, spec: StackSpec, planned: Sequence[PlannedService], handed_over: Collection[str]
+    ) -> list[str]:
+        """See :meth:`DowngradeCheck.prepare_start`."""
+        with self._mutex:
+            return self._check.prepare_start(spec, planned, handed_over)
+
+    def _settle(self, stack: str, planned: Sequence[PlannedService]) -> Update | None:
+        """Ends the stack's unfinished update, or returns it if this run continues its trial."""
+        if stack not in self._unfinished_stacks():
+            return None
+        with self._site.manager() as manager:
+            if (pending := journal.take_over(manager, stack)) is None:
+                return None
+            update = pending.update
+            is_trying = update.stage is Stage.TRYING
+            has_served = is_trying and services.has_served(manager, pending, TRIAL_SECONDS)
+        lab = SwarmLab(site=self._site, journal=pending)
+        if is_trying and not has_served and _is_planned(update, planned):
+            lab.echo("continuing its interrupted update")
+            return update
+        try:
+            if has_served:
+                lab.echo("the new version of its interrupted update runs, so it stays")
+                steps.finish(update, lab)
+            else:
+                lab.echo("rolling back its interrupted update")
+                update = replace(update, may_have_served=update.may_have_served or is_trying)
+                self._site.echo(describe(stack, steps.roll_back(update, lab)))
+        finally:
+            self._check.forget()
+        return None
+
+    def _unfinished_stacks(self) -> Collection[str]:
+        if self._unfinished is None and self._check.view.managers:
+            with self._site.manager() as manager:
+                self._unfinished = journal.read_all(manager).keys()
+        return self._unfinished or ()
+
+    def _without_undone(self, stack: str, verdict: VersionVerdict) -> VersionVerdict:
+        """Drops the downgrades of an undo. Its user knows which data has no backup."""
+        if stack != self._options.updating or not self._options.is_undoing:
+            return verdict
+        findings = [finding for finding in verdict.findings if not isinstance(finding, Downgrade)]
+        return replace(verdict, findings=findings)
+
+    def _needs_backup(
+        self, stack: str, planned: Sequence[PlannedService], verdict: VersionVerdict
+    ) -> bool:
+        """An image built from the user's own code needs one only if it is older than the data, or
+        if `update` has built it."""
+        if stack == self._options.updating and self._options.update_began:
+            return bool(self._changing(planned))
+        downgrades = [finding for finding in verdict.findings if isinstance(finding, Downgrade)]
+        volumes = {change.volume for change in (*verdict.new_images, *downgrades)}
+        return any(not volume.startswith(OTHER_DATA) for volume in volumes)
+
+    def _plan(
+        self,
+        spec: StackSpec,
+        planned: Sequence[PlannedService],
+        verdict: VersionVerdict,
+        given: Consent,
+    ) -> tuple[str, TrialPlan | None]:
+        """Returns the reason why the new images must not start, or their trial if there is one."""
+        stack, changing = spec.name, self._changing(planned)
+        if self._options.updating not in ("", stack) and stack not in self._needed:
+            return f"{stack} has a new image, too; `{hint('up')}` installs it", None
+        try:
+            volumes = data.volumes_to_back_up(self._site.hosts, self._site.manager, spec)
+        except CloudletError as error:
+            phrases = [consent.without_backup(one.image) for one in changing]
+            # The consent to such a finding already says that the data is out of reach.
+            is_unverified = any(isinstance(finding, Unverified) for finding in verdict.findings)
+            if is_unverified or all(phrase in given.phrases for phrase in phrases):
+                self._site.echo(f"{stack}: its new version starts without a backup: {error}")
+                return "", None
+            return version_messages.no_backup(stack, str(error), phrases), None
+        if not volumes:
+            return "", None
+        is_target = stack == self._options.updating and self._options.update_began
+        began = self._options.update_began if is_target else self._site.now()
+        return "", self._trial(spec, planned, began, volumes, [one.service for one in changing])
+
+    def _resumed(
+        self, spec: StackSpec, planned: Sequence[PlannedService], update: Update
+    ) -> TrialPlan:
+        trial = self._trial(spec, planned, update.began, update.volumes, update.changed)
+        return replace(trial, is_resumed=True)
+
+    def _trial(
+        self,
+        spec: StackSpec,
+        planned: Sequence[PlannedService],
+        began: int,
+        volumes: Sequence[str],
+        changing: Sequence[str],
+    ) -> TrialPlan:
+        return TrialPlan(
+            stack=spec.name,
+            began=began,
+            volumes=volumes,
+            planned=planned,
+            declared=[*self._check.declared],
+            changing=changing,
+            awaited=plan.with_dependents(spec, changing),
+            needs=plan.needs_of(spec),
+            servers=plan.servers_of(spec),
+            is_by_update=spec.name == self._options.updating and bool(self._options.update_began),
+            program=os.getpid(),
+        )
+
+    def _changing(self, planned: Sequence[PlannedService]) -> list[PlannedService]:
+        """Returns the services whose image does not run on their volumes yet."""
+        deployed = {service.service: service for service in self._check.view.deployed}
+
+        def has_run(service: PlannedService) -> bool:
+            present = deployed.get(service.service)
+            if present is None or not is_same_image(present.image, service.image):
+                return False
+            return service.mounts.keys() <= present.mounts.keys()
+
+        return [service for service in planned if service.image and not has_run(service)]
+
+    def _left_by_updates(self, spec: StackSpec) -> list[str]:
+        """Returns the stack's services that an update has changed without Pulumi."""
+        declared = downgrade_inputs.declared([spec])
+        return [
+            service["Name"]
+            for service in self._check.view.specs
+            if service["Name"] in declared
+            if {ROLLED_BACK_LABEL, Hold.UPDATE} & {*(service.get("Labels") or ())}
+        ]
+
+
+def _is_planned(update: Update, planned: Sequence[PlannedService]) -> bool:
+    """Returns whether the files still ask for the update's images, on its volumes."""
+    images = {service.service: service.image for service in planned}
+    mounted = {volume for service in planned for volume in service.mounts}
+    has_images = all(images.get(name) == new.reference() for name, new in update.new.items())
+    return has_images and mounted.issuperset(update.volumes)
