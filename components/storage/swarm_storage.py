@@ -149,6 +149,7 @@ class Storage:
         ]
 
     def _volumes(self, groups: Sequence[VolumeGroup], scheduled: Backups) -> Volumes:
+        phones = self._swarm.phones
         return Volumes(
             resource_name := f"{self._prefix}volumes",
             phones=self._phone_props(),
