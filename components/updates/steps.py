@@ -240,16 +240,21 @@ def _restart(update: Update, lab: Lab) -> Rollback:
     _drop_backups(update, update.copies.keys() - intact.keys(), lab)
     lab.echo("starting the old version")
     fault = lab.start_old()
+    has_failed = _purpose_of_new_data(update) is Purpose.FAILED_UPDATE
     for volume, phone in update.set_aside.items():
         name = copy_name(volume, update.undone)
-        lab.echo(f"{volume} lacks the new version's writes. {stores.kept_as(name, phone)}")
+        if has_failed:
+            kept = f"{phone} keeps them in {name}, until another version fails"
+        else:
+            kept = stores.kept_as(name, phone)
+        lab.echo(f"{volume} lacks the new version's writes. {kept}")
     if fault:
         for volume, phone in intact.items():
             lab.echo(stores.kept_as(copy_name(volume, update.began), phone))
     else:
         _drop_backups(update, intact, lab)
     lab.close()
-    if update.set_aside and not fault and _purpose_of_new_data(update) is Purpose.FAILED_UPDATE:
+    if update.set_aside and has_failed and not fault:
         _drop_earlier(update, update.undone, Purpose.FAILED_UPDATE, lab)
     return Rollback(update=update, fault=fault)
 
