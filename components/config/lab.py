@@ -204,10 +204,6 @@ class LabConfig:
         return {name: stack.failover_mb for name, stack in self.stacks.items() if stack.failover}
 
     @property
-    def compose_stacks(self) -> list[str]:
-        return [name for name, stack in self.all_stacks.items() if stack.compose]
-
-    @property
     def managers(self) -> tuple[PhoneConfig, ...]:
         """The Swarm managers; there is at least one."""
         return tuple(phone for phone in self.phones.values() if phone.role == "manager")

@@ -29,6 +29,7 @@ from components.volumes.decision import DataState, decide
 from components.volumes.replacing import SPARE_MB, VolumeReplacement
 from components.volumes.scan_model import StoredHomes, VolumeScan
 
+from . import services
 from .steps import DataLocations, Purpose, UpdateError, copy_name, sources
 
 SCRIPT = "volume_update.sh"
@@ -127,7 +128,7 @@ def volumes_to_back_up(
     places = locate(hosts, manager, downgrade_inputs.pinned_data(spec))
     if not places.homes:
         return []
-    check_stop(hosts, manager, spec, places)
+    check_stop(hosts, manager, spec.name, places.homes)
     _check_room(hosts, spec.name, places)
     return sorted(places.homes)
 
@@ -135,16 +136,18 @@ def volumes_to_back_up(
 def check_stop(
     hosts: Mapping[str, Host],
     manager: Callable[[], AbstractContextManager[Engine]],
-    spec: StackSpec,
-    places: DataLocations,
+    stack: str,
+    homes: Mapping[str, str],
 ) -> None:
-    """Raises PhoneError if stopping the stack would delete data that has no volume, or would leave
-    a container running on its volumes."""
-    if any(service.as_compose for service in spec.services.values()):
-        with manager() as client:
-            services = downgrade_inputs.declared([spec])
-            anonymous_volumes.refuse_stop(client, hosts, services, [spec.name])
-    on_phones.refuse_unmanaged(hosts, {volume: [home] for volume, home in places.homes.items()})
+    """Raises PhoneError if stopping the stack and the other users of its volumes would delete data
+    that has no volume, or would leave a container running on them. ``homes`` has their phones."""
+    if not homes:
+        return
+    with manager() as client:
+        stopping = services.members(client, stack, homes)
+        stacks = {services.stack_of(service["Spec"]) for service in stopping.values()}
+        anonymous_volumes.refuse_stop(client, hosts, stopping, stacks)
+    on_phones.refuse_unmanaged(hosts, {volume: [home] for volume, home in homes.items()})
 
 
 def _check_room(hosts: Mapping[str, Host], stack: str, places: DataLocations) -> None:

@@ -41,7 +41,7 @@ def members(manager: Engine, stack: str, volumes: Collection[str]) -> dict[str, 
     def is_member(spec: ServiceSpec) -> bool:
         if in_swarm.mounted(spec, volumes):
             return True
-        return _stack_of(spec) == stack and not downgrade_inputs.is_filler(spec)
+        return stack_of(spec) == stack and not downgrade_inputs.is_filler(spec)
 
     services = manager.get("/services")
     return {service["Spec"]["Name"]: service for service in services if is_member(service["Spec"])}
@@ -67,7 +67,7 @@ def observe(manager: Engine, stack: str, volumes: Collection[str]) -> dict[str, 
 
 def versions(stack: str, services: Mapping[str, OldService]) -> dict[str, Locked]:
     """Returns the image of each of the stack's own services, except those that never had one."""
-    specs = (service.spec for service in services.values() if _stack_of(service.spec) == stack)
+    specs = (service.spec for service in services.values() if stack_of(service.spec) == stack)
     return {spec["Name"]: Locked.of(image_of(spec)) for spec in specs if not _is_idle(spec)}
 
 
@@ -113,7 +113,7 @@ def staying(manager: Engine, journal: Journal) -> list[str]:
     return [
         name
         for name in held(manager, journal)
-        if name in journal.needs or _stack_of(present[name]["Spec"]) != journal.stack
+        if name in journal.needs or stack_of(present[name]["Spec"]) != journal.stack
     ]
 
 
@@ -178,7 +178,7 @@ def revert(manager: Engine, journal: Journal) -> None:
         if old and old.id == service["ID"] and not _is_idle(old.spec):
             if _differs(old.spec, spec):
                 reverted[name] = _stopped(old.spec, image_of(spec), has_ended=old.has_ended)
-        elif _stack_of(spec) == journal.stack and not _is_idle(spec):
+        elif stack_of(spec) == journal.stack and not _is_idle(spec):
             reverted[name] = _withdrawn(spec)
     # Swarm refuses a port of the routing mesh even if a service without tasks has it.
     for name, spec in reverted.items():
@@ -285,5 +285,6 @@ def _is_idle(spec: ServiceSpec) -> bool:
     return image_of(spec) == downgrade_inputs.NO_IMAGE
 
 
-def _stack_of(spec: ServiceSpec) -> str:
+def stack_of(spec: ServiceSpec) -> str:
+    """Returns the name of a service's stack; empty if it has none."""
     return (spec.get("Labels") or {}).get(NAMESPACE_LABEL, "")

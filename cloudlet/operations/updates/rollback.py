@@ -14,7 +14,7 @@ from components.images.update_record import Update
 from components.project.durations import format_duration
 from components.project.hints import hint
 from components.updates import data, services
-from components.volumes import advice, anonymous_volumes, image_records, on_phones
+from components.volumes import advice, image_records
 from components.volumes.decision import decide
 from components.volumes.image_history import contrast, is_same_image
 
@@ -85,12 +85,8 @@ def check_users(app: RunningStack, update: Update) -> None:
     """Raises OperationError if a container that the rollback does not cover would block it, or
     would migrate the old data again."""
     places = data.locate(app.lab.hosts, app.manager, update.volumes)
-    on_phones.refuse_unmanaged(app.lab.hosts, {key: [home] for key, home in places.homes.items()})
+    data.check_stop(app.lab.hosts, app.manager, app.stack, places.homes)
     with app.manager() as manager:
-        stopping = services.members(manager, app.stack, update.volumes) if update.volumes else {}
-        anonymous_volumes.refuse_stop(
-            manager, app.lab.hosts, stopping, app.lab.configured.compose_stacks
-        )
         deployed = image_records.view_of(manager).deployed
     covered = renames.origins(
         update,
