@@ -23,7 +23,7 @@ INSTEAD: Final = {
     "start": "remove deploy: {replicas: 0} from the Stack's services",
     "secret": "use `pulumi config set --secret`, pass the value in Stack(secrets=…)",
     "lock": "write each image as NAME:TAG@DIGEST in the Stack's files",
-    "update": "make a backup, write the new tags into the Stack's files",
+    "update": "write the new tags into the Stack's files",
     "adopt": "add a Phone to the Swarm (remove a flashed one first, with an `up` of its own)",
     "new-lab": "run `pulumi stack init`, set your program's config",
 }
@@ -43,8 +43,9 @@ def expect_first_lab() -> None:
 
 def refuse_edit() -> None:
     """Raises OperationError if the running command would edit the lab's file."""
-    name = _running_command()
-    if name in INSTEAD:
+    name, context = _running_command(), click.get_current_context(silent=True)
+    # `update --undo` rolls a Stack back on the phones, and needs no file.
+    if name in INSTEAD and not (context and context.params.get("undo")):
         raise OperationError(
             f"`{name}` edits a file that only deploy() reads. If your program calls deploy(), "
             "first write cloudlet:ssh into each Pulumi.<lab>.yaml. "

@@ -7,6 +7,7 @@ from cloudlet.cli import completers, options, prepare, questions
 from cloudlet.cli.root import Section, command, echo
 from cloudlet.operations.errors import OperationError
 from components.project.hints import hint, option_hint
+from components.project.own_program import is_own_program
 
 
 @command(Section.APPLICATIONS)
@@ -49,7 +50,7 @@ def run(
             raise OperationError(f"name a stack, as in `{hint('update', app='wiki', keep=True)}`")
         return listing.show(prepare.lab(stack), echo)
     lab = prepare.lab(stack)
-    if undo and app in lab.configured.program_stacks:
+    if undo and (is_own_program() or app in lab.configured.program_stacks):
         with running_lab.exclusively(lab, echo):
             undoing.undo_in_program(
                 running_lab.RunningStack(lab=lab, stack=app, echo=echo), yes=yes
