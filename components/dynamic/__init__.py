@@ -9,7 +9,7 @@ from __future__ import annotations
 import functools
 import sys
 from collections.abc import Callable, Collection, Generator, Iterable, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from threading import Lock
 from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
@@ -190,9 +190,11 @@ def repair_hint() -> str:
 
 def echo(message: str) -> None:
     """Prints a line for the user; Pulumi shows what a provider prints."""
-    # One write for text and line end, because other threads print, too.
-    sys.stdout.write(f"{message}\n")
-    sys.stdout.flush()
+    # A plugin outlives a killed engine, and must not fail a step for lack of a reader.
+    with suppress(BrokenPipeError):
+        # One write for text and line end, because other threads print, too.
+        sys.stdout.write(f"{message}\n")
+        sys.stdout.flush()
 
 
 def show(message: str) -> None:

@@ -90,6 +90,10 @@ class Admission:
             update = pending.update
             is_trying = update.stage is Stage.TRYING
             has_served = is_trying and services.has_served(manager, pending, TRIAL_SECONDS)
+            # A rollback that ended before it stopped anything has left the new version running.
+            may_have_served = is_trying or (
+                update.stage is Stage.RESTORING and not services.held(manager, pending)
+            )
         lab = SwarmLab(site=self._site, journal=pending)
         if is_trying and not has_served and _is_planned(update, planned):
             lab.echo("continuing its interrupted update")
@@ -100,7 +104,7 @@ class Admission:
                 steps.finish(update, lab)
             else:
                 lab.echo("rolling back its interrupted update")
-                update = replace(update, may_have_served=update.may_have_served or is_trying)
+                update = replace(update, may_have_served=update.may_have_served or may_have_served)
                 self._site.echo(describe(stack, steps.roll_back(update, lab)))
         finally:
             self._check.forget()
