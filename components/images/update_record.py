@@ -42,6 +42,8 @@ class Update:
     """Maps each volume to the phone that keeps the new version's data after a rollback."""
     is_undo: bool = False
     """Whether the user has asked for the rollback."""
+    is_downgrade: bool = False
+    """Whether a new image is older than the data, so that it may need an earlier backup."""
     may_have_served: bool = False
     """Whether the new version has run for longer than the trial of one `up`."""
     is_unattended: bool = False

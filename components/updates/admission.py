@@ -45,6 +45,7 @@ class Admission:
     ) -> None:
         self._site, self._check, self._options, self._needed = site, check, options, needed
         self._unfinished: Collection[str] | None = None
+        self._last_began = options.update_began
         # Two stacks may share a volume, and therefore its image record.
         self._mutex = Lock()
 
@@ -157,9 +158,18 @@ class Admission:
             return version_messages.no_backup(stack, str(error), phrases), None
         if not volumes:
             return "", None
-        is_target = stack == self._options.updating and self._options.update_began
-        began = self._options.update_began if is_target else self._site.now()
-        return "", self._trial(spec, planned, began, volumes, [one.service for one in changing])
+        names = [one.service for one in changing]
+        trial = self._trial(spec, planned, self._start_time(stack), volumes, names)
+        is_downgrade = any(isinstance(finding, Downgrade) for finding in verdict.findings)
+        return "", replace(trial, is_downgrade=is_downgrade)
+
+    def _start_time(self, stack: str) -> int:
+        """Returns the time in the names of a stack's backups. Two stacks may back up one volume, so
+        each has its own."""
+        if stack == self._options.updating and self._options.update_began:
+            return self._options.update_began
+        self._last_began = max(self._site.now(), self._last_began + 1)
+        return self._last_began
 
     def _resumed(
         self, spec: StackSpec, planned: Sequence[PlannedService], update: Update

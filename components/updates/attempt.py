@@ -92,6 +92,7 @@ class Attempt:
             old=services.versions(plan.stack, old),
             new={one.service: Locked.of(one.image) for one in plan.planned if one.image},
             volumes=plan.volumes,
+            is_downgrade=plan.is_downgrade,
         )
         lab = self._open(Journal(stack=plan.stack, update=update, services=old, needs=plan.needs))
         steps.back_up(update, lab)

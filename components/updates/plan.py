@@ -32,6 +32,8 @@ class TrialPlan:
     """See :func:`servers_of`."""
     is_resumed: bool = False
     """Whether an interrupted run has made the backups."""
+    is_downgrade: bool = False
+    """Whether the user has accepted an image that is older than the data."""
     is_by_update: bool = False
     """Whether `cloudlet update` runs it, which allows for long migrations."""
     program: int = 0
