@@ -153,7 +153,14 @@ def _new_images(change: _VolumeChange) -> Iterator[NewImage]:
             service, change.volume, change.before, ()
         )
         histories = [change.before[name] for name in names if change.before[name].runs]
-        if histories and not any(history.ends_with(service.image) for history in histories):
+        if histories:
+            is_new = not any(history.ends_with(service.image) for history in histories)
+        else:
+            # A different program, such as an upgrade tool, may rewrite the files that it mounts.
+            used = [history for history in change.before.values() if history.runs]
+            is_known = any(history.has(service.image) for history in used)
+            is_new = bool(used) and change.volume in service.mounts and not is_known
+        if is_new:
             yield NewImage(service=service.service, volume=change.volume, image=service.image)
 
 
