@@ -13,13 +13,17 @@ from pulumi.output import UNKNOWN
 from components.dynamic import Provider, echo_once, lab_lock, reporting_phone_errors
 from components.dynamic.props import PREVIEW, HostProps, SwarmProps
 from components.dynamic.revisions import LINEAGE, newest
+from components.images.update_record import Stage
+from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.project.program_terms import setting_name
 from components.pulumi_compat import recorded_inputs
+from components.remote.engine_api import Engine
 from components.remote.parallel import map_all
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import Access, hosts_of, leader_of, manager_of
 from components.services.stopping import stop_all
+from components.updates import journal, services
 from components.volumes import image_records
 
 from . import joining, leaving
@@ -118,7 +122,19 @@ def _stop_tasks(props: _Inputs, hosts: Sequence[Host]) -> str:
     """Stops all tasks gracefully, because leaving the swarm would kill them. Returns the leader's
     name, or an empty string if there is no leader or a manager cannot be reached."""
     with reporting_phone_errors(), manager_of(props) as manager:
+        _refuse_half_restored(manager)
         image_records.record_or_warn(manager, {host.name: host for host in hosts}, echo_once)
         stop_all(manager, hosts)
         return leader_of(manager)[1]
     return ""
+
+
+def _refuse_half_restored(manager: Engine) -> None:
+    """Raises CloudletError if a rollback may have restored only some of a stack's volumes. Nothing
+    but the swarm knows that."""
+    for stack, written in journal.read_all(manager).items():
+        if written.update.stage is Stage.RESTORING and services.held(manager, written):
+            raise CloudletError(
+                f"the rollback of {stack} has not ended, so its volumes may not fit together. Run "
+                f"`{hint('up')}` first, which ends it"
+            )

@@ -28,7 +28,9 @@ from components.mounted_folders.receipts import Receipts
 from components.names import proxy
 from components.placement import writers
 from components.project import run_log, run_options
+from components.project.errors import CloudletError
 from components.project.folder import lab_folder
+from components.project.hints import hint
 from components.project.hook_threads import in_thread
 from components.remote import host_cache
 from components.remote.ssh import Host, PhoneError
@@ -129,6 +131,8 @@ class Gates:
         def gate(images: Mapping[str, pulumi.Input[str]]) -> dict[str, pulumi.Output[Any]]:
             self._holds[stack] = asyncio.ensure_future(self._decide(stack, images))
             failure = asyncio.ensure_future(self._fail_if_held(stack))
+            # As an Output, so that Pulumi waits for it, and reports its errors.
+            pulumi.Output.from_input(self._end_incomplete_trial(stack))
             return {
                 service: pulumi.Output.from_input(self._wait_at_gate(stack, service, failure))
                 for service in images
@@ -149,7 +153,7 @@ class Gates:
     async def _decide(self, stack: str, images: Mapping[str, pulumi.Input[str]]) -> _Hold:
         spec, lock = self._specs[stack], self._lock.own(stack)
         if two_writers := writers.refusals(spec):
-            return _Hold(services={*images}, reasons=two_writers)
+            return await self._hold_all(stack, images, two_writers)
         if lock.update:
             return _Hold(services={*images}, reasons=[unfinished(stack)])
         doubt = await self._check_volumes(spec)
@@ -161,10 +165,54 @@ class Gates:
             ruling = await self._check_releases(spec) or await self._import(stack)
         if ruling.refusal or ruling.question:
             reasons = [*doubt.reasons, ruling.refusal or "The question follows below."]
-            return _Hold(services={*images}, reasons=reasons, question=ruling.question)
+            return await self._hold_all(stack, images, reasons, ruling.question)
+        if blocked := await self._blocked_in_trial(stack, doubt):
+            reason = f"the update of {stack} needs {', '.join(blocked)}, which cannot start now"
+            return await self._hold_all(stack, images, [*doubt.reasons, reason])
         if _has_versions(spec) and not doubt.services:
             await self._prepare_start(spec, planned)
         return doubt
+
+    async def _hold_all(
+        self, stack: str, services: Iterable[str], reasons: Sequence[str], question: str = ""
+    ) -> _Hold:
+        """Blocks a whole stack. An interrupted update must not leave it stopped meanwhile."""
+        if _has_versions(self._specs[stack]) and not self._is_refused(stack):
+            try:
+                await in_thread((await self._admission).end_unfinished, stack)
+            except CloudletError as error:
+                reasons = [*reasons, str(error)]
+        return _Hold(services={*services}, reasons=reasons, question=question)
+
+    def _is_refused(self, stack: str) -> bool:
+        return bool(self.decisions.get(stack, Decision()).ruling.refusal)
+
+    async def _blocked_in_trial(self, stack: str, own: _Hold) -> list[str]:
+        """Returns the blocked services without which the stack's trial could not end."""
+        if not (trial := self.decisions.get(stack, Decision()).trial):
+            return []
+        needed = {*self._plan.with_needs(stack)} - {stack}
+        holds = [await self._holds[name] for name in needed & self._holds.keys()]
+        return sorted(self._held_services([own, *holds]).intersection(trial.awaited))
+
+    async def _end_incomplete_trial(self, stack: str) -> None:
+        """Ends a trial that lacks a rollout because of ``--target`` or ``--exclude``."""
+        hold = await self._holds[stack]
+        if hold.services or not self.decisions.get(stack, Decision()).trial:
+            return
+        ids = self.stacks[stack].service_ids.future()
+        # A rollout that has failed has ended the trial, and reported why.
+        if isinstance((await asyncio.gather(ids, return_exceptions=True))[0], BaseException):
+            return
+        try:
+            was_open = await in_thread((await self._admission).end_unfinished, stack)
+        except CloudletError as error:
+            raise pulumi.RunError(str(error)) from None
+        if was_open:
+            raise pulumi.RunError(
+                f"the update of {stack} needs all its services, but this run has left some out; "
+                f"run `{hint('up')}` for the whole stack"
+            )
 
     async def _check_versions(self, spec: StackSpec, planned: Sequence[PlannedService]) -> Ruling:
         decision = await in_thread((await self._admission).admit, spec, planned)

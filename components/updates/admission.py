@@ -25,6 +25,7 @@ from components.volumes.version_model import Downgrade, PlannedService, Unverifi
 from . import data, journal, plan, services, steps
 from .health import TRIAL_SECONDS
 from .plan import TrialPlan
+from .steps import UpdateError
 from .swarm_lab import Site, SwarmLab, describe
 
 
@@ -44,7 +45,7 @@ class Admission:
         self, site: Site, check: DowngradeCheck, options: RunOptions, needed: Collection[str] = ()
     ) -> None:
         self._site, self._check, self._options, self._needed = site, check, options, needed
-        self._unfinished: Collection[str] | None = None
+        self._interrupted: dict[str, journal.Journal] | None = None
         self._last_began = options.update_began
         # Two stacks may share a volume, and therefore its image record.
         self._mutex = Lock()
@@ -54,10 +55,9 @@ class Admission:
         records on the phones which images use each volume."""
         with self._mutex:
             try:
-                resumed = self._settle(spec.name, planned)
+                resumed = self._settle_interrupted(spec, planned)
             except CloudletError as error:
-                refusal = f"the last update of {spec.name} has not ended, and cannot now: {error}"
-                return Decision(ruling=Ruling(refusal=refusal))
+                return Decision(ruling=Ruling(refusal=str(error)))
             verdict = self._without_undone(spec.name, self._check.verdict(planned))
             given = Consent.of(spec, run_options.forced())
             ruling, trial = rule(spec.name, verdict, given), None
@@ -81,10 +81,44 @@ class Admission:
         with self._mutex:
             return self._check.prepare_start(spec, planned, handed_over)
 
+    def end_unfinished(self, stack: str) -> bool:
+        """Ends the stack's unfinished update, for which this run has no rollouts. Returns whether
+        it had one. Raises CloudletError."""
+        with self._mutex:
+            with self._site.manager() as manager:
+                if stack not in journal.read_all(manager):
+                    return False
+            self._settle(stack, ())
+            return True
+
+    def _settle_interrupted(
+        self, spec: StackSpec, planned: Sequence[PlannedService]
+    ) -> Update | None:
+        """Ends the interrupted updates of the stack's volumes, also those of a different or renamed
+        stack. Returns the stack's own if this run continues its trial."""
+        if self._interrupted is None and self._check.view.managers:
+            with self._site.manager() as manager:
+                self._interrupted = journal.read_all(manager)
+        interrupted = self._interrupted or {}
+        mounted = {mount.source for service in spec.services.values() for mount in service.mounts}
+        for stack, written in [*interrupted.items()]:
+            if stack != spec.name and mounted.intersection(written.update.volumes):
+                self._settle(stack, ())
+        return self._settle(spec.name, planned) if spec.name in interrupted else None
+
     def _settle(self, stack: str, planned: Sequence[PlannedService]) -> Update | None:
-        """Ends the stack's unfinished update, or returns it if this run continues its trial."""
-        if stack not in self._unfinished_stacks():
-            return None
+        """Ends a stack's unfinished update, or returns it if it has the ``planned`` images."""
+        try:
+            resumed = self._take_over(stack, planned)
+        except CloudletError as error:
+            raise UpdateError(
+                f"the last update of {stack} has not ended, and cannot now: {error}"
+            ) from None
+        if self._interrupted:
+            self._interrupted.pop(stack, None)
+        return resumed
+
+    def _take_over(self, stack: str, planned: Sequence[PlannedService]) -> Update | None:
         with self._site.manager() as manager:
             if (pending := journal.take_over(manager, stack)) is None:
                 return None
@@ -110,12 +144,6 @@ class Admission:
         finally:
             self._check.forget()
         return None
-
-    def _unfinished_stacks(self) -> Collection[str]:
-        if self._unfinished is None and self._check.view.managers:
-            with self._site.manager() as manager:
-                self._unfinished = journal.read_all(manager).keys()
-        return self._unfinished or ()
 
     def _without_undone(self, stack: str, verdict: VersionVerdict) -> VersionVerdict:
         """Drops the downgrades of an undo. Its user knows which data has no backup."""
@@ -227,4 +255,4 @@ def _is_planned(update: Update, planned: Sequence[PlannedService]) -> bool:
     images = {service.service: service.image for service in planned}
     mounted = {volume for service in planned for volume in service.mounts}
     has_images = all(images.get(name) == new.reference() for name, new in update.new.items())
-    return has_images and mounted.issuperset(update.volumes)
+    return bool(planned) and has_images and mounted.issuperset(update.volumes)

@@ -190,7 +190,7 @@ def _services(seen: HealthReport) -> Iterator[Problem]:
 
 def _updates(seen: HealthReport) -> list[Problem]:
     configured, snapshot = seen.lab.configured, seen.running or running.NOTHING
-    open_updates = [*unfinished(configured, snapshot.updating)]
+    open_updates = [*unfinished(configured, snapshot.updating, snapshot.service_objects)]
     stacks = {problem.subject for problem in open_updates}
     ended = failed(configured, snapshot.service_objects)
     return [*open_updates, *(problem for problem in ended if problem.subject not in stacks)]
