@@ -29,8 +29,8 @@ from components.project.plan_data import SERVICE_PLAN
 from components.pulumi_compat import recorded_inputs
 from components.remote import host_cache
 from components.remote.engine_api import Engine, EngineError
-from components.remote.ssh import PhoneError
-from components.remote.swarm_api import hosts_of, inspect_service, manager_of
+from components.remote.ssh import Host, PhoneError
+from components.remote.swarm_api import inspect_service, manager_of
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.services import allocation, filled_folders, stopping
 from components.services.adoption import keep_equivalent_parts
@@ -123,6 +123,7 @@ class RolloutProvider(Provider):
         and reverts services without recording that in Pulumi's state."""
         diff = super().diff(_id, _olds, _news)
         diff.changes = diff.changes or rollout_changes.is_new_attempt(_olds, _news)
+        diff.changes = rollout_plan.follows_update(_olds, _news) or diff.changes
         if has_spec(_news) and (volumes := renewal.wanted(_news["spec"])):
             echo_once(f"{_news['service']}: renewing {', '.join(volumes)}")
             diff.changes = True
@@ -334,7 +335,7 @@ def _deploying(props: RolloutInputs) -> Generator[tuple[Engine, ServiceHandover,
     _await_image(props)
     with manager_of(props) as manager, renewal.resuming_users(manager, props["spec"]):
         filled_folders.await_releases(manager, whole_numbers(props["spec"]))
-        name, site = props["service"], partial(_site, manager, props)
+        name, site = props["service"], partial(_site, props)
         handover = ServiceHandover(manager, name, props.get(HANDOVER))
         with (
             handover.undone_on_failure(is_wanted=props["takes_back"]),
@@ -347,9 +348,9 @@ def _deploying(props: RolloutInputs) -> Generator[tuple[Engine, ServiceHandover,
             yield manager, handover, trial
 
 
-def _site(manager: Engine, props: RolloutInputs) -> Site:
-    # With `--target`, Pulumi skips the resources that fill the cache.
-    hosts = {host.name: host for host in hosts_of(props)} | {**host_cache.all_hosts(manager)}
+def _site(props: RolloutInputs) -> Site:
+    hosts = {host.name: host for host in map(Host.from_inputs, trial_of(props).get("hosts", ()))}
+    host_cache.remember_all(hosts)
     return Site(hosts=hosts, manager=partial(manager_of, props), echo=echo, show=show)
 
 

@@ -75,6 +75,8 @@ class RolloutArgs:
     """See ``updates/trial.py``."""
     backed_up: Sequence[str] = ()
     """For the plan: the volumes that are backed up before a new image of the stack starts."""
+    needs: Sequence[str] = ()
+    """For the plan of a stack with such volumes: the services that this one depends on."""
     storage: pulumi.Input[dict[str, Any]] | None = None
     """For the next plan; see ``mounted_folders/last_deployment.py``."""
     image_volumes: pulumi.Input[dict[str, Any]] | None = None
@@ -160,6 +162,7 @@ def _optional_inputs(args: RolloutArgs) -> dict[str, Any]:
     plain = {
         "job": args.job,
         "backed_up": list(args.backed_up),
+        "needs": list(args.needs) if args.backed_up else [],
         "ports": list(args.ports.tcp),
         "udp_ports": list(args.ports.udp),
         "hostname_ports": list(args.ports.of_hostnames),

@@ -13,13 +13,14 @@ from components.project.hints import hint
 from components.project.plan_data import ServicePlan
 from components.pulumi_compat import current_call
 from components.remote.swarm_objects import ServiceSpec
+from components.run import shared
 from components.services import filled_folders, spec_changes
 from components.services.drift import changed_keys
 from components.services.spec_secrets import texts
 from components.volumes import downgrade_inputs, renewal
 
 from . import data_warnings
-from .rollout_props import RolloutInputs, RolloutOutputs, has_spec, image_of
+from .rollout_props import TRIAL, RolloutInputs, RolloutOutputs, has_spec, image_of
 
 Props = Mapping[str, Any]
 _NEW_IMAGE = "its image is a different version"
@@ -94,6 +95,21 @@ def data_messages(olds: Any, news: Any) -> Iterator[str]:
 def begins_update(olds: Any, news: Any) -> bool:
     """Returns whether a service's change makes `up` stop its stack for a pre-update backup."""
     return "backed_up" in news and "built" not in news and gets_new_image(olds, news)
+
+
+class _InUpdate(set[str]):
+    """The services that this preview expects in a trial."""
+
+
+def follows_update(olds: Any, news: Any) -> bool:
+    """Returns, in Pulumi's own preview, whether a service depends on one that begins an update.
+    `up` restarts it with its rollout, which `up --plan` allows only if the preview has said so."""
+    if not isinstance(news.get(TRIAL), Unknown) or plan_words.is_for_plan():
+        return False
+    follows = not shared(_InUpdate).isdisjoint(news.get("needs", ()))
+    if follows or begins_update(olds, news):
+        shared(_InUpdate).add(news["service"])
+    return follows
 
 
 def rotation_warning(olds: Props, news: Props) -> str:

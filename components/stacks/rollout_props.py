@@ -52,6 +52,7 @@ class RolloutInputs(_CommonProps):
     check_start_period: NotRequired[float]
     trial: NotRequired[TrialProps]
     backed_up: NotRequired[list[str]]
+    needs: NotRequired[list[str]]
     storage: NotRequired[dict[str, Any]]
     image_volumes: NotRequired[dict[str, Any]]
     built: NotRequired[bool]

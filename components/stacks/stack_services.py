@@ -213,6 +213,7 @@ class StackServices:
             access=scope.swarm.access,
             trial=self._trial(service),
             backed_up=self._backed_up,
+            needs=[f"{scope.spec.name}_{key}" for key in service.depends_on],
             later_names=later_names(service, scope.spec) if server_ports(service) else (),
             subnets={network.name: network.subnets for network in networks if network.subnets},
             storage=self._storage(service),
@@ -271,6 +272,7 @@ class StackServices:
                 props["attempt"] = lab_lock.new_id()
             if decision.trial:
                 props["plan"] = decision.trial.dump()
+                props["hosts"] = [host.to_inputs() for host in decision.hosts]
                 props["logins"] = {
                     self._swarm_name(peer): self._images.login(peer)
                     for peer in self._scope.spec.services.values()

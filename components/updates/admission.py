@@ -15,6 +15,7 @@ from components.project import run_options
 from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.project.run_options import RunOptions
+from components.remote.ssh import Host
 from components.services.holds import Hold
 from components.volumes import consent, downgrade_inputs, version_messages
 from components.volumes.consent import Consent
@@ -36,6 +37,7 @@ class Decision:
     ruling: Ruling = field(default_factory=Ruling)
     trial: TrialPlan | None = None
     forced: Collection[str] = ()
+    hosts: Collection[Host] = ()
 
 
 class Admission:
@@ -71,6 +73,7 @@ class Admission:
             return Decision(
                 ruling=replace(ruling, warnings=[*ruling.warnings, *warnings]),
                 trial=trial,
+                hosts=self._site.hosts.values(),
                 forced={*self._left_by_updates(spec), *(trial.awaited if trial else ())},
             )
 

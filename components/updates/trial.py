@@ -8,7 +8,7 @@ import os
 from collections.abc import Callable, Generator, Mapping
 from contextlib import contextmanager
 from threading import Event, Lock
-from typing import TypedDict
+from typing import Any, TypedDict
 
 from components import dynamic
 from components.project.errors import CloudletError
@@ -31,6 +31,7 @@ class TrialProps(TypedDict, total=False):
     attempt: str  # differs in each run that must roll the service out, even if it is unchanged
     plan: str  # the stack's TrialPlan, if it has one
     logins: dict[str, str]
+    hosts: list[dict[str, Any]]  # with `--target`, Pulumi skips the resources that know them
 
 
 class _GivenUpError(PhoneError):
