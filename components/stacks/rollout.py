@@ -339,7 +339,7 @@ def _deploying(props: RolloutInputs) -> Generator[tuple[Engine, ServiceHandover,
         handover = ServiceHandover(manager, name, props.get(HANDOVER))
         with (
             handover.undone_on_failure(is_wanted=props["takes_back"]),
-            taking_part(name, props["swarm_id"], trial_of(props), site) as trial,
+            taking_part(props["spec"], props["swarm_id"], trial_of(props), site) as trial,
         ):
             if trial:
                 handover.is_in_trial = True

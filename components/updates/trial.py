@@ -5,7 +5,8 @@ makes the backup, the last one ends the update, and one that fails rolls it back
 """
 
 import os
-from collections.abc import Callable, Generator, Mapping
+import time
+from collections.abc import Callable, Collection, Generator, Mapping
 from contextlib import contextmanager
 from threading import Event, Lock
 from typing import Any, TypedDict
@@ -14,8 +15,10 @@ from components import dynamic
 from components.project.errors import CloudletError
 from components.project.polling import Deadline
 from components.remote.ssh import PhoneError
+from components.remote.swarm_objects import ServiceSpec
 from components.run import shared
 from components.services.activity import Work, idle_seconds
+from components.services.docker_spec import mounts_of
 
 from .attempt import Attempt
 from .plan import TrialPlan
@@ -23,6 +26,7 @@ from .swarm_lab import Site
 
 # Between two rollouts of a trial, Pulumi needs less than this, unless it waits for something else.
 _IDLE_SECONDS = 20.0
+_POLL_SECONDS = 0.2
 
 
 class TrialProps(TypedDict, total=False):
@@ -87,7 +91,7 @@ class Trial:
         """Waits for the trial. Gives it up if it needs a rollout that does not come, which may
         itself wait for the caller."""
         idle = Deadline(_IDLE_SECONDS)
-        while not self._ended.wait(0.2):
+        while not self._ended.wait(_POLL_SECONDS):
             with self._mutex:
                 if self._active or self._is_ending or idle_seconds(Work()) < 1:
                     idle.restart()
@@ -161,22 +165,43 @@ class _Trials:
     def __init__(self) -> None:
         self._mutex = Lock()
         self._trials: dict[tuple[str, str], Trial] = {}
+        # The volumes of each rollout that is under way outside of a trial.
+        self._used: list[Collection[str]] = []
 
     def of(self, swarm_id: str, attempt: Attempt) -> Trial:
         with self._mutex:
             return self._trials.setdefault((swarm_id, attempt.plan.stack), Trial(attempt, self))
 
     def open(self, trial: Trial) -> None:
-        """Lets a trial stop its stack, once no other one uses its volumes."""
+        """Lets a trial stop its stack, once no other trial or rollout uses its volumes."""
         dynamic.before_failure(self.await_all)
         volumes = {*trial.attempt.plan.volumes}
         while True:
             with self._mutex:
-                rivals = [one for one in self._open() if volumes & {*one.attempt.plan.volumes}]
-                if not rivals:
+                rivals = self._open_on(volumes)
+                if not rivals and not any(map(volumes.intersection, self._used)):
                     trial.is_open = True
                     return
+            if rivals:
+                rivals[0].await_end()
+            else:
+                time.sleep(_POLL_SECONDS)
+
+    @contextmanager
+    def between_trials(self, volumes: Collection[str]) -> Generator[None]:
+        """Surrounds a rollout that has no trial. It would start its service on the ``volumes``
+        while the trial of a different stack copies or restores them."""
+        while True:
+            with self._mutex:
+                if not (rivals := self._open_on(volumes)):
+                    self._used.append(volumes)
+                    break
             rivals[0].await_end()
+        try:
+            yield
+        finally:
+            with self._mutex:
+                self._used.remove(volumes)
 
     def await_all(self) -> None:
         while waiting := self._open():
@@ -185,23 +210,26 @@ class _Trials:
     def _open(self) -> list[Trial]:
         return [trial for trial in list(self._trials.values()) if trial.is_open]
 
+    def _open_on(self, volumes: Collection[str]) -> list[Trial]:
+        return [trial for trial in self._open() if {*trial.attempt.plan.volumes} & {*volumes}]
+
 
 @contextmanager
 def taking_part(
-    service: str, swarm_id: str, props: TrialProps, site: Callable[[], Site]
+    spec: ServiceSpec, swarm_id: str, props: TrialProps, site: Callable[[], Site]
 ) -> Generator[Trial | None]:
     """Surrounds a service's rollout, and yields the trial that it belongs to, if any."""
-    if "plan" not in props:
+    trials = shared(_Trials)
+    if "plan" in props:
+        logins: Mapping[str, str] = props.get("logins", {})
+        attempt = Attempt(plan=TrialPlan.parse(props["plan"]), site=site(), logins=logins)
+        trial = trials.of(swarm_id, attempt)
+        if trial.join(spec["Name"]):
+            with trial.rollout(spec["Name"]):
+                yield trial
+            return
+    with trials.between_trials([mount.get("Source", "") for mount in mounts_of(spec)]):
         yield None
-        return
-    logins: Mapping[str, str] = props.get("logins", {})
-    attempt = Attempt(plan=TrialPlan.parse(props["plan"]), site=site(), logins=logins)
-    trial = shared(_Trials).of(swarm_id, attempt)
-    if not trial.join(service):
-        yield None
-        return
-    with trial.rollout(service):
-        yield trial
 
 
 def _is_running(process: int) -> bool:
