@@ -63,12 +63,14 @@ class Admission:
             verdict = self._without_undone(spec.name, self._check.verdict(planned))
             given = Consent.of(spec, run_options.forced())
             ruling, trial = rule(spec.name, verdict, given), None
+            # The images of a stopped stack meet the data, and get their trial, when it starts.
+            starts = not all(service.stopped for service in spec.services.values())
             if resumed and not ruling.refusal:
                 trial = self._resumed(spec, planned, resumed)
-            elif not ruling.refusal and self._needs_backup(spec.name, planned, verdict):
+            elif starts and not ruling.refusal and self._needs_backup(spec.name, planned, verdict):
                 refusal, trial = self._plan(spec, planned, verdict, given)
                 ruling = replace(ruling, refusal=refusal)
-            starts_now = not (ruling.refusal or trial)
+            starts_now = starts and not (ruling.refusal or trial)
             warnings = self._check.record(spec.name, verdict, planned if starts_now else None)
             return Decision(
                 ruling=replace(ruling, warnings=[*ruling.warnings, *warnings]),
@@ -236,7 +238,7 @@ class Admission:
 
         def has_run(service: PlannedService) -> bool:
             present = deployed.get(service.service)
-            if present is None or not is_same_image(present.image, service.image):
+            if not present or present.is_stopped or not is_same_image(present.image, service.image):
                 return False
             return service.mounts.keys() <= present.mounts.keys()
 

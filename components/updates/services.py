@@ -6,7 +6,7 @@ from datetime import datetime
 from functools import partial
 from graphlib import TopologicalSorter
 
-from components.compose.identifiers import NAMESPACE_LABEL, ROLLED_BACK_LABEL
+from components.compose.identifiers import NAMESPACE_LABEL, OWNER_STOPPED_LABEL, ROLLED_BACK_LABEL
 from components.handover import held_spec, predecessors
 from components.images.image_lock import Locked
 from components.project.polling import poll
@@ -66,9 +66,14 @@ def observe(manager: Engine, stack: str, volumes: Collection[str]) -> dict[str, 
 
 
 def versions(stack: str, services: Mapping[str, OldService]) -> dict[str, Locked]:
-    """Returns the image of each of the stack's own services, except those that never had one."""
+    """Returns the image of each of the stack's own services, except those that never had one. That of
+    a stopped service may never have run."""
     specs = (service.spec for service in services.values() if stack_of(service.spec) == stack)
-    return {spec["Name"]: Locked.of(image_of(spec)) for spec in specs if not _is_idle(spec)}
+    return {
+        spec["Name"]: Locked.of(image_of(spec))
+        for spec in specs
+        if not _is_idle(spec) and OWNER_STOPPED_LABEL not in spec["Labels"]
+    }
 
 
 def image_of(spec: ServiceSpec) -> str:

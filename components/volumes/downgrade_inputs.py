@@ -5,13 +5,14 @@ from dataclasses import replace
 
 from components.compose import Service, StackSpec, storage
 from components.compose.data_folders import is_release
-from components.compose.identifiers import IMAGE_LABEL, NAMESPACE_LABEL
+from components.compose.identifiers import IMAGE_LABEL, NAMESPACE_LABEL, OWNER_STOPPED_LABEL
 from components.compose.report import one_line
 from components.images import image_lock, tag_versions
 from components.images.lock_file import StackLock
 from components.remote.swarm_objects import ContainerSpec, ServiceSpec
 from components.services.docker_spec import constraints_of
 from components.services.holds import Hold
+from components.services.sending import wants_tasks
 
 from .image_history import OTHER_DATA, ImageOrigin, is_same_tag
 from .version_model import DeployedService, PlannedService
@@ -68,6 +69,7 @@ def deployed(specs: Iterable[ServiceSpec]) -> list[DeployedService]:
                 image="" if Hold.UPDATE in labels else image,
                 mounts={**mounts, OTHER_DATA + stack: ""},
                 is_running=spec["Mode"].get("Replicated", {}).get("Replicas") != 0,
+                is_stopped=OWNER_STOPPED_LABEL in labels and not wants_tasks(spec),
                 is_as_written=is_same_tag(labels.get(IMAGE_LABEL, ""), image),
             )
             services.append(service)
