@@ -70,6 +70,8 @@ class Admission:
             elif starts and not ruling.refusal and self._needs_backup(spec.name, planned, verdict):
                 refusal, trial = self._plan(spec, planned, verdict, given)
                 ruling = replace(ruling, refusal=refusal)
+            elif starts and not ruling.refusal:
+                ruling = replace(ruling, refusal=self._unnamed_data(spec.name, planned, given))
             starts_now = starts and not (ruling.refusal or trial)
             warnings = self._check.record(spec.name, verdict, planned if starts_now else None)
             return Decision(
@@ -195,6 +197,26 @@ class Admission:
         trial = self._trial(spec, planned, self._start_time(stack), volumes, names)
         is_downgrade = any(isinstance(finding, Downgrade) for finding in verdict.findings)
         return "", replace(trial, is_downgrade=is_downgrade)
+
+    def _unnamed_data(self, stack: str, planned: Sequence[PlannedService], given: Consent) -> str:
+        """Returns the refusal if a new image would start on data that its rollout moves into a new
+        volume. That volume is still empty, so it has no backup."""
+        deployed = {service.service: service for service in self._check.view.deployed}
+        phrases = {
+            service.service: consent.without_backup(service.image)
+            for service in self._changing(planned)
+            if (present := deployed.get(service.service)) and not service.is_built
+            if not is_same_image(present.image, service.image)
+            if service.mounts.keys() - present.mounts.keys()
+        }
+        names = [name for name, phrase in phrases.items() if phrase not in given.phrases]
+        try:
+            if names:
+                with self._site.manager() as manager:
+                    data.refuse_unnamed(manager, self._site.hosts, names, [stack])
+        except CloudletError as error:
+            return version_messages.no_backup(stack, str(error), phrases.values())
+        return ""
 
     def _start_time(self, stack: str) -> int:
         """Returns the time in the names of a stack's backups. Two stacks may back up one volume, so

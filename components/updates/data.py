@@ -15,7 +15,7 @@ from components.project.polling import Deadline, poll
 from components.project.sizes import format_size
 from components.remote.engine_api import Engine
 from components.remote.parallel import query_reachable
-from components.remote.ssh import Host
+from components.remote.ssh import Host, PhoneError
 from components.volumes import (
     anonymous_volumes,
     downgrade_inputs,
@@ -146,8 +146,20 @@ def check_stop(
     with manager() as client:
         stopping = services.members(client, stack, homes)
         stacks = {services.stack_of(service["Spec"]) for service in stopping.values()}
-        anonymous_volumes.refuse_stop(client, hosts, stopping, stacks)
+        refuse_unnamed(client, hosts, stopping, stacks)
     on_phones.refuse_unmanaged(hosts, {volume: [home] for volume, home in homes.items()})
+
+
+def refuse_unnamed(
+    manager: Engine, hosts: Mapping[str, Host], names: Collection[str], stacks: Collection[str]
+) -> None:
+    """Raises PhoneError if one of these services has data in no named volume."""
+    try:
+        anonymous_volumes.refuse_stop(manager, hosts, names, stacks)
+    except PhoneError as error:
+        raise PhoneError(
+            f"{error}\nDeploy that with the images that run now, and change them afterwards"
+        ) from None
 
 
 def _check_room(hosts: Mapping[str, Host], stack: str, places: DataLocations) -> None:
