@@ -10,9 +10,12 @@ from typing import Self
 
 from components.compose import StackSpec
 from components.compose.identifiers import ACCEPT_LABEL
+from components.images.release_order import tag_numbers
 
 from .image_history import contrast
 from .version_model import Abandoned, Downgrade, Risk, Unverified
+
+_DIGEST_LENGTH = len("sha256:") + 12
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -45,8 +48,10 @@ def phrase(risk: Risk) -> str:
 
 
 def without_backup(image: str) -> str:
-    """Returns the words with which the user lets an image start on data that has no backup."""
-    return f"{image.partition('@')[0]} without backup"
+    """Returns the words with which the user lets an image start on data that has no backup. A
+    tag such as ``latest`` names no version, so the words then have the start of the digest."""
+    name, at, digest = image.partition("@")
+    return f"{name}{'' if tag_numbers(image) else at + digest[:_DIGEST_LENGTH]} without backup"
 
 
 def how_to_write(phrases: Iterable[str]) -> str:
