@@ -118,5 +118,5 @@ trial_seconds = click.option(
     "--seconds",
     type=whole_seconds,
     metavar="N",
-    help="How long the new version of an update must stay healthy. Default: 60.",
+    help="How long `update` and unattended runs watch a new version. Default: 60.",
 )
