@@ -122,6 +122,10 @@ class Rules:
         self._deleted = self._next_write - 1
         self.served = self.replicated = 0
 
+    def on_failed_version_dropped(self, writes):
+        """A documented limit: a failed version's writes are kept until the next version fails."""
+        self._deleted |= writes
+
     def _given_up(self):
         """A documented limit: only one phone keeps the writes that a replacement has set aside. If
         the owner has destroyed that phone, a standby may still replace its snapshot."""

@@ -36,6 +36,8 @@ class Updates:
         self._versions = owner.versions
         self._broken = set()
         self._mark_times, self._purposes = {}, {}
+        # By copy, the writes of the version that has failed on it.
+        self._failed = {}
         for name in ("keep", "kept", "mark", "marks", "drop"):
             setattr(self._computer, f"_volume_update_{name}", getattr(self, f"_{name}"))
         for name in ("watch", "has_served", "await_no_tasks", "put_back"):
@@ -154,6 +156,8 @@ class Updates:
         earlier = phone.volumes.aside.get(name)
         phone.volumes.aside[name] = self._idle_files(phone).copy(generation=0)
         self._purposes[phone, name] = f"{purpose} {stack}"
+        if purpose == steps.Purpose.FAILED_UPDATE:
+            self._failed[phone, name] = self._versions.writes[self._lab.swarm.version]
         phone.on_removed(earlier)
 
     def _kept(self, phone):
@@ -172,4 +176,6 @@ class Updates:
 
     def _drop(self, phone, name):
         phone.need_docker()
+        if (phone, name) in self._failed and name < max(it for _, it in self._failed):
+            self._lab.rules.on_failed_version_dropped(self._failed[phone, name])
         phone.on_removed(phone.volumes.aside.pop(name, None))

@@ -3,6 +3,7 @@
 A version is a number, and each of its writes is a migration that no earlier version can read.
 """
 
+import json
 import os
 from collections import defaultdict
 from contextlib import nullcontext
@@ -47,7 +48,8 @@ class Checkout:
 @cache
 def _stack(service, volume):
     key, name = (it.removeprefix(f"{STACK}_") for it in (service, volume))
-    text = f"{{services: {{{key}: {{image: app, volumes: ['{name}:{TARGET}']}}}}, volumes: {{{name}}}}}"
+    services = {key: {"image": "app", "volumes": [f"{name}:{TARGET}"]}}
+    text = json.dumps({"services": services, "volumes": {name: {}}})
     spec = compose.load(text, source="app.yml", stack=STACK, variables={}, read=str)
     return place({STACK: spec}, Ingress(routing="mesh", entry_phone="a"))[STACK]
 

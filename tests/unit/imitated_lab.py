@@ -9,7 +9,7 @@ import hashlib
 import json
 import os
 import sys
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from dataclasses import asdict, dataclass, field, replace
 from datetime import UTC, datetime
 from email.message import Message
@@ -47,7 +47,7 @@ from components.remote.ssh import Host, PhoneError, UnreachableError
 from components.run import begin_run
 from components.services import holds, stack_order, stopping, waiting
 from components.storage.gates import with_dependents
-from components.updates import attempt, pulling, services, watching
+from components.updates import attempt, journal, pulling, services, watching
 from components.updates.admission import Admission, Decision
 from components.updates.swarm_lab import Site
 from components.updates.trial import taking_part
@@ -60,6 +60,10 @@ from tests.unit.compose_app import ROLLOUT
 SERVICE_LABEL = "com.docker.swarm.service.name"
 # The tasks of the phones' scripts with which an update changes something.
 CHANGES = ("write", "keep", "stage", "commit", "mark", "drop")
+
+
+class KilledError(BaseException):
+    """No handler of the program gets it."""
 
 
 def _timestamp(moment):
@@ -255,7 +259,7 @@ class Machine:
             raise EngineError(self.phone, 404, f"no such config: {name}")
         return {"Spec": copy.deepcopy(self.lab.configs[name]), "Version": {"Index": 1}}
 
-    def get(self, path, filters=None, **_):  # noqa: PLR0911  one for each path
+    def get(self, path, filters=None, **_):
         lab, filters = self.lab, filters or {}
         match path.split("/")[1:]:
             case ["info"]:
@@ -477,6 +481,23 @@ class ImitatedLab:
 
     def data(self, volume):
         return self.machines[self.labels[volume][0]].volumes[volume]
+
+    def stage(self, stack):
+        """Returns the stage of the stack's unfinished update; ``None`` if it has none."""
+        written = journal.read_all(self.machines["a"]).get(stack)
+        return written and written.update.stage
+
+    def kill(self, command, is_due):
+        """Kills the command after the first change at which it ``is_due``. Returns if it has."""
+
+        def die():
+            if is_due():
+                raise KilledError
+
+        with patch.object(self, "on_change", die), suppress(KilledError):
+            command()
+            return False
+        return True
 
     def lose_state(self):
         self.stored, self.looked_up, self.rolled_out, self.storage = {}, {}, {}, {}

@@ -104,6 +104,9 @@ def on_phones(
         # The backup knows all services, and also what a forced downgrade has replaced.
         copy = image_records.read(app.lab.host(phone)).get(steps.copy_name(volume, update.began))
         then = replace(update, old=_last_versions(copy.record if copy else {}, app.stack), new={})
+        # A service that has only taken the name of a renamed one does not get that one's image.
+        renamed = {*renames.origins(then, images).values()}
+        old = {name: version for name, version in old.items() if name not in renamed}
         old |= renames.followed(then, images).old
     backed_up = {*copies, *(volume for volume in update.volumes if volume not in shared)}
     return replace(update, old=old, volumes=sorted(backed_up), copies=copies)

@@ -40,7 +40,10 @@ def install(app: RunningLab, update: Update, began: int) -> None:
     try:
         if not app.up(began=began, long_starts=update.health_checked):
             raise _after_failed_up(app, update, before, running)
-        fault = _mismatch(app, update) or _watch(app, update)
+        if (fault := _mismatch(app, update)) and not _touched(app, update, running):
+            app.echo(fault)
+            raise _after_failed_up(app, update, before, running)
+        fault = fault or _watch(app, update)
     except KeyboardInterrupt:
         app.echo(
             f"`{hint('up')}` ends the update of {app.stack}, and "
@@ -86,12 +89,7 @@ def _after_failed_up(
             return OperationError(
                 f"The update of {app.stack} has not ended; `{hint('up')}` ends it"
             )
-    touched = [
-        service
-        for name, service in app.services().items()
-        if name in update.changed
-        and (name not in running or running[name].revision != service.revision)
-    ]
+    touched = _touched(app, update, running)
     was_tried = any(service.is_rolled_back or not update.volumes for service in touched)
     if not was_tried:
         app.save(before)
@@ -100,6 +98,18 @@ def _after_failed_up(
     app.save(replace(app.own_lock(), last_update=before.last_update))
     failed = replace(update, volumes=(), is_unattended=app.is_unattended)
     return _failure(app, update, before, undo.go_back(app, failed))
+
+
+def _touched(
+    app: RunningLab, update: Update, running: Mapping[str, RunningService]
+) -> list[RunningService]:
+    """Returns the update's services that have been changed since they were ``running``."""
+    return [
+        service
+        for name, service in app.services().items()
+        if name in update.changed
+        and (name not in running or running[name].revision != service.revision)
+    ]
 
 
 def _failure(app: RunningLab, update: Update, before: StackLock, outcome: str) -> OperationError:

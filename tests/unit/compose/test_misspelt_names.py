@@ -61,9 +61,9 @@ def test_names_that_differ_in_a_number_are_no_mistake() -> None:
         ("cloudlet.page: Shop", "did you mean cloudlet.page.PORT?"),
         (
             "cloudlet.colour: red",
-            "write cloudlet.page.PORT, cloudlet.backup.VOLUME, cloudlet.early-name, "
-            "cloudlet.one-task, cloudlet.one-writer, cloudlet.leaves-volume or "
-            "cloudlet.restart-unhealthy",
+            "write cloudlet.page.PORT, cloudlet.backup.VOLUME, cloudlet.accept, "
+            "cloudlet.early-name, cloudlet.one-task, cloudlet.one-writer, cloudlet.leaves-volume "
+            "or cloudlet.restart-unhealthy",
         ),
     ],
 )

@@ -70,7 +70,6 @@ def test_both_places_of_a_stack_give_the_same_resources(text, network, names):
     Path("shop.yml").write_text(text)
     in_code = resources(beside, proxyNetwork=network)
     in_file = resources(deploy, proxyNetwork=network, stacks={"shop": {"compose": "shop.yml"}})
-    assert in_code["shop-web-rollout"].pop("in_code")
     for name in names.split():
         assert in_code[name] == in_file[name]
     proxy = "cloudlet-names-proxy-rollout"

@@ -199,17 +199,17 @@ def test_restore_advises_no_update_for_newer_data(in_code, monkeypatch):
     assert_advises_no_update(str(caught.value))
 
 
-def test_a_refused_downgrade_advises_no_update(in_code):
-    later = [Mock(origin=version_messages.ImageOrigin.UNKNOWN)]
+def test_a_refused_downgrade_without_a_backup_advises_no_update(in_code):
+    later = [Mock(origin=version_messages.ImageOrigin.UNKNOWN, update=0)]
     found = Mock(spec=version_messages.Downgrade, peer="", is_built=False, later=later)
-    assert_advises_no_update("\n".join(version_messages._next_steps("shop", [found])))
+    assert_advises_no_update("\n".join(version_messages._next_steps("shop", [found], [])))
 
 
-def test_a_new_image_gets_the_advice_to_back_up(saved):
+def test_the_preview_of_a_new_image_names_the_backup(saved):
     rollouts = [it["inputs"] for it in saved if it["type"].endswith(":Rollout")]
     older = {"parts": {"image": "older"}}
     (line,) = [line for it in rollouts for line in rollout_plan.data_messages(older, it)]
-    assert re.search("run `cloudlet backup.*` before such an update", line)
+    assert "`up` pauses the stack and backs up shop_data" in line
 
 
 def test_a_key_in_a_scripts_error_becomes_the_argument():

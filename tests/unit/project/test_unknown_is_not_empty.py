@@ -49,7 +49,7 @@ IN_PYTHON = {
         builder._has_requested_platforms""",
     "the empty value is the careful one: files stay, or the command refuses": """
         inventory._backup_keepers image._local_platforms
-        locked_images._has_image one_time.has_ended_well""",
+        locked_images._has_image one_time.has_ended_well data.kept_copies""",
     "the last known value stays": """
         condition._login_drift disks._query_phones carry_over.running_images
         image.is_digest_deleted copy_passwords.read""",
@@ -62,7 +62,7 @@ IN_PYTHON = {
     "a message or a table only lacks a detail": """
         failed_tasks.with_causes failure_record._ran_out_of_memory failure_record._read_log
         health_checks._read health_checks.has_health_check out_of_memory.was_killed
-        last_day.graphs memory.collect""",
+        last_day.graphs memory.collect update_copies.find""",
     "only a warning is left out, while the phone, the backup or the file is unreadable": """
         failover.read recovery.stale_data_warnings
         unreachable_phones.warnings from_backup.before_update from_backup.named_in_files""",

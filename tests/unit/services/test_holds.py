@@ -12,7 +12,7 @@ from components.compose.identifiers import (
     TIMETABLE_LABEL,
     TIMEZONE_LABEL,
 )
-from components.services import holds, jobs, updating
+from components.services import holds, jobs
 from components.services.holds import Hold
 from components.services.sending import wants_tasks
 
@@ -23,22 +23,21 @@ def spec(mode):
 
 
 @pytest.mark.parametrize("mode", [{"Replicated": {"Replicas": 3}}, {"Global": {}}])
-def test_a_service_that_was_stopped_twice_gets_its_tasks_and_its_old_image_back(mode):
+def test_a_service_that_was_stopped_twice_gets_its_tasks_back(mode):
     before = spec(mode)
     service = deepcopy(before)
     for _ in range(2):
         holds.begin(service, Hold.UPDATE)
     is_nowhere = NOWHERE in service["TaskTemplate"]["Placement"]["Constraints"]
     assert is_nowhere or service["Mode"] == {"Replicated": {"Replicas": 0}}
-    service["TaskTemplate"]["ContainerSpec"]["Image"] = "web:2"
-    updating.resume(service, "web:1")
+    holds.end(service, Hold.UPDATE)
     assert service == before
 
 
 def test_a_one_time_service_does_not_do_its_work_again():
     service = spec({"Replicated": {"Replicas": 1}})
     holds.begin(service, Hold.UPDATE, has_ended=True)
-    updating.resume(service, "web:1")
+    holds.end(service, Hold.UPDATE)
     assert service["Mode"] == {"Replicated": {"Replicas": 0}}
 
 

@@ -21,7 +21,6 @@ from components.services import (
     job_runs,
     jobs,
     sending,
-    updating,
     waiting,
 )
 from components.services.convergence import assess
@@ -202,7 +201,7 @@ def test_a_job_is_held_until_the_last_command_has_left_its_volume(tmp_path):
     spec, before = job["Spec"], deepcopy(job["Spec"])
     holds.begin(spec, Hold.UPDATE)
     holds.begin(spec, Hold.MOVE)
-    updating.resume(spec, "")
+    holds.end(spec, Hold.UPDATE)
     with pytest.raises(OperationError, match="holds the volume"):
         run_job.run_once(manager_with(job), "app_web", print)
     in_swarm.resume(manager_with(job), ["app_data"])
@@ -221,12 +220,6 @@ def test_recover_starts_no_run_when_it_repeats_a_missed_update(tmp_path):
     spec = deployed(tmp_path)["Spec"]
     carry_over._set_image("web:2", spec)
     assert not sending.wants_tasks(spec)
-
-
-def test_an_up_during_an_update_keeps_the_job_held(tmp_path):
-    lab = read(tmp_path, HOURLY)
-    lab.stacks["app"].services["web"] = holds.for_update(web_of(lab))
-    assert jobs.is_held(spec_of(lab))
 
 
 def test_run_starts_nothing_beside_an_unfinished_run(tmp_path):

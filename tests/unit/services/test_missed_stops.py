@@ -65,7 +65,7 @@ def deploy_zero_replicas(swarm):
     props = {"service": "app_web", "spec": swarm.spec, "start_seconds": 0}
     ports, handover = rollout_wait.VersionPorts(), ServiceHandover(swarm, "app_web", None)
     rollout_wait.wait_or_roll_back(
-        swarm, props, ports, handover, rolls_back=False, was_running=False
+        swarm, props, ports, handover, None, rolls_back=False, was_running=False
     )
 
 

@@ -12,7 +12,7 @@ from cloudlet.operations.services import ps, service_lookup
 from cloudlet.program import outputs
 from components.compose.identifiers import NOWHERE
 from components.placement.groups import volume_groups
-from components.services import holds, jobs, updating
+from components.services import holds, jobs
 from components.services.docker_spec import constraints_of
 from components.services.holds import Hold
 from components.services.spec_settings import settings
@@ -41,7 +41,7 @@ def test_a_restore_does_not_start_it(tmp_path):
     spec = spec_of(read(tmp_path, "deploy: {mode: global}", stack=STOPPED))
     before = deepcopy(spec)
     holds.begin(spec, Hold.UPDATE)
-    updating.resume(spec, "")
+    holds.end(spec, Hold.UPDATE)
     assert spec == before
 
 

@@ -9,12 +9,12 @@ from fake_manager import Manager
 from cloudlet.operations.monitoring import service_problems, task_reports
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import ps, running
-from cloudlet.operations.updates import services as update_services
-from components.updates.health import HealthSample, Rules, Health, judge
 from components.compose.model import ENDLESS
 from components.remote import host_cache
 from components.remote.ssh import Host, UnreachableError
 from components.services import health_checks, rollback, unhealthy_exits, waiting
+from components.updates import services as update_services
+from components.updates.health import Health, HealthSample, Rules, judge
 from tests.unit import swarm_answers
 
 NAME = "shop_web"
@@ -133,7 +133,7 @@ def test_an_update_of_the_image_fails_its_trial(swarm):
 
 
 def test_an_update_does_not_take_the_server_for_a_completed_migration(swarm):
-    assert not update_services.read(swarm.manager)[NAME].has_ended
+    assert not update_services.observe(swarm.manager, "shop", ())[NAME].has_ended
 
 
 def test_ps_and_status_report_the_failure(swarm):

@@ -10,9 +10,10 @@ from pulumi.output import Unknown
 from components.stacks.rollout import RolloutProvider
 
 VOLUME = {"Type": "volume", "Source": "wiki_data", "Target": "/data"}
-NO_WAY_BACK = (
-    "wiki_db: if its new image changes the data in wiki_data, that data will not roll back; "
-    "`make update APP=wiki` instead of `up` can roll back both"
+DATA = {"backed_up": ["wiki_data"]}
+BACKUP = (
+    "wiki_db: for its new image, `up` pauses the stack and backs up wiki_data. If the new version "
+    "fails, the old one returns with that data"
 )
 
 
@@ -38,51 +39,40 @@ def plan(olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
 
 
 @pytest.mark.parametrize("image", ["db:2", "db:1@sha256:new", Unknown()])
-def test_a_new_image_on_a_local_volume_names_update(image):
-    _change, *more = plan(props("a", Mounts=[VOLUME]), props("b", image, Mounts=[VOLUME]))
-    assert more == [NO_WAY_BACK]
+def test_a_new_image_on_a_local_volume_names_the_backup_and_the_pause(image):
+    _change, *more = plan(props("a", Mounts=[VOLUME]), props("b", image, Mounts=[VOLUME]) | DATA)
+    assert more == [BACKUP]
 
 
-def test_a_built_image_names_the_backup_because_update_cannot_take_it_back():
-    news = props("b", "db:2", Mounts=[VOLUME]) | {"built": True}
-    assert plan(props("a", Mounts=[VOLUME]), news)[1].endswith(
-        "`make backup` before such an update"
-    )
+def test_a_new_build_of_own_code_is_promised_no_backup():
+    news = props("b", "db:2", Mounts=[VOLUME]) | DATA | {"built": True}
+    assert plan(props("a", Mounts=[VOLUME]), news) == ["wiki_db: image db:1 → db:2"]
 
 
 @pytest.mark.parametrize(
     ("before", "now", "changes"), [("a", "b", True), ("a", "a", False), ("a", "", False)]
 )
 def test_each_run_during_an_update_looks_at_the_service_but_no_later_one(before, now, changes):
-    news = props("a") | ({"updating": "trying", "attempt": now} if now else {})
-    assert RolloutProvider().diff("", props("a") | {"attempt": before}, news).changes is changes
+    news = props("a") | ({"trial": {"attempt": now}} if now else {})
+    assert (
+        RolloutProvider().diff("", props("a") | {"trial_attempt": before}, news).changes is changes
+    )
 
 
-def test_a_service_of_the_first_release_names_update_only_for_a_new_image():
+def test_a_service_of_the_first_release_names_the_backup_only_for_a_new_image():
     olds = props("a")
     del olds["spec"]
-    assert NO_WAY_BACK in plan(olds, props("b", "db:2", Mounts=[VOLUME]))
-    assert NO_WAY_BACK not in plan(olds, props("b", "db:1@sha256:same", Mounts=[VOLUME]))
+    assert BACKUP in plan(olds, props("b", "db:2", Mounts=[VOLUME]) | DATA)
+    assert BACKUP not in plan(olds, props("b", "db:1@sha256:same", Mounts=[VOLUME]) | DATA)
 
 
-@pytest.mark.parametrize(
-    "mount",
-    [
-        VOLUME | {"ReadOnly": True},
-        VOLUME | {"VolumeOptions": {"DriverConfig": {"Options": {"type": "nfs"}}}},
-        VOLUME | {"VolumeOptions": {"DriverConfig": {"Options": {"type": "tmpfs"}}}},
-        {"Type": "volume", "Target": "/cache"},
-        {"Type": "bind", "Source": "/srv", "Target": "/srv"},
-    ],
-)
-def test_a_new_image_names_no_backup_if_it_writes_to_no_local_volume(mount):
-    lines = plan(props("a", Mounts=[mount]), props("b", "db:2", Mounts=[mount]))
-    assert lines == ["wiki_db: image db:1 → db:2"]
+def test_a_new_image_names_no_backup_in_a_stack_without_data():
+    assert plan(props("a"), props("b", "db:2")) == ["wiki_db: image db:1 → db:2"]
 
 
 def test_the_same_image_names_no_backup():
     olds = props("a", Mounts=[VOLUME])
-    assert NO_WAY_BACK not in plan(olds, props("b", Mounts=[VOLUME], Env=["A=1"]))
+    assert BACKUP not in plan(olds, props("b", Mounts=[VOLUME], Env=["A=1"]) | DATA)
     assert plan(olds, olds | {"replicas": 2}) == ["wiki_db: 1 → 2 replicas"]
 
 
@@ -143,7 +133,7 @@ def test_a_renamed_folder_names_the_volume_with_the_data():
     old, new = ([VOLUME | {"Source": it}] for it in ("wiki_dir-state", "wiki_dir-data-state"))
     _change, warning = plan(props("a", Mounts=old), props("b", Mounts=new))
     assert "starts empty if wiki_dir-data-state is new" in warning
-    assert warning.endswith("`name: wiki_dir-state` at /data")
+    assert "`name: wiki_dir-state` at /data. `up` holds the stack back" in warning
 
 
 def test_a_refresh_names_both_images(talk):

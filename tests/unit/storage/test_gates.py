@@ -21,7 +21,8 @@ from components.project import run_options
 from components.services.stack_order import arrange
 from components.storage.swarm_storage import StorageArgs
 from components.swarm import Member, Swarm, SwarmArgs
-from components.volumes.downgrade_check import DowngradeCheck, Policy, Ruling
+from components.updates.admission import Admission, Decision
+from components.volumes.downgrade_check import DowngradeCheck, Ruling
 
 pytestmark = pytest.mark.integration
 
@@ -49,25 +50,24 @@ def program(change=lambda spec: spec, text=STACK):
 
 @pytest.fixture
 def seen(monkeypatch):
-    """The names of the resources in their order, and the policy of each check."""
-    found = SimpleNamespace(names=[], policies={}, rulings={}, starting={}, prepared=[])
+    """The names of the resources in their order, and the services of each check."""
+    found = SimpleNamespace(names=[], rulings={}, starting={}, prepared=[])
     register = Recorder.new_resource
 
     def new_resource(recorder, args):
         found.names.append(args.name)
         return register(recorder, args)
 
-    def admit(_self, stack, planned, policy, _update, _on_new_image):
-        found.starting[stack] = [it.service for it in planned if it.image]
-        found.policies[stack] = policy
-        return found.rulings.get(stack, Ruling())
+    def admit(_self, spec, planned):
+        found.starting[spec.name] = [it.service for it in planned if it.image]
+        return Decision(ruling=found.rulings.get(spec.name, Ruling()))
 
     def prepare_start(_self, spec, _planned, _handed_over):
         found.prepared.append(spec.name)
         return []
 
     monkeypatch.setattr(Recorder, "new_resource", new_resource)
-    monkeypatch.setattr(DowngradeCheck, "admit", admit)
+    monkeypatch.setattr(Admission, "admit", admit)
     monkeypatch.setattr(DowngradeCheck, "prepare_start", prepare_start)
     return found
 
@@ -80,15 +80,14 @@ def real(seen, monkeypatch):
 
 def test_a_program_under_pulumis_mocks_asks_no_phone(seen):
     run(program)
-    assert not seen.policies
+    assert not seen.starting
 
 
 def test_the_stack_of_an_update_runs_before_any_other_begins(real, monkeypatch):
     monkeypatch.setenv(run_options.VARIABLE, json.dumps({"updating": "b"}))
-    monkeypatch.setenv(run_options.FORCE, "a")
     run(program)
     assert {"b-web-rollout", "b-db-rollout"} <= {*real.names[: real.names.index("a")]}
-    assert real.policies == {"a": Policy.FORCE, "b": Policy.WARN}
+    assert [*real.starting] == ["b", "a"]
 
 
 @pytest.mark.parametrize(("updating", "deploys_b"), [("", True), ("b", True), ("a", False)])
@@ -118,6 +117,16 @@ def test_a_volume_in_doubt_holds_only_the_services_that_need_it(real, monkeypatc
     rolled_out = {it.removesuffix("-rollout") for it in real.names if it.endswith("-rollout")}
     assert rolled_out == {"a-page", "b-db", "b-web", "b-page"}
     assert (real.starting["a"], real.prepared) == (["a_page"], ["b"])
+
+
+def test_two_writers_hold_their_stack_back_and_no_other(real):
+    def doubled(spec):
+        return replace(spec, services={"db": replace(spec.services["db"], replicas=2)})
+
+    text = "{services: {db: {image: 'postgres:16', volumes: ['data:/data']}}, volumes: {data}}"
+    with pytest.raises(pulumi.RunError, match=r"(?s)has not deployed a, .*a_data"):
+        run(partial(program, doubled, text))
+    assert {"a-db-rollout", "b-db-rollout"} & {*real.names} == {"b-db-rollout"}
 
 
 def with_folder(spec):

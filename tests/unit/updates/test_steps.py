@@ -5,12 +5,10 @@ from dataclasses import dataclass, field, replace
 
 import pytest
 
-from cloudlet.operations.errors import OperationError
-from cloudlet.operations.updates import steps
-from cloudlet.operations.updates.steps import DataLocations, UpdateOutcome
 from components.images.image_lock import Locked
-from components.images.lock_file import StackLock
 from components.images.update_record import Stage, Update
+from components.updates import steps
+from components.updates.steps import DataLocations, Purpose, UpdateError
 
 VOLUMES = ("app_db", "app_files")
 PHONES = ("a", "b", "c")
@@ -45,7 +43,7 @@ def number_of(found):
 
 
 class World:
-    """Phones, Swarm and a lock file. Before, inside and after each step, anything may happen."""
+    """Phones, Swarm and a journal. Before, inside and after each step, anything may happen."""
 
     def __init__(self, seed):
         self.chance = random.Random(seed)
@@ -54,9 +52,9 @@ class World:
         self.live = {volume: Files() for volume in VOLUMES}
         self.marks = {}
         self.snapshot = copied(self.live, self.marks)
-        self.kept = {}
+        self.copies, self.purposes = {}, {}
         self.version, self.is_started, self.bad = 1, True, set()
-        self.own = StackLock(images=versions(1))
+        self.journal, self.last = None, None
         self.acknowledged, self.excused, self.said = set(), set(), []
         self.clock, self.trouble = 1000, 0.0
 
@@ -106,17 +104,17 @@ class World:
             return
         self.off.add(self.home)
         for volume, files in self.live.items():
-            self.kept[f"{volume}.moved-failover-{self.clock}", self.home] = files
+            self.copies[f"{volume}.moved-failover-{self.clock}", self.home] = files
             self.said.append(f"{volume}.moved-failover-{self.clock}")
         self.live, self.marks = copied(*self.snapshot)
         self.home, self.standby = self.standby, self.home
 
     def lose_copy(self):
-        if self.kept and self.chance.random() < 0.3:
-            self.excused |= self.kept.pop(self.chance.choice(sorted(self.kept))).rows
+        if self.copies and self.chance.random() < 0.3:
+            self.excused |= self.copies.pop(self.chance.choice(sorted(self.copies))).rows
 
     def between_runs(self):
-        self.chance.choice([self.switch_on, self.switch_on, self.deploy, self.move, self.serve])()
+        self.chance.choice([self.switch_on, self.switch_on, self.move, self.serve])()
 
     def move(self):
         if not self.off:
@@ -124,20 +122,15 @@ class World:
             self.live, self.marks = copied(self.live, self.marks)
             self.send()
 
-    def deploy(self):
-        """An `up`, which reads only the lock file."""
-        self.version = number_of(self.own.images)
-        self.is_started = not (self.own.update and self.own.update.holds_services)
-
     def need(self, *phones):
         self.moment()
         if silent := self.off & {*phones}:
-            raise OperationError(f"{silent} does not answer")
+            raise UpdateError(f"{silent} does not answer")
 
     def at_home(self, phone):
         self.need(phone)
         if phone != self.home:
-            raise OperationError("this phone does not serve the volume")
+            raise UpdateError("this phone does not serve the volume")
         assert not self.is_started, "a service runs while its files are copied"
 
     # steps.Lab
@@ -150,20 +143,18 @@ class World:
 
     def record(self, update):
         self.moment()
-        last = self.own.last_update
-        last = None if last and last.began == update.began else last
-        self.own = StackLock(images=update.versions, update=update, last_update=last)
+        self.journal = update
         self.moment()
 
-    def close(self, update):
+    def close(self):
         self.moment()
-        last = update if update.stage is Stage.DONE else self.own.last_update
-        self.own = StackLock(images=update.versions, last_update=last)
+        self.journal = None
+        self.moment()
 
     def locate(self, volumes):
         self.need(self.home)
         holders = {}
-        for name, phone in self.kept:
+        for name, phone in self.copies:
             if phone not in self.off:
                 holders.setdefault(name, []).append(phone)
         return DataLocations(
@@ -173,27 +164,28 @@ class World:
             in_stores=volumes if self.is_protected else (),
         )
 
-    def stop(self, _update):
+    def stop(self):
         self.moment()
         if len(self.off) > 1:
-            raise OperationError("no manager answers")
+            raise UpdateError("no manager answers")
         self.is_started = False
         self.moment()
 
-    def keep(self, volume, name, phone, *, is_replaced):
+    def keep(self, volume, name, phone, purpose):
+        is_replaced, self.purposes[name] = purpose is not Purpose.BEFORE_UPDATE, purpose
         self.at_home(phone)
-        self.kept.pop((name, phone), None)
+        self.copies.pop((name, phone), None)
         self.at_home(phone)
         files = self.live[volume]
-        self.kept[name, phone] = files if is_replaced and not self.is_protected else files.copy()
+        self.copies[name, phone] = files if is_replaced and not self.is_protected else files.copy()
         self.moment()
 
     def put_back(self, name, source, volume, home, mark):
         self.need(source)
         self.at_home(home)
-        if (name, source) not in self.kept:
-            raise OperationError(f"the volume {name} is not here")
-        files = self.kept[name, source]
+        if (name, source) not in self.copies:
+            raise UpdateError(f"the volume {name} is not here")
+        files = self.copies[name, source]
         is_linked = source == home and not self.is_protected and self.chance.random() < 0.5
         self.live[volume] = files if is_linked else files.copy()
         self.at_home(home)
@@ -201,66 +193,74 @@ class World:
         self.moment()
         return not is_linked
 
-    def release(self, _update):
-        self.moment()
-
-    def mismatch(self, update):
-        return "" if self.version == number_of(update.versions) else "a different version runs"
+    def kept(self, purpose):
+        copies = (it for it in self.copies if self.purposes.get(it[0]) is purpose)
+        return [(name, phone) for name, phone in copies if phone not in self.off]
 
     def await_standby(self, volumes, home, mark):
         while any(self.snapshot[1].get(volume) != mark for volume in volumes):
             self.at_home(home)
             if self.standby in self.off:
-                raise OperationError("the standby takes no snapshot")
+                raise UpdateError("the standby takes no snapshot")
 
     def drop(self, name, phone):
         self.need(phone)
-        self.kept.pop((name, phone), None)
+        files = self.copies.pop((name, phone), Files())
+        if self.purposes.get(name) is Purpose.FAILED_UPDATE:
+            self.excused |= {row for row in files.rows if row[2] in self.bad}
         self.moment()
 
-    def up(self):
-        self.moment()
-        # A different stack may fail, before this one starts or afterwards.
-        if len(self.off) > 1 or self.chance.random() < self.trouble:
-            return False
-        self.deploy()
-        self.moment()
-        return self.home not in self.off and self.chance.random() >= self.trouble
+    def start_old(self):
+        self.start(number_of(self.journal.old))
+        return ""
 
-    def resume(self, update):
+    def start_present(self):
+        self.start(self.version)
+
+    def start(self, version):
         self.need(self.home)
-        self.version, self.is_started = number_of(update.old), True
+        self.version, self.is_started = version, True
         self.moment()
-
-    def watch(self, _update):
-        for _ in range(4):
-            self.moment()
-        return "it keeps failing" if self.version in self.bad else ""
 
     # The user
 
+    def fails(self):
+        for _ in range(4):
+            self.moment()
+        return self.version in self.bad
+
     def command(self, *, undo):
-        """As the command does it."""
-        pending = self.own.update
+        """Does the steps in the order of `up`, or of an undo. Returns the outcome."""
         self.clock += 2
-        if undo and (last := pending or self.own.last_update):
-            pending = steps.undoing(last, self.clock)
-        elif not pending:
-            old, new = number_of(self.own.images), self.clock
-            self.bad |= {new} if self.chance.random() < 0.6 else set()
-            pending = Update(
-                stage=Stage.COPYING,
-                began=self.clock,
-                old=versions(old),
-                new=versions(new),
-                volumes=VOLUMES,
+        if undo and (last := self.journal or self.last):
+            self.last = self.last if self.journal else None
+            return self.roll_back(replace(last, is_undo=True))
+        if not self.journal:
+            self.bad |= {self.clock} if self.chance.random() < 0.6 else set()
+            old, new = versions(self.version), versions(self.clock)
+            steps.back_up(
+                Update(stage=Stage.COPYING, began=self.clock, old=old, new=new, volumes=VOLUMES),
+                self,
             )
-        return steps.run(pending, self)
+        update = self.journal
+        if update.stage is not Stage.TRYING:
+            return self.roll_back(update)
+        self.start(number_of(update.new))
+        if self.fails():
+            return self.roll_back(update)
+        self.last = steps.installed(update)
+        steps.finish(update, self)
+        return "installed"
+
+    def roll_back(self, update):
+        if self.last and self.last.began == update.began:
+            self.last = None
+        return "rolled back" if steps.roll_back(update, self).is_done else "backup missing"
 
     def assert_no_write_has_vanished(self):
         served = {row for files in self.live.values() for row in files.rows}
         said = " ".join(self.said)
-        named = {row for (name, _), it in self.kept.items() if name in said for row in it.rows}
+        named = {row for (name, _), it in self.copies.items() if name in said for row in it.rows}
         assert not self.acknowledged - served - named - self.excused
 
 
@@ -270,15 +270,14 @@ def live(world):
     for _ in range(world.chance.randint(1, 8)):
         world.trouble = world.chance.choice((0, 0.02, 0.05, 0.15))
         try:
-            outcomes.add(world.command(undo=world.chance.random() < 0.3).outcome)
-        except (KilledError, OperationError):
+            outcomes.add(world.command(undo=world.chance.random() < 0.3))
+        except (KilledError, UpdateError):
             world.between_runs()
     world.trouble = 0
     world.switch_on()
-    if world.own.update:
-        outcomes.add(world.command(undo=False).outcome)
-    assert world.own.update is None
-    assert (world.is_started, world.version) == (True, number_of(world.own.images))
+    if world.journal:
+        outcomes.add(world.command(undo=False))
+    assert (world.journal, world.is_started) == (None, True)
     world.fail_over()
     world.serve()
     world.assert_no_write_has_vanished()
@@ -294,8 +293,7 @@ def test_no_old_version_meets_migrated_data_no_write_vanishes_and_one_more_run_e
         except AssertionError as error:
             error.add_note(f"seed {seed}")
             raise
-    # This Swarm always takes the version that it is given. test_whole_commands.py has the other.
-    assert outcomes == {*UpdateOutcome} - {UpdateOutcome.WRONG_VERSION}
+    assert outcomes == {"installed", "rolled back", "backup missing"}
 
 
 @pytest.mark.parametrize("seed", [0, 1])
@@ -309,9 +307,9 @@ def test_a_kill_at_each_moment_of_a_failing_update_ends_with_the_old_version_and
             if not self.left:
                 raise KilledError
 
-        def watch(self, update):
-            self.bad = {number_of(update.new)}
-            return super().watch(update)
+        def fails(self):
+            self.bad = {self.version}
+            return super().fails()
 
     for moment in range(2, 1000):
         world = KilledOnce(seed)
@@ -319,7 +317,7 @@ def test_a_kill_at_each_moment_of_a_failing_update_ends_with_the_old_version_and
         try:
             world.command(undo=False)
         except KilledError:
-            assert world.command(undo=False).outcome is UpdateOutcome.ROLLED_BACK
+            assert world.command(undo=False) == "rolled back"
         else:
             break
         assert (world.version, world.is_started) == (1, True)
@@ -330,28 +328,23 @@ def test_a_kill_at_each_moment_of_a_failing_update_ends_with_the_old_version_and
 
 def test_giving_up_during_the_copy_leaves_no_copy():
     class KilledInCopy(World):
-        def keep(self, *arguments, is_replaced):
-            super().keep(*arguments, is_replaced=is_replaced)
+        def keep(self, *arguments):
+            super().keep(*arguments)
             raise KilledError
 
     world = KilledInCopy(1)
     with pytest.raises(KilledError):
         world.command(undo=False)
-    assert world.command(undo=True).outcome is UpdateOutcome.ROLLED_BACK
-    assert not world.kept
+    assert world.command(undo=True) == "rolled back"
+    assert not world.copies
 
 
-def test_a_rollback_that_the_user_declines_leaves_version_and_data():
-    def decline(_update):
-        raise OperationError("nothing was done")
-
+def test_any_number_of_updates_leaves_one_backup_and_the_data_of_one_failed_version():
     world = World(1)
-    world.bad = {2}
-    update = Update(stage=Stage.COPYING, began=1, old=versions(1), new=versions(2), volumes=VOLUMES)
-    with pytest.raises(OperationError):
-        steps.run(update, world, decline)
-    assert (world.own.update.stage, world.version, world.is_started) == (Stage.TRYING, 2, True)
-    assert {row for files in world.live.values() for row in files.rows} == world.acknowledged
+    outcomes = [world.command(undo=False) for _ in range(20)]
+    assert min(map(outcomes.count, ("installed", "rolled back"))) > 2
+    purposes = sorted(world.purposes[name] for name, _ in world.copies)
+    assert purposes == sorted([Purpose.BEFORE_UPDATE, Purpose.FAILED_UPDATE] * len(VOLUMES))
 
 
 class WithoutStandby(World):
@@ -360,22 +353,22 @@ class WithoutStandby(World):
 
 
 class WithoutSettingAside(World):
-    def keep(self, *arguments, is_replaced):
-        if not is_replaced:
-            super().keep(*arguments, is_replaced=False)
+    def keep(self, volume, name, phone, purpose):
+        if purpose is Purpose.BEFORE_UPDATE:
+            super().keep(volume, name, phone, purpose)
 
 
 class WithoutHolding(World):
-    def deploy(self):
-        super().deploy()
+    def between_runs(self):
         self.is_started = True
+        super().between_runs()
 
 
 class WithEarlyVersion(World):
     def record(self, update):
         super().record(update)
         if update.stage is Stage.RESTORING:
-            self.own = replace(self.own, images=update.old, update=replace(update, volumes=()))
+            self.journal = replace(update, stage=Stage.RESTARTING, copies={})
 
 
 @pytest.mark.parametrize(

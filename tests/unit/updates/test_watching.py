@@ -7,13 +7,13 @@ import pytest
 import swarm_answers
 from fake_manager import Manager
 
-from cloudlet.operations.updates import watching
-from components.updates.health import Rules
 from components.remote.engine_api import EngineError
+from components.updates import watching
+from components.updates.health import Rules
 
 
 @pytest.fixture
-def manager(monkeypatch, clock):
+def manager(clock):
     """One more task of its service has failed at each poll."""
     service, tasks = swarm_answers.service("web"), []
 
@@ -22,21 +22,19 @@ def manager(monkeypatch, clock):
         tasks.append(failed | {"ID": f"task-{len(tasks)}"})
         return tasks
 
-    made = Manager(services=[service], tasks=fail_again)
-    monkeypatch.setattr(watching, "any_manager", lambda *_: nullcontext(made))
-    return made
+    return Manager(services=[service], tasks=fail_again)
 
 
-def watch():
+def watch(manager):
     rules = Rules(healthy_seconds=60, timeout_seconds=600)
-    return watching.watch(Mock(), ["web"], [], rules, print)
+    return watching.watch(lambda: nullcontext(manager), ["web"], rules, print)
 
 
 def test_the_error_has_the_last_words_of_the_failed_task(manager):
     manager.log = b"fatal!\n"
-    assert watch().endswith("the last lines of the log:\n  fatal!")
+    assert watch(manager).endswith("the last lines of the log:\n  fatal!")
 
 
 def test_a_service_without_a_readable_log_still_fails_the_update(manager):
     manager.request = Mock(side_effect=EngineError("phone-1", 501, "cannot read this log"))
-    assert watch().startswith("web keeps failing")
+    assert watch(manager).startswith("web keeps failing")

@@ -1,5 +1,6 @@
 """A deployment checks each stack against the phones' records, and writes them before it starts."""
 
+import json
 from contextlib import nullcontext
 from dataclasses import replace
 
@@ -22,20 +23,33 @@ from components.volumes import (
     image_records,
     in_swarm,
 )
-from components.volumes.downgrade_check import DowngradeCheck, Policy, Ruling
+from components.volumes.consent import Consent
+from components.volumes.downgrade_check import DowngradeCheck, Ruling, rule
 from components.volumes.image_records import SwarmView
 from components.volumes.version_model import PlannedService, VolumeState
 
 OLD, NEW = (Locked(image=f"app:{it}", digest=f"sha256:{it}", platforms=()) for it in "12")
+NO_CONSENT, FORCED = Consent(), Consent(is_forced=True)
 UPDATE = Update(
     stage=Stage.DONE, began=7, old={"x_web": OLD}, new={"x_web": NEW}, volumes=["x_data"]
 )
 
 
 def stack(mount):
-    text = f"{{services: {{web: {{image: 'app:1', volumes: ['{mount}']}}}}, volumes: {{data, db}}}}"
+    nfs = {"driver_opts": {"type": "nfs", "o": "addr=127.0.0.1", "device": ":/files"}}
+    memory = {"driver_opts": {"type": "tmpfs", "device": "tmpfs"}}
+    volumes = {"data": {}, "db": {}, "nfs": nfs, "memory": memory}
+    services = {"web": {"image": "app:1", "volumes": [mount]}}
+    text = json.dumps({"services": services, "volumes": volumes})
     spec = compose.load(text, source="x.yml", stack="x", variables={}, read=str)
     return place({"x": spec}, Ingress(routing="mesh", entry_phone="a"))["x"]
+
+
+def admit(check, planned, consent):
+    verdict = check.verdict(planned)
+    ruling = rule("x", verdict, consent)
+    warnings = check.record("x", verdict, None if ruling.refusal else planned)
+    return replace(ruling, warnings=[*ruling.warnings, *warnings])
 
 
 class Lab:
@@ -57,12 +71,12 @@ class Lab:
             volume = self.disks[host].get(name, VolumeState())
             self.disks[host][name] = replace(volume, record=image_history.parse(text))
 
-    def up(self, version, policy=Policy.WARN, mount="data:/data", **lock):
+    def up(self, version, mount="data:/data", consent=NO_CONSENT, **lock):
         planned = downgrade_inputs.planned(
             stack(mount), {"x_web": version.reference()}, StackLock(**lock)
         )
         run = DowngradeCheck({"a": "a", "b": "b"}, nullcontext, (), {"x_data": ["b"]})
-        return run.admit("x", planned, policy, lock.get("update"))
+        return admit(run, planned, consent)
 
     def runs(self, version, name="x_web", constraints=(), **labels):
         mounts = [{"Type": "volume", "Source": "x_data", "Target": "/data"}]
@@ -111,12 +125,12 @@ def lab(monkeypatch):
 @pytest.mark.parametrize("mount", ["data:/data", "/srv/data:/data"])
 def test_a_reverted_update_stops_with_three_ways_on_until_it_is_forced(lab, mount):
     assert lab.up(NEW, mount=mount, last_update=UPDATE) == Ruling()
-    for policy in (Policy.WARN, Policy.ASK):
-        first, *ways = lab.up(OLD, policy, mount).refusal.splitlines()
+    for _ in range(2):
+        first, *ways = lab.up(OLD, mount).refusal.splitlines()
         assert first.startswith("x_web: app:2 → app:1 goes back to an older version")
         commands = ["make update APP=x KEEP=1", "make update APP=x UNDO=1", "make up FORCE=x"]
         assert [way.split("`")[1] for way in ways] == commands
-    assert lab.up(OLD, Policy.FORCE, mount) == Ruling(warnings=[first])
+    assert lab.up(OLD, mount, FORCED) == Ruling(warnings=[first])
     assert lab.up(OLD, mount=mount) == Ruling()
 
 
@@ -125,12 +139,12 @@ def test_a_version_that_only_the_lock_file_names_counts_as_updated(lab):
     assert lab.up(OLD).refusal
 
 
-def test_a_lower_tag_is_asked_about_until_it_is_deployed(lab):
+def test_a_lower_tag_is_refused_until_it_is_accepted_and_deployed(lab):
     lab.up(NEW)
-    question = lab.up(OLD, Policy.ASK).question
-    assert "app:2 → app:1" in question
-    assert lab.up(OLD) == Ruling(warnings=[question])
-    assert lab.up(OLD, Policy.ASK) == Ruling()
+    first, *_, advice = lab.up(OLD).refusal.splitlines()
+    assert ("app:2 → app:1" in first, 'cloudlet.accept: "app:2 to app:1"' in advice) == (True, True)
+    assert lab.up(OLD, consent=Consent(phrases=["app:2 to app:1"])) == Ruling(warnings=[first])
+    assert lab.up(OLD) == Ruling()
 
 
 @pytest.mark.parametrize("mount", ["data:/data", "/srv/data:/data"])
@@ -142,10 +156,9 @@ def test_an_image_from_portainer_outlives_the_swarm(lab, mount):
     assert "`make refresh up FORCE=x`" in lab.up(OLD, mount=mount).refusal
 
 
-def test_a_script_with_a_lower_tag_only_gets_a_warning_in_a_lab_of_an_older_release(lab):
+def test_a_lower_tag_is_refused_in_a_lab_of_an_older_release(lab):
     lab.runs(NEW, **{IMAGE_LABEL: "docker.io/library/app:2"})
-    ruling = lab.up(OLD)
-    assert (ruling.refusal, len(ruling.warnings)) == ("", 1)
+    assert "app:2 may have migrated" in lab.up(OLD).refusal
 
 
 def test_the_update_of_an_older_release_is_protected_before_it_has_a_record(lab):
@@ -159,9 +172,7 @@ def test_the_advice_for_a_built_service_names_no_lock_file(lab):
     planned = PlannedService(
         service="x_web", image=OLD.reference(), mounts={"x_data": "/d"}, is_built=True
     )
-    refusal = (
-        DowngradeCheck({"b": "b"}, nullcontext, (), {}).admit("x", [planned], Policy.WARN).refusal
-    )
+    refusal = admit(DowngradeCheck({"b": "b"}, nullcontext, (), {}), [planned], NO_CONSENT).refusal
     assert ("in place of `build`" in refusal, "KEEP" in refusal) == (True, False)
 
 
@@ -206,24 +217,17 @@ def test_the_data_that_a_service_leaves_is_found_on_a_different_phone_after_down
     lab.up(OLD)
     assert lab.asked == ["b"]
     lab.view = replace(lab.view, homes={"x_db": ["a"]})
-    assert "`name: x_data` at /data" in lab.up(OLD, Policy.ASK, "db:/data").question
+    assert "`name: x_data` at /data" in lab.up(OLD, "db:/data").refusal
 
 
-def test_a_rollback_starts_the_old_version_only_after_its_data_is_back(lab):
+def test_the_old_version_is_admitted_only_after_its_data_is_back(lab):
     lab.up(OLD)
     copy = dict(lab.disks["b"])
-    lab.up(NEW, update=replace(UPDATE, stage=Stage.TRYING))
-    lab.runs(NEW, **{Hold.UPDATE: "1"})
-    restarting = replace(UPDATE, stage=Stage.RESTARTING)
-    assert lab.up(OLD, update=restarting).refusal
-    lab.disks["b"] = copy
-    lab.up(NEW, update=replace(UPDATE, stage=Stage.RESTORING))
-    assert lab.up(OLD, update=restarting) == Ruling()
-
-
-def test_a_rollback_is_not_stopped_by_data_that_has_no_copy(lab):
     lab.up(NEW, last_update=UPDATE)
-    assert lab.up(OLD, update=replace(UPDATE, stage=Stage.RESTARTING, volumes=())) == Ruling()
+    lab.runs(NEW, **{Hold.UPDATE: "1"})
+    assert lab.up(OLD).refusal
+    lab.disks["b"] = copy
+    assert lab.up(OLD) == Ruling()
 
 
 def test_a_home_that_is_down_is_not_asked_and_stops_only_a_new_image(lab):
@@ -259,3 +263,17 @@ def test_a_full_disk_is_only_a_warning(lab, monkeypatch):
 @pytest.mark.parametrize("mount", ["data:/data:ro", "/var/run/docker.sock:/docker.sock", "/cache"])
 def test_a_stack_that_writes_no_data_is_not_checked(mount):
     assert not downgrade_inputs.has_data(stack(mount))
+
+
+@pytest.mark.parametrize(
+    ("mount", "backed_up"),
+    [
+        ("data:/data", ["x_data"]),
+        ("data:/data:ro", []),
+        ("nfs:/data", []),
+        ("memory:/data", []),
+        ("/cache", []),
+    ],
+)
+def test_only_a_written_local_volume_gets_a_pre_update_backup(mount, backed_up):
+    assert downgrade_inputs.pinned_data(stack(mount)) == backed_up

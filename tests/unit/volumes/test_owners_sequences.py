@@ -68,6 +68,12 @@ class Owner:
     def runs(self, service=""):
         return self.lab.releases.number(self.lab.tasks[service or self.service][0])
 
+    def backups(self):
+        """Returns the names of the application's pre-update backups."""
+        purpose = f"before-update {self.files['stack']}"
+        volumes = (it for phone in self.lab.machines.values() for it in phone.volumes.items())
+        return {name for name, it in volumes if it.purpose == purpose}
+
     def some_tag(self):
         number = self.chance.randint(0, self.lab.releases.newest[PARTNER])
         return self.chance.choice(["latest", "1", f"1.{number}.0", f"1.{number}.0"])
@@ -141,21 +147,31 @@ class Owner:
     # What the owner does
 
     def edit(self, **changes):
-        """Deploys an edit. If `up` refuses it, the owner reverts it."""
+        """Deploys an edit. If `up` refuses it, the owner forces or reverts it."""
         self.story.append(str(changes or self.files))
         former = self.tasks.get(self.service, ("", ""))[1]
         before = self.files, copy.deepcopy(self.lab.looked_up)
-        self.files = self.files | changes
+        was_called, self.files = self.service, self.files | changes
         self.save()
+        backups, ran = self.backups(), self.tasks.get(was_called)
         is_refused = self.lab.up()
+        leaves_data = "leaves its data" in self.said
         if self.lab.releases.evidence != "nothing":
             assert "cannot tell" not in self.said, "evidence is not used"
-            if is_refused or "goes back" in self.said:
+            if (is_refused and not leaves_data) or "goes back" in self.said:
                 assert self.is_downgrade(), "a harmless edit is called a downgrade"
+        is_intended = "`update` installed" not in self.said
+        if is_refused and is_intended and (leaves_data or self.chance.random() < 0.5):
+            is_refused = self.lab.up(force=" ".join(self.lab.stacks))
+            assert not is_refused, "the owner's consent is not enough"
         if is_refused:
             self.files, self.lab.looked_up = before
             self.save()
             assert not self.lab.up(), "the files of the running lab are refused"
+        if self.backups() - backups:
+            # An undo goes back to this backup. It has no version for a stack that is new.
+            is_known = ran and was_called[0] == self.service[0]
+            self.undoable = (self.lab.releases.number(ran[0]), {*self.rows}) if is_known else None
         self.check_starts()
         self.check_rows(former)
 

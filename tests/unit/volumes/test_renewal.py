@@ -96,6 +96,7 @@ def test_the_volumes_other_users_run_again_even_after_a_failure(lab, monkeypatch
     props = {
         "service": "app_web",
         "service_id": "a",
+        "swarm_id": "swarm",
         "spec": spec,
         "spec_digest": "",
         "replicas": 1,

@@ -11,10 +11,10 @@ import pytest
 from fake_phone import wait_for
 from volume_phone import HOST, VOLUMES, listed, with_volumes
 
-from components.updates import data
 from cloudlet.operations.volumes import incomplete
 from cloudlet.operations.volumes.mounted import MountedVolume
 from components.remote.ssh import PhoneError
+from components.updates import data
 from components.volumes import on_phones, replacing
 from components.volumes.replacing import NoRoomError, Room, VolumeReplacement
 

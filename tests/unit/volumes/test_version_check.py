@@ -6,6 +6,8 @@ import pytest
 
 from components.images.release_order import ImageFacts
 from components.volumes import image_history, version_messages
+from components.volumes.consent import Consent
+from components.volumes.downgrade_check import rule
 from components.volumes.image_history import MAX_RUNS, History, ImageOrigin, ImageRun
 from components.volumes.version_check import check, observe, older_than, undecided
 from components.volumes.version_model import (
@@ -47,6 +49,10 @@ def downgrade(image, *later, service="x_web"):
     return Downgrade(service=service, volume="data", image=image, later=[*later])
 
 
+def blocks(verdict):
+    return bool(rule("x", verdict, Consent()).refusal)
+
+
 UPDATED = run(NEW, ImageOrigin.UPDATE, 7)
 
 
@@ -56,21 +62,21 @@ def test_files_that_undo_an_update_stop_the_stack(image, deployed):
     verdict = check([plan(image)], deployed, ran(OLD, UPDATED))
     (finding,) = verdict.findings
     assert replace(finding, later=finding.later[-1:]) == downgrade(image, UPDATED)
-    assert verdict.blocks
+    assert blocks(verdict)
     assert verdict.observed == {"data": {"x_web": history(OLD, UPDATED)}}
 
 
 @pytest.mark.parametrize("image", [NEW, NEWER, "app:1.2", "app:0.9@sha256:b", ""])
 def test_the_same_or_a_newer_image_starts(image):
     verdict = check([plan(image)], [live(NEW)], ran(OLD, UPDATED))
-    assert (verdict.findings, verdict.blocks) == ([], False)
+    assert (verdict.findings, blocks(verdict)) == ([], False)
 
 
 @pytest.mark.parametrize("image", ["app:1.2@sha256:f", "app:1", "app", "db:1.0"])
 def test_an_unknown_order_is_reported_and_does_not_stop(image):
     verdict = check([plan(image)], [live(NEW)], ran(OLD, UPDATED))
     assert verdict.findings == [Unordered(service="x_web", volume="data", image=image, last=NEW)]
-    assert not verdict.blocks
+    assert not blocks(verdict)
 
 
 @pytest.mark.parametrize(
@@ -89,27 +95,27 @@ def test_an_unknown_order_is_reported_and_does_not_stop(image):
     ],
 )
 def test_tags_decide_what_is_older_and_otherwise_the_order_of_the_runs(old, new, wanted, stops):
-    assert check([plan(wanted)], [], ran(old, run(new, ImageOrigin.UPDATE))).blocks is stops
+    assert blocks(check([plan(wanted)], [], ran(old, run(new, ImageOrigin.UPDATE)))) is stops
 
 
-def test_a_lower_tag_in_the_files_is_reported_once_and_does_not_stop():
+def test_a_lower_tag_in_the_files_stops_the_stack_until_it_is_admitted():
     verdict = check([plan(OLD)], [live(NEW)], ran(OLD, NEW))
-    assert (verdict.findings, verdict.blocks) == ([downgrade(OLD, run(NEW))], False)
+    assert (verdict.findings, blocks(verdict)) == ([downgrade(OLD, run(NEW))], True)
     assert verdict.admitted == {"data": {"x_web": history(OLD)}}
 
 
-def test_an_update_stays_protected_after_a_later_edit_of_the_files():
+def test_an_update_stays_known_after_a_later_edit_of_the_files():
     volumes = ran(OLD, UPDATED, NEWER)
-    assert check([plan(OLD)], [], volumes).blocks
+    assert check([plan(OLD)], [], volumes).findings[0].is_unexpected
     verdict = check([plan(NEW)], [], volumes)
-    assert not verdict.blocks
+    assert not verdict.findings[0].is_unexpected
     assert verdict.admitted["data"]["x_web"] == history(OLD, UPDATED)
 
 
 @pytest.mark.parametrize("is_running", [True, False])
 def test_an_image_from_portainer_stops_the_stack_and_is_recorded(is_running):
     verdict = check([plan(OLD)], [live("app:1.2", is_running=is_running)], ran(OLD))
-    assert verdict.blocks
+    assert blocks(verdict)
     assert verdict.observed["data"]["x_web"] == history(OLD, run("app:1.2", ImageOrigin.MANUAL))
 
 
@@ -123,15 +129,15 @@ def test_after_swarms_rollback_the_files_may_name_either_version(image):
     assert not check([plan(image)], [live(OLD)], ran(OLD, NEW)).findings
 
 
-def test_without_a_record_a_version_that_the_files_named_does_not_stop_a_lower_tag():
+def test_without_a_record_a_version_that_the_files_named_is_not_blamed_on_portainer():
     verdict = check([plan(OLD)], [live(NEW, is_as_written=True)], {"data": VolumeState()})
-    assert (verdict.findings, verdict.blocks) == ([downgrade(OLD, run(NEW))], False)
-    assert check([plan(OLD)], [live(NEW, is_as_written=True)], ran(OLD)).blocks
+    assert (verdict.findings, blocks(verdict)) == ([downgrade(OLD, run(NEW))], True)
+    assert check([plan(OLD)], [live(NEW, is_as_written=True)], ran(OLD)).findings[0].is_unexpected
 
 
 def test_without_a_record_the_running_version_counts():
     verdict = check([plan(OLD)], [live(NEW)], {"data": VolumeState()})
-    assert verdict.blocks
+    assert blocks(verdict)
     assert verdict.observed["data"]["x_web"] == history(run(NEW, ImageOrigin.UNKNOWN))
     agreed = check([plan(NEW)], [live(NEW)], {"data": VolumeState()})
     assert agreed.admitted["data"]["x_web"] == history(NEW)
@@ -174,7 +180,7 @@ def test_each_volume_is_checked():
 
 def test_a_renamed_service_inherits_the_history():
     volumes = ran(OLD, UPDATED)
-    assert check([plan(OLD, "y_web")], [], volumes).blocks
+    assert blocks(check([plan(OLD, "y_web")], [], volumes))
     verdict = check([plan(NEW, "y_web")], [], volumes)
     assert verdict.admitted == {"data": {"y_web": history(OLD, UPDATED)}}
 
@@ -184,7 +190,7 @@ def test_a_service_that_gets_its_old_name_back_meets_the_versions_of_both_names(
         "data": VolumeState(record={"x_web": history("app:0", OLD), "y_web": history(UPDATED)})
     }
     verdict = check([plan(OLD)], [], volumes)
-    assert verdict.blocks
+    assert blocks(verdict)
     assert verdict.admitted == {"data": {"x_web": history("app:0", OLD)}}
 
 
@@ -198,7 +204,7 @@ def test_a_second_service_on_a_volume_has_its_own_history(image, declared):
 @pytest.mark.parametrize("first", [plan(NEW, "y_web"), plan(NEWER)])
 def test_a_stack_may_run_two_versions_of_one_image_but_not_on_one_volume(first):
     assert not check([first, plan(OLD, "y_tool", {"own": "/data"})], [], ran(UPDATED)).findings
-    assert check([first, plan(OLD, "y_tool")], [], ran(UPDATED)).blocks
+    assert blocks(check([first, plan(OLD, "y_tool")], [], ran(UPDATED)))
 
 
 @pytest.mark.parametrize("service", ["x_web", "x_renamed"])
@@ -213,7 +219,7 @@ def test_reverted_source_is_reported_as_an_earlier_build():
     assert not check([plan(second, is_built=True)], [live(first)], ran(first)).findings
     verdict = check([plan(first, is_built=True)], [live(second)], ran(first, second))
     assert verdict.findings == [replace(downgrade(first, run(second)), is_built=True)]
-    assert not verdict.blocks
+    assert blocks(verdict)
 
 
 def test_a_copy_is_compared_with_the_deployed_services_of_its_stacks():
@@ -233,7 +239,7 @@ def test_a_copy_is_compared_with_the_deployed_services_of_its_stacks():
 def test_no_new_image_is_sent_to_a_volume_that_cannot_be_read(deployed):
     verdict = check([plan(NEW)], deployed, {"data": VolumeState(is_reachable=False)})
     assert verdict.findings == [Unverified(service="x_web", volume="data", image=NEW)]
-    assert (verdict.blocks, verdict.observed, verdict.admitted) == (True, {}, {})
+    assert (blocks(verdict), verdict.observed, verdict.admitted) == (True, {}, {})
 
 
 def test_a_home_that_is_off_blocks_nothing_else():
@@ -244,7 +250,7 @@ def test_a_home_that_is_off_blocks_nothing_else():
 def test_a_home_that_is_off_does_not_hide_an_older_application():
     planned, deployed = [plan("db:1", "x_db"), plan(OLD, mounts={})], [live("db:1", "x_db")]
     volumes = {"data": VolumeState(is_reachable=False)}
-    assert check(planned, [*deployed, live(NEW, mounts={})], volumes).blocks
+    assert blocks(check(planned, [*deployed, live(NEW, mounts={})], volumes))
 
 
 @pytest.mark.parametrize(
@@ -260,7 +266,7 @@ def test_a_home_that_is_off_does_not_hide_an_older_application():
 def test_leaving_a_filled_volume_for_an_empty_one_is_reported(service, target, deployed):
     verdict = check([plan(OLD, service, {"new": target})], deployed, ran(OLD))
     assert verdict.findings == [Abandoned(service=service, volume="new", target=target, old="data")]
-    assert verdict.findings[0].blocks is False
+    assert blocks(verdict)
 
 
 def test_the_advice_for_a_renamed_folder_says_that_its_edits_would_end():
@@ -353,7 +359,7 @@ def test_a_return_to_an_earlier_volume_is_reported():
 
 def test_an_image_keeps_its_version_when_the_files_call_it_latest():
     record = check([plan("app:latest@sha256:b")], [live(NEW)], ran(OLD, UPDATED)).admitted["data"]
-    assert check([plan("app:1.1@sha256:d")], [], {"data": VolumeState(record=record)}).blocks
+    assert blocks(check([plan("app:1.1@sha256:d")], [], {"data": VolumeState(record=record)}))
 
 
 FIRST, SECOND, THIRD = (f"app:latest@sha256:{it}" for it in "123")
@@ -424,7 +430,7 @@ def test_an_older_image_beside_a_newer_service_is_reported_until_it_is_accepted(
 
 def test_an_accepted_image_still_counts_after_the_service_has_run_it_itself():
     volumes = data(x_web=replace(history(OLD, UPDATED), beside=(NEW,)))
-    assert check([plan(OLD)], [], volumes).blocks
+    assert blocks(check([plan(OLD)], [], volumes))
 
 
 @pytest.mark.parametrize(
@@ -436,7 +442,7 @@ def test_an_accepted_image_still_counts_after_the_service_has_run_it_itself():
     ],
 )
 def test_an_older_service_stops_nothing_if_it_already_runs_on_the_volume(deployed, stops):
-    assert check([plan(OLD, "x_job")], deployed, ran(UPDATED), ["x_web"]).blocks is stops
+    assert blocks(check([plan(OLD, "x_job")], deployed, ran(UPDATED), ["x_web"])) is stops
 
 
 @pytest.mark.parametrize(
@@ -450,7 +456,7 @@ def test_an_older_service_stops_nothing_if_it_already_runs_on_the_volume(deploye
 )
 def test_a_worker_is_compared_with_the_databases_clients_that_had_its_tag(other, is_built, stops):
     planned = [plan("db:1", "x_db"), plan(OLD, "x_worker", {}, is_built=is_built)]
-    assert check(planned, [], data(x_web=other), ["x_web"]).blocks is stops
+    assert blocks(check(planned, [], data(x_web=other), ["x_web"])) is stops
 
 
 def test_a_service_that_stays_behind_on_a_shared_volume_is_reported_once():

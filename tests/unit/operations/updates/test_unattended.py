@@ -1,26 +1,23 @@
-"""`up --unattended`, `update --unattended` and the question of `up`, in an imitated lab."""
+"""`up --unattended` and `update --unattended`, in an imitated lab."""
 
-from contextlib import nullcontext, suppress
+from contextlib import nullcontext
 from datetime import UTC, datetime
-from itertools import product
-from types import SimpleNamespace
+from itertools import count, product
 
 import pytest
 
-from cloudlet.cli import update_offer
-from cloudlet.operations.configuration import stopped
 from cloudlet.operations.errors import OperationError, RegistryOutageError
-from cloudlet.operations.updates import outages, problems, running_lab, unattended, update, watching
+from cloudlet.operations.updates import outages, problems, unattended, undo, update
 from components.images.update_record import Stage
 from components.images.upstream import NoResponseError, NotFoundError, RefusedError
 from components.project.run_options import RunOptions
-from tests.unit.imitated_lab import ImitatedLab
+from components.remote.ssh import PhoneError
+from tests.unit.imitated_lab import ImitatedLab, Machine
 
 STACKS = ("base", "shop", "wiki")
 DAY = 24 * 3600
 # The imitated registry builds release N so many minutes after this.
 FIRST_BUILD = int(datetime(2026, 1, 1, tzinfo=UTC).timestamp())
-ASKING = RunOptions(question_file="at a terminal")
 
 
 class Site(ImitatedLab):
@@ -28,8 +25,7 @@ class Site(ImitatedLab):
 
     def __init__(self, folder, monkeypatch, evidence="date", tag="1.0.0"):
         super().__init__(folder, monkeypatch, evidence)
-        self.broken, self.time = set(), FIRST_BUILD + 30 * DAY
-        monkeypatch.setattr(watching, "watch", self._watch)
+        self.time = FIRST_BUILD + 30 * DAY
         for name in STACKS:
             self.releases.publish(f"acme/{name}")
             self.write(name, tag)
@@ -37,12 +33,6 @@ class Site(ImitatedLab):
         for name in STACKS:
             self.data(f"{name}_data").rows.add("row")
         self.options, self.starts = RunOptions(unattended=True), []
-
-    def _watch(self, _lab, services, *_):
-        crashes = any(
-            (name, self.runs[name]) in self.broken for name in STACKS if f"{name}_web" in services
-        )
-        return "it crashes" * crashes
 
     def write(self, name, tag, volume="data", **keys):
         web = {"image": f"acme/{name}:{tag}", "volumes": [f"{volume}:/data"], **keys}
@@ -52,7 +42,7 @@ class Site(ImitatedLab):
     def release(self, name, *, crashes=False):
         self.releases.publish(f"acme/{name}")
         number = self.releases.newest[f"acme/{name}"]
-        self.broken |= {(name, number)} if crashes else set()
+        self.broken |= {(f"acme/{name}", number)} if crashes else set()
         return f"1.{number}.0"
 
     def open(self, name):
@@ -88,7 +78,12 @@ class Site(ImitatedLab):
 
     def in_status(self):
         self.deployed.configured.lock.write_text(self.lock_text)
-        return [problem.subject for problem in problems.failed(self.deployed.configured)]
+        return [
+            problem.subject
+            for problem in problems.failed(
+                self.deployed.configured, self.machines["a"].get("/services")
+            )
+        ]
 
     def assert_safe(self):
         """Checks that each stack has its row and its own schema, and never met a later one."""
@@ -160,24 +155,21 @@ def test_a_renamed_volume_is_refused_and_stops_nothing(site, has_new_tag):
     site.write("wiki", site.release("wiki") if has_new_tag else "1.0.0", volume="renamed")
     assert site.deploy()[1] == 1
     assert "leaves its data in wiki_data" in site.text
-    assert "`make up` at a terminal" in site.text
+    assert 'cloudlet.accept: "wiki_data to wiki_renamed"' in site.text
     assert (site.starts, site.tasks["wiki_web"][1]) == ([], "wiki_data")
 
 
-@pytest.mark.parametrize("edit", ["renamed", "second service", "stopped"])
-def test_a_new_tag_that_no_update_can_install_is_refused(site, edit):
+@pytest.mark.parametrize("edit", ["renamed", "stopped"])
+def test_a_new_tag_that_no_update_installs_still_gets_its_backup(site, edit):
     site.write("wiki", site.release("wiki"))
     services = site.stacks["wiki"]["services"]
     if edit == "stopped":
         site.settings["wiki"] = {"stopped": True}
     else:
         services["app"] = services.pop("web")
-    if edit == "second service":
-        services["web"] = services["app"] | {"image": "acme/wiki:1.0.0"}
-    assert (site.deploy(), site.starts) == (([], 1), [])
-    assert (
-        "make update APP=wiki" if edit == "stopped" else "make backup VOLUMES=wiki"
-    ) in site.text
+    assert site.deploy() == ([], 0)
+    (backup,) = (site.machines["b"].volumes[name] for name in site.copies("wiki"))
+    assert (backup.rows, backup.schema, site.data("wiki_data").schema) == ({"row"}, 0, 1)
 
 
 def test_a_stack_waits_for_a_refused_one_that_it_needs_and_is_not_blamed(site):
@@ -217,29 +209,18 @@ def test_a_variable_without_a_value_stops_the_run_before_any_update(automatic, e
     assert automatic.deploy() == ([], 0)
 
 
-def test_a_stack_with_data_that_gets_no_backup_is_left_to_a_person(site):
-    site.write("wiki", site.release("wiki"), volumes=["data:/data", "shared:/shared"])
-    site.stacks["wiki"]["volumes"]["shared"] = {"external": True, "name": "base_data"}
-    site.read_files()
-    assert unattended.install_edited_tags(site.deployed, site.open, site.said.append).keys() == {
-        "wiki"
-    }
-    assert (site.starts, "run `make update APP=wiki` at a terminal" in site.text) == ([], True)
+def test_a_release_for_data_that_gets_no_backup_is_left_to_a_person(automatic):
+    automatic.write("wiki", "1.0.0", volumes=["data:/data", "files:/files"])
+    nfs = {"type": "nfs", "o": "addr=127.0.0.1", "device": ":/files"}
+    automatic.stacks["wiki"]["volumes"]["files"] = {"driver_opts": nfs}
+    automatic.release("wiki")
+    assert (automatic.night(), automatic.starts) == (["wiki"], [])
+    assert "run `make update APP=wiki` at a terminal" in automatic.text
 
 
 def interrupt(site, stage):
-    """Kills the deployment as soon as the lock file has this stage of an update."""
-    save = running_lab.RunningLab.save
-
-    def die(app, own):
-        save(app, own)
-        if own.update and own.update.stage is stage:
-            raise SystemExit
-
-    with pytest.MonkeyPatch.context() as patch, suppress(SystemExit):
-        patch.setattr(running_lab.RunningLab, "save", die)
-        site.deploy()
-    assert site.locks.own("wiki").update.stage is stage
+    """Kills the deployment as soon as the journal has this stage of an update."""
+    assert site.kill(site.deploy, lambda: site.stage("wiki") is stage)
     site.starts = []
 
 
@@ -249,12 +230,13 @@ def test_a_volume_that_is_renamed_during_an_update_is_refused(automatic, stage):
     interrupt(automatic, stage)
     automatic.write("wiki", tag, volume="renamed")
     for command in (automatic.deploy, automatic.night):
-        with pytest.raises(OperationError, match=r"(?s)wiki_data.*`make update APP=wiki`"):
-            command()
-    assert automatic.starts == []
+        command()
+        assert (automatic.tasks["wiki_web"][1], automatic.stage("wiki")) == ("wiki_data", None)
+    assert (automatic.up(), "leaves its data in wiki_data" in automatic.text) == (1, True)
+    automatic.assert_safe()
 
 
-@pytest.mark.parametrize("stage", [Stage.COPYING, Stage.RESTARTING])
+@pytest.mark.parametrize("stage", [Stage.COPYING, Stage.TRYING, Stage.RESTORING, Stage.RESTARTING])
 def test_a_tag_that_mends_an_interrupted_update_is_installed_after_its_rollback(site, stage):
     site.write("wiki", site.release("wiki", crashes=True))
     interrupt(site, stage)
@@ -265,37 +247,20 @@ def test_a_tag_that_mends_an_interrupted_update_is_installed_after_its_rollback(
 
 @pytest.mark.integration
 @pytest.mark.parametrize("crashes", [False, True])
-@pytest.mark.parametrize("is_recorded", [False, True])
-@pytest.mark.parametrize("step", range(5))
-def test_the_run_after_a_kill_ends_the_update_or_names_the_command(
-    site, step, is_recorded, crashes
-):
-    record, steps = running_lab.RunningLab.save, iter(range(9))
-
-    def die(app, own):
-        is_due = next(steps) == step
-        if is_recorded or not is_due:
-            record(app, own)
-        if is_due:
-            raise SystemExit
-
-    site.write("wiki", site.release("wiki", crashes=crashes))
-    with pytest.MonkeyPatch.context() as patch, suppress(SystemExit):
-        patch.setattr(running_lab.RunningLab, "save", die)
-        site.deploy()
-    pending = site.locks.own("wiki").update
-    site.deploy()
-    needs_person = crashes and pending and pending.stage in (Stage.TRYING, Stage.RESTORING)
-    assert bool(site.locks.own("wiki").update) == bool(needs_person)
-    if needs_person:
-        assert "run `make update APP=wiki` at a terminal" in site.text
-        with pytest.raises(OperationError, match="with its old data"):
-            update.update(site.application("wiki"), yes=False)
-    assert site.runs["wiki"] == (not crashes)
-    site.assert_safe()
+def test_the_run_after_a_kill_at_any_change_ends_the_update(tmp_path, monkeypatch, crashes):
+    for step in count():
+        with monkeypatch.context() as patch:
+            site, changes = Site(tmp_path, patch), count()
+            site.write("wiki", site.release("wiki", crashes=crashes))
+            if not site.kill(site.deploy, lambda: next(changes) == step):  # noqa: B023
+                break
+            site.deploy()
+            assert (step, site.stage("wiki"), site.runs["wiki"]) == (step, None, not crashes)
+            site.assert_safe()
+    assert step > 8
 
 
-def test_five_good_releases_leave_one_automatic_copy_and_that_of_a_person(automatic):
+def test_five_good_releases_leave_one_copy_with_which_the_last_can_be_undone(automatic):
     automatic.release("wiki")
     update.update(automatic.application("wiki"), yes=False)
     (manual,) = automatic.copies("wiki")
@@ -303,7 +268,7 @@ def test_five_good_releases_leave_one_automatic_copy_and_that_of_a_person(automa
         automatic.release("wiki")
         automatic.release("base")
         assert (automatic.night(), automatic.runs) == ([], {"base": 0, "shop": 0, "wiki": number})
-    assert (len(automatic.copies("wiki")), manual in automatic.copies("wiki")) == (2, True)
+    assert (len(automatic.copies("wiki")), manual in automatic.copies("wiki")) == (1, False)
     undo.undo(automatic.application("wiki"), yes=True)
     automatic.starts = []
     assert (automatic.night(), automatic.starts, automatic.runs["wiki"]) == ([], [], 5)
@@ -354,11 +319,11 @@ def test_a_registry_outage_stops_nothing_and_blames_no_version(automatic, needed
 
 def test_a_version_whose_backup_has_failed_gets_its_trial_later(automatic):
     def fail(*_, **__):
-        raise OperationError("the disk is full")
+        raise PhoneError("the disk is full")
 
     automatic.release("wiki")
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(running_lab.RunningLab, "keep", fail)
+        patch.setattr(Machine, "do_keep", fail)
         assert automatic.night() == ["wiki"]
     assert (automatic.night(), automatic.runs["wiki"]) == ([], 1)
 
@@ -395,31 +360,3 @@ def test_a_release_is_skipped_with_its_reason(tmp_path, monkeypatch, made, setti
     site.settings["wiki"] = {"auto_update": True, **settings}
     site.release("wiki")
     assert (site.night(), site.starts, reason in site.text) == ([], [], True)
-
-
-@pytest.mark.parametrize("options", [RunOptions(), RunOptions(yes=True), RunOptions(agreed="yes")])
-def test_a_script_and_a_yes_still_deploy_a_new_tag_without_a_word(site, options):
-    site.write("wiki", site.release("wiki"))
-    assert (site.up(options), site.text, site.runs["wiki"]) == (0, "", 1)
-
-
-@pytest.mark.parametrize("agrees", [True, False])
-def test_up_at_a_terminal_holds_new_tags_and_offers_their_updates(site, monkeypatch, agrees):
-    for name in ("base", "shop"):
-        site.write(name, site.release(name))
-    site.write("wiki", site.release("wiki"), volume="renamed")
-    site.settings["shop"], stopped_again = {"stopped": True}, []
-    assert (site.up(ASKING), site.starts) == (1, [])
-    assert "acme/shop:1.0.0 → acme/shop:1.1.0 may migrate the data in shop_data" in site.text
-    monkeypatch.setattr(update_offer, "prepare", SimpleNamespace(lab=lambda _: site.deployed))
-    monkeypatch.setattr(update_offer, "agrees", lambda offer: agrees and "base, shop now" in offer)
-    monkeypatch.setattr(running_lab, "locked", lambda _, name, *__: site.open(name))
-    monkeypatch.setattr(running_lab, "set_stopped", lambda *_, **__: None)
-    monkeypatch.setattr(
-        stopped, "set_stopped", lambda _, name, *__, **___: stopped_again.append(name)
-    )
-    assert update_offer.offer(site.text, stack="lab", verbose=False) == agrees
-    assert (site.runs, stopped_again) == (
-        {"base": agrees, "shop": agrees, "wiki": 0},
-        ["shop"] * agrees,
-    )

@@ -8,7 +8,7 @@ from fake_registry import BUILD, LIST, Registry, digest_of
 
 from cloudlet.operations.configuration import image_tags
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.updates import data, update, versions
+from cloudlet.operations.updates import listing, rollback, versions
 from cloudlet.operations.updates.services import RunningService
 from components import compose
 from components.images.image_lock import Locked
@@ -89,7 +89,7 @@ def targets(found):
 def test_the_list_names_the_update_and_the_next_series(registry):
     publish(registry, web="1.0 1.1 2.0", db="16 17")
     tags = {"web": "1.0", "db": "16"}
-    assert update.listing({"wiki": offers(registry, tags, tags)}) == [
+    assert listing.listing({"wiki": offers(registry, tags, tags)}) == [
         "stack  service   runs     newer    next series",
         "wiki   wiki_db   db:16    -        db:17",
         "wiki   wiki_web  web:1.0  web:1.1  web:2.0",
@@ -119,7 +119,7 @@ def test_many_old_builds_cost_seven_pulls_and_leave_a_question_mark(registry):
     for number in range(1, 10):
         put(registry, "web", f"1.{number}.0", "2020-01-01T00:00:00Z")
         put(registry, "web", f"{number + 1}.0.0", "2020-01-01T00:00:00Z")
-    lines = update.listing({"wiki": offers(registry, {"web": "1.0.0"}, {"web": "1.0.0"})})
+    lines = listing.listing({"wiki": offers(registry, {"web": "1.0.0"}, {"web": "1.0.0"})})
     assert lines[1].split()[-2:] == ["?", "-"]
     assert lines[2].startswith("wiki_web: cannot tell whether a version is newer: 3 higher tags")
     assert pulls(registry) == 7
@@ -146,7 +146,7 @@ def test_a_held_service_stays_while_the_others_are_updated(registry, written):
     tags = {"web": "1.0", "db": "16.1"}
     found = offers(registry, tags, tags, hold=[written])
     assert targets(found) == ["web:1.1"]
-    assert update.listing({"wiki": found})[1].split()[-2:] == ["held", "-"]
+    assert listing.listing({"wiki": found})[1].split()[-2:] == ["held", "-"]
     assert not [it for it in registry.log if "/db/" in it]
     assert targets(offers(registry, tags | {"db": "16.2"}, tags, hold=[written])) == ["db:16.2"]
 
@@ -210,7 +210,7 @@ volumes:
         "volumes: {same: {external: true, name: wiki_common}}",
         "other",
     )
-    assert data.written_data("wiki", place({"wiki": wiki, "other": other}, Ingress())) == (
+    assert rollback.written_data("wiki", place({"wiki": wiki, "other": other}, Ingress())) == (
         ["wiki_data"],
         ["/srv/x", "wiki_common", "wiki_each", "wiki_nfs"],
     )
@@ -224,7 +224,7 @@ def test_the_proxy_follows_its_patch_releases_and_names_the_setting_for_more(reg
     running = {"cloudlet-names_proxy": RunningService(stack=proxy.STACK, image=runs)}
     found = versions.offers(lab(), proxy.own_stacks({})[proxy.STACK], {}, running)
     assert found[0].target == locked(registry, "caddy:2.11-alpine").reference() != runs
-    assert "cloudlet:proxyImage" in update.listing({proxy.STACK: found})[-1]
+    assert "cloudlet:proxyImage" in listing.listing({proxy.STACK: found})[-1]
 
 
 def test_a_tag_that_does_not_exist_is_reported_with_the_service_that_asks_for_it(registry):

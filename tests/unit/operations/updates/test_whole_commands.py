@@ -44,6 +44,13 @@ def run(lab, command, stack="x"):
     command(lab.application(stack), yes=True)
 
 
+def refusal(lab, command):
+    """Returns all that a failing command says."""
+    with pytest.raises((OperationError, PhoneError)) as raised:
+        run(lab, command)
+    return f"{said(lab)}\n{raised.value}"
+
+
 def interrupt(lab, command, step):
     def fail(*_):
         raise KeyboardInterrupt
@@ -88,7 +95,7 @@ def test_the_release_before_latest_is_refused_even_if_the_registry_has_lost_late
 
 def test_going_back_to_a_tag_that_has_moved_on_is_no_downgrade(lab):
     run(write(lab, "1.1.0"), update.update)
-    assert (write(lab, "latest").up(), said(lab), runs(lab)) == (0, "", {"x_web": 2})
+    assert (write(lab, "latest").up(), "older" in said(lab), runs(lab)) == (0, False, {"x_web": 2})
 
 
 def test_an_unchanged_up_asks_no_registry(updated):
@@ -108,18 +115,31 @@ def test_a_second_stack_that_falls_behind_is_named_once_and_also_starts_after_do
     write(lab, "1.0.0", stack="y").up()
     run(lab, update.update)
     assert "y_web still runs acme/app:1.0.0 on x_data" in said(lab)
+    assert (write(lab, "latest").up(), said(lab)) == (0, "")
     lab.end_swarm()
     assert (write(lab, "latest").up(), said(lab)) == (0, "")
 
 
-@pytest.mark.parametrize("is_deployed", [True, False])
-def test_undo_follows_a_service_whose_name_a_different_one_has_taken(updated, is_deployed):
-    write(updated, "latest", "app").stacks["x"]["services"]["web"] = {"image": f"{OTHER}:1"}
-    assert not (is_deployed and updated.up())
+def rename_and_reuse_the_name(lab):
+    write(lab, "latest", "app").stacks["x"]["services"]["web"] = {"image": f"{OTHER}:1"}
+
+
+def test_undo_follows_a_service_whose_name_a_different_one_has_taken(updated):
+    rename_and_reuse_the_name(updated)
     run(updated, undo.undo)
     assert updated.tasks["x_web"][0].startswith(OTHER)
     assert (runs(updated)["x_app"], updated.data("x_data").rows) == (0, {"old"})
-    assert copies(updated) == [{"old", "new"}]
+    # The second copy is the backup for the new image of x_web.
+    assert copies(updated) == [{"old", "new"}, {"old"}]
+
+
+def test_undo_gives_a_service_that_has_only_taken_a_name_no_image_of_its_namesake(updated):
+    rename_and_reuse_the_name(updated)
+    assert not updated.up()
+    updated.data("x_data").rows.add("newest")
+    run(updated, undo.undo)
+    assert updated.tasks["x_web"][0].startswith(OTHER)
+    assert (runs(updated)["x_app"], updated.data("x_data").rows) == (2, {"old", "new"})
 
 
 def test_undo_stops_nothing_if_it_cannot_find_its_service(updated):
@@ -148,22 +168,22 @@ def test_nothing_stops_while_a_container_outside_the_swarm_has_the_volume(update
     updated.releases.publish(APP)
     mine = {"Names": ["/mine"], "Labels": {}, "Mounts": [{"Name": "x_data"}]}
     updated.machines["b"].containers, updated.starts = [mine], []
-    with pytest.raises(OperationError, match="in use by mine on b"):
-        run(updated, command)
+    assert "in use by mine on b" in refusal(updated, command)
     assert (runs(updated), updated.starts) == ({"x_web": 2}, [])
 
 
-def test_an_undo_that_leaves_the_new_version_fails_keeps_the_old_copy_and_can_be_repeated(updated):
-    with pytest.raises(OperationError, match=r"(?s)x_web runs .* instead of .*rollback has failed"):
-        undo.undo(replace(updated.application("x"), deploy=lambda _: 0), yes=True)
-    assert copies(updated) == [{"old"}, {"old", "new"}]
-    run(updated, undo.undo)
+def test_an_undo_brings_back_the_old_version_and_its_data_even_if_up_fails(updated):
+    undo.undo(replace(updated.application("x"), deploy=lambda _: 1), yes=True)
+    assert "warning: `up` has failed" in said(updated)
     assert (runs(updated), updated.data("x_data").rows) == ({"x_web": 0}, {"old"})
+    assert (updated.up(), runs(updated), copies(updated)) == (0, {"x_web": 0}, [{"old", "new"}])
 
 
-def test_an_update_that_leaves_the_old_version_is_no_success(lab):
-    with pytest.raises(OperationError, match="The update has failed"):
+def test_an_update_that_leaves_the_old_version_is_no_success_and_stops_nothing(lab):
+    lab.starts = []
+    with pytest.raises(OperationError, match="x keeps its version"):
         update.update(replace(lab.application("x"), deploy=lambda _: 0), yes=True)
+    assert ("instead of" in said(lab), lab.starts, lab.locks.of("x")) == (True, [], {})
 
 
 @pytest.mark.parametrize(("free", "kept"), [(10**8, [{"old"}]), (10, [])])
@@ -197,7 +217,7 @@ def test_an_undo_that_has_replaced_data_is_not_cancelled_and_resumes_with_succes
 def test_an_update_can_be_cancelled_during_its_backup(lab):
     interrupt(lab, update.update, "do_keep")
     keep(lab.application("x"))
-    assert (runs(lab), lab.locks.own("x").update) == ({"x_web": 0}, None)
+    assert (runs(lab), lab.stage("x")) == ({"x_web": 0}, None)
 
 
 def test_a_repeated_undo_does_not_undo_the_update_before(updated):
@@ -223,7 +243,9 @@ def test_a_damaged_lock_file_stays_if_only_it_has_the_facts(updated, reason):
     if "state" in reason:
         updated.lose_state()
     else:
-        interrupt(updated, undo.undo, "do_mark")
+        # As a release up to 0.10.0 has written it.
+        text = updated.lock_text.replace("lastUpdate:", "update:")
+        updated.lock_text = text.replace("stage: done", "stage: restoring")
     damaged = updated.lock_text = updated.lock_text.replace("  x:", "\tx:")
     with pytest.raises(OperationError, match=reason):
         run_lock(updated)
@@ -329,9 +351,8 @@ def test_no_command_stops_a_service_with_unnamed_data(updated, monkeypatch, comm
     updated.machines["b"].unnamed = {"x_web": "/var/lib/store"}
     before = updated.lock_text
     monkeypatch.setattr(homes, "locked", lambda *_: nullcontext())
-    monkeypatch.setattr(updated, "schedule", lambda: pytest.fail("a service was changed"))
-    with pytest.raises(PhoneError, match="x_web has data in /var/lib/store"):
-        run(updated, command)
+    monkeypatch.setattr(updated, "send", lambda _: pytest.fail("a service was changed"))
+    assert "x_web has data in /var/lib/store" in refusal(updated, command)
     assert (updated.lock_text, updated.data("x_data").rows) == (before, {"old", "new"})
 
 
@@ -350,14 +371,14 @@ def two_edited(lab):
 def test_an_update_leaves_the_edited_tag_of_a_second_stack_to_its_own_update(two_edited):
     run(two_edited, update.update)
     assert (runs(two_edited), two_edited.data("z_data").schema) == ({"x_web": 1, "z_web": 0}, 0)
-    assert "`make update APP=z`" in said(two_edited)
+    assert "z has a new image, too; `make up` installs it" in said(two_edited)
     run(two_edited, update.update, "z")
     assert (runs(two_edited), len(copies(two_edited))) == ({"x_web": 1, "z_web": 1}, 2)
 
 
-def test_an_update_stops_nothing_while_a_stack_that_it_needs_has_an_edited_tag(two_edited):
+def test_an_update_installs_the_edited_tag_of_a_stack_that_it_needs_with_a_backup(two_edited):
     two_edited.stacks["x"]["services"]["web"]["depends_on"] = ["z_web"]
     two_edited.starts = []
-    with pytest.raises(OperationError, match=r"(?s)x needs z.*`make update APP=z`"):
-        run(two_edited, update.update)
-    assert (two_edited.starts, copies(two_edited)) == ([], [])
+    run(two_edited, update.update)
+    assert two_edited.starts == [("z_web", 1, 0), ("x_web", 1, 0)]
+    assert copies(two_edited) == [{"old"}, {"old"}]
