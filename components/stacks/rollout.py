@@ -35,6 +35,7 @@ from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.services import allocation, filled_folders, stopping
 from components.services.adoption import keep_equivalent_parts
 from components.services.convergence import is_kept_ended, without_recovered_failures
+from components.services.disk_marks import mounts_of
 from components.services.drift import (
     changed_keys,
     changed_since_first_release,
@@ -336,10 +337,11 @@ def _deploying(props: RolloutInputs) -> Generator[tuple[Engine, ServiceHandover,
     with manager_of(props) as manager, renewal.resuming_users(manager, props["spec"]):
         filled_folders.await_releases(manager, whole_numbers(props["spec"]))
         name, site = props["service"], partial(_site, props)
+        volumes = [mount.get("Source", "") for mount in mounts_of(props["spec"])]
         handover = ServiceHandover(manager, name, props.get(HANDOVER))
         with (
             handover.undone_on_failure(is_wanted=props["takes_back"]),
-            taking_part(props["spec"], props["swarm_id"], trial_of(props), site) as trial,
+            taking_part(name, props["swarm_id"], trial_of(props), site, volumes) as trial,
         ):
             if trial:
                 handover.is_in_trial = True

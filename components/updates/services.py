@@ -66,8 +66,8 @@ def observe(manager: Engine, stack: str, volumes: Collection[str]) -> dict[str, 
 
 
 def versions(stack: str, services: Mapping[str, OldService]) -> dict[str, Locked]:
-    """Returns the image of each of the stack's own services, except those that never had one. That of
-    a stopped service may never have run."""
+    """Returns the image of each of the stack's own services, except those that never had one. That
+    of a stopped service may never have run."""
     specs = (service.spec for service in services.values() if stack_of(service.spec) == stack)
     return {
         spec["Name"]: Locked.of(image_of(spec))

@@ -15,10 +15,8 @@ from components import dynamic
 from components.project.errors import CloudletError
 from components.project.polling import Deadline
 from components.remote.ssh import PhoneError
-from components.remote.swarm_objects import ServiceSpec
 from components.run import shared
 from components.services.activity import Work, idle_seconds
-from components.services.docker_spec import mounts_of
 
 from .attempt import Attempt
 from .plan import TrialPlan
@@ -216,19 +214,24 @@ class _Trials:
 
 @contextmanager
 def taking_part(
-    spec: ServiceSpec, swarm_id: str, props: TrialProps, site: Callable[[], Site]
+    service: str,
+    swarm_id: str,
+    props: TrialProps,
+    site: Callable[[], Site],
+    volumes: Collection[str] = (),
 ) -> Generator[Trial | None]:
-    """Surrounds a service's rollout, and yields the trial that it belongs to, if any."""
+    """Surrounds a service's rollout, and yields the trial that it belongs to, if any. The service
+    mounts ``volumes``."""
     trials = shared(_Trials)
     if "plan" in props:
         logins: Mapping[str, str] = props.get("logins", {})
         attempt = Attempt(plan=TrialPlan.parse(props["plan"]), site=site(), logins=logins)
         trial = trials.of(swarm_id, attempt)
-        if trial.join(spec["Name"]):
-            with trial.rollout(spec["Name"]):
+        if trial.join(service):
+            with trial.rollout(service):
                 yield trial
             return
-    with trials.between_trials([mount.get("Source", "") for mount in mounts_of(spec)]):
+    with trials.between_trials(volumes):
         yield None
 
 
