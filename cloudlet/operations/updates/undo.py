@@ -29,6 +29,7 @@ def undo(app: RunningLab, *, yes: bool) -> None:
     last = installed.pinnable(app, lab.journal.update) if lab else in_lock
     if (last := last or installed.last_update_of(app)) is None:
         raise OperationError(f"{app.stack} has no update to undo; {_restore_advice(app.stack)}")
+    _check_old_version(app.stack, last)
     last = replace(rollback.with_present_names(app, last), is_undo=True)
     if last.stage in (Stage.TRYING, Stage.DONE):
         rollback.check_volumes(app, last)
@@ -51,6 +52,7 @@ def undo_in_program(app: RunningStack, *, yes: bool) -> None:
         volumes = {volume for service in running.values() for volume in service.volumes}
         if (last := installed.on_phones(app, images, volumes)) is None:
             raise OperationError(f"{app.stack} has no update to undo")
+        _check_old_version(app.stack, last)
         last = from_what_runs(app, replace(last, is_undo=True))
     if last.stage in (Stage.TRYING, Stage.DONE):
         _check_backups(app, last)
@@ -126,6 +128,19 @@ def _roll_back(lab: SwarmLab, update: Update) -> Rollback:
     except KeyboardInterrupt:
         lab.site.echo(again)
         raise
+
+
+def _check_old_version(stack: str, update: Update) -> None:
+    """Raises OperationError if an update has only added services, which an undo would start on the
+    old data again."""
+    added = update.changed
+    if update.stage is Stage.DONE and added and update.old.keys().isdisjoint(added):
+        copies = " ".join(steps.copy_name(volume, update.began) for volume in update.volumes)
+        raise OperationError(
+            f"the last update of {stack} has added {', '.join(added)}, which has no old version; "
+            f"nothing was done. Take that edit back, and run `{hint('up')}`. Then "
+            f"`{hint('restore', volumes=copies)}` brings back the data from before it"
+        )
 
 
 def _check_backups(app: RunningStack, update: Update) -> None:

@@ -136,17 +136,16 @@ def test_undo_follows_a_service_whose_name_a_different_one_has_taken(updated):
 def test_undo_gives_a_service_that_has_only_taken_a_name_no_image_of_its_namesake(updated):
     rename_and_reuse_the_name(updated)
     assert not updated.up()
-    updated.data("x_data").rows.add("newest")
-    run(updated, undo.undo)
+    assert "has added x_web, which has no old version" in refusal(updated, undo.undo)
     assert updated.tasks["x_web"][0].startswith(OTHER)
     assert (runs(updated)["x_app"], updated.data("x_data").rows) == (2, {"old", "new"})
 
 
 def test_undo_stops_nothing_if_it_cannot_find_its_service(updated):
     write(updated, "1", "app", image=OTHER).up()
-    with pytest.raises(OperationError, match="cannot give x_web the old version"):
+    with pytest.raises(OperationError, match="has added x_app, which has no old version"):
         run(updated, undo.undo)
-    assert (runs(updated), copies(updated)) == ({"x_app": 0}, [{"old"}])
+    assert (runs(updated), copies(updated)) == ({"x_app": 0}, [{"old", "new"}])
 
 
 def test_undo_restarts_a_second_stack_on_its_volume(updated):
@@ -197,10 +196,11 @@ def test_the_old_copy_outlasts_an_unhealthy_start_if_the_disk_has_room(updated, 
 @pytest.mark.parametrize("step", ["do_keep", "do_commit"])
 def test_an_undo_that_has_changed_no_data_can_be_cancelled_and_begun_again(updated, step):
     write(updated, "1", stack="y", image=OTHER).up()
+    before = copies(updated)
     interrupt(updated, undo.undo, step)
     assert not runs(updated)
     keep(updated.application("x"))
-    assert (runs(updated), copies(updated)) == ({"x_web": 2, "y_web": 0}, [{"old"}])
+    assert (runs(updated), copies(updated)) == ({"x_web": 2, "y_web": 0}, before)
     assert updated.data("x_data").rows == {"old", "new"}
     run(updated, undo.undo)
     assert runs(updated)["x_web"] == 0
