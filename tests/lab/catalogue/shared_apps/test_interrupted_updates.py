@@ -90,3 +90,12 @@ class TestInterruptedSuccess:
     def test_that_update_can_be_undone(self, notes):
         notes.update("--undo", "--yes").ok()
         notes.assert_serves("1.3", ["3:ada", "3:bob"])
+
+    def test_what_the_new_version_writes_after_a_kill_stays(self, lab, notes):
+        notes.release("1.5", 5)
+        notes.write("1.5")
+        lab.kill_up_when(f"{notes.name}: watching the new version")
+        app.await_version("1.5")
+        rows = app.rows("zoe")
+        up(lab).ok()
+        notes.assert_serves("1.5", rows)

@@ -195,3 +195,66 @@ class TestSeveralServices:
         notes.assert_serves("1.2", ["2:ada", "2:bob"])
         self.assert_all_run(notes)
         assert self.migrations(notes) == ["1.0", "1.2"]
+
+
+@pytest.mark.slow
+class TestWithADatabase:
+    """`web` has a health check, and needs PostgreSQL. `page` depends on `web`."""
+
+    def write(self, notes, tag, **settings):
+        db = {
+            "image": "postgres:14-alpine",
+            "environment": {"POSTGRES_PASSWORD": "of-the-test"},
+            "healthcheck": {"test": "pg_isready -h 127.0.0.1", "interval": "2s"},
+            "volumes": ["db:/var/lib/postgresql/data"],
+        }
+        notes.beside = {"db": db, "page": IDLE | {"depends_on": ["web"]}}
+        notes.volumes = app.COMPOSE["volumes"] | {"db": {}}
+        notes.keys = {
+            "volumes": ["data:/data", "files:/files"],
+            "depends_on": {"db": {"condition": "service_healthy"}},
+            "healthcheck": {"test": "wget -qO- 127.0.0.1:8080", "interval": "2s"},
+            "restart": "always",
+        }
+        notes.write(tag, key="compose", **settings)
+
+    def assert_serves(self, notes, tag, rows):
+        notes.assert_serves(tag, rows)
+        assert len(notes.lab.on(PHONE, f"docker ps -q -f name={notes.name}_").split()) == 3
+
+    def test_a_version_that_exits_at_once_is_rolled_back(self, lab, notes):
+        self.write(notes, "1.0")
+        up(lab).ok()
+        notes.release("1.1", 2, dies_at_once="yes")
+        self.write(notes, "1.1")
+        with app.downtime() as seconds:
+            assert up(lab).status
+            self.assert_serves(notes, "1.0", app.ROWS)
+        print(f"the site was down for {seconds():.0f} s")
+
+    def test_a_saved_plan_allows_the_restart_of_the_dependents(self, lab, notes, tmp_path):
+        notes.release("1.2", 2)
+        self.write(notes, "1.2")
+        plan = str(tmp_path / "plan.json")
+        lab.pulumi("preview", "--save-plan", plan).ok()
+        lab.pulumi("up", "--yes", "--plan", plan).ok()
+        self.assert_serves(notes, "1.2", ["2:ada", "2:bob"])
+
+    def test_a_run_that_excludes_a_dependent_leaves_no_service_stopped(self, lab, notes):
+        notes.release("1.3", 2)
+        self.write(notes, "1.3")
+        failed = lab.pulumi("up", "--yes", "--exclude", f"**::{notes.name}-page-rollout")
+        assert (bool(failed.status), "needs all its services" in failed.output) == (True, True)
+        self.assert_serves(notes, "1.2", ["2:ada", "2:bob"])
+
+    def test_a_tag_that_was_edited_while_stopped_gets_its_trial_at_the_start(self, lab, notes):
+        earlier = notes.set_aside()
+        notes.release("1.4", 3, dies_at_once="yes")
+        self.write(notes, "1.4", stopped=True)
+        up(lab).ok()
+        assert notes.set_aside() == earlier
+        self.write(notes, "1.4")
+        assert "stays stopped, with its data from before the update" in up(lab).output
+        self.write(notes, "1.2")
+        up(lab).ok()
+        self.assert_serves(notes, "1.2", ["2:ada", "2:bob"])
