@@ -169,7 +169,8 @@ def _check_room(hosts: Mapping[str, Host], stack: str, places: DataLocations) ->
     if stored > free_in_store:
         raise UpdateError(
             f"stacks.{stack}.failoverSize: the store has only {format_size(free_in_store)} "
-            f"free, but the rollback needs {format_size(stored)}; write a larger size"
+            f"free, but the rollback needs {format_size(stored)}; write a larger size, and run "
+            f"`{hint('up')}`"
         )
 
 

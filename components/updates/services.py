@@ -51,6 +51,9 @@ def observe(manager: Engine, stack: str, volumes: Collection[str]) -> dict[str, 
     """Returns what a rollback must know about the :func:`members`."""
     observed: dict[str, OldService] = {}
     for name, service in members(manager, stack, volumes).items():
+        # A service that came with a failed version has that version's image, and so is not old.
+        if {ROLLED_BACK_LABEL, Hold.UPDATE} <= {*(service["Spec"].get("Labels") or ())}:
+            continue
         progress = progress_of(manager, name, ignores_update=True)
         runs = progress.converged and progress.running > progress.ended + progress.resting
         is_server = runs and not progress.job and not jobs.schedule_of(service["Spec"])
