@@ -16,6 +16,7 @@ from components.dynamic import changed_keys
 from components.placement.groups import VolumeGroup
 from components.project import run_options
 from components.remote.ssh import Host, PhoneError
+from components.updates.steps import UpdateError
 from components.volumes import image_records
 from components.volumes.failover import FailoverProvider, StandbyProvider
 from components.volumes.scan_model import HomeError
@@ -98,7 +99,7 @@ class Owner:
         )
         try:
             command(*arguments)
-        except (PhoneError, OperationError, HomeError, KilledError) as error:
+        except (PhoneError, OperationError, HomeError, UpdateError, KilledError) as error:
             self.is_settled = False
             self._was_killed |= isinstance(error, KilledError)
             return str(error) or "killed"

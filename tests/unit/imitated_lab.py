@@ -40,6 +40,7 @@ from components.placement.groups import volume_groups
 from components.placement.pipeline import Ingress, place
 from components.project import run_options
 from components.project.errors import CloudletError
+from components.project.own_program import record_in_code
 from components.project.run_options import RunOptions
 from components.remote import engine_api, scripts, ssh, swarm_api
 from components.remote.engine_api import EngineError
@@ -329,7 +330,7 @@ class ImitatedLab:
         self.swarm, self.labels, self.tasks, self.starts, self.said = {}, {}, {}, [], []
         self.lose_state()
         self.time, self.fault, self.planned, self.specs = 10**9, "", {}, {}
-        self.options = RunOptions()
+        self.options, self.in_code = RunOptions(), []
         self.settings, self.configs, self.revisions, self.since = {}, {}, {}, {}
         self.broken, self.unhealthy, self.on_change = set(), set(), lambda: None
         self._connect(monkeypatch)
@@ -466,6 +467,7 @@ class ImitatedLab:
             compose_stacks=[*self.stacks],
             all_stacks=[*self.stacks],
             backup=None,
+            declines_backup=True,
             program_stacks=(),
             secret_values=frozenset(),
         )
@@ -568,6 +570,7 @@ class ImitatedLab:
         """Returns the exit code. ``planned`` then has the image that each service was to get."""
         self.read_files()
         begin_run()
+        record_in_code(self.in_code)
         is_taken_over = not self.stored
         self._assign_volumes()
         declared = downgrade_inputs.declared(self.specs.values())

@@ -106,6 +106,19 @@ class ScriptedMachine(Machine):
         self._pipe(line.replace(f"count={size}", f"count={len(script)}"), script + data[size:])
         yield
 
+    @contextmanager
+    def held(self, line, script):
+        text = self.fake.text(script).encode()
+        line = re.sub(r"count=\d+", f"count={len(text)}", line, count=1)
+        with self.fake.logged_in(line) as process:
+            process.stdin.write(text)
+            process.stdin.flush()
+            if process.stdout.read(1):
+                yield
+            _, errors = process.communicate()
+        if process.returncode:
+            raise PhoneError(f"{self.phone}: {errors.decode()}")
+
     def _pipe(self, line, data):
         with self.fake.logged_in(line) as process:
             printed, errors = process.communicate(data)
@@ -148,7 +161,7 @@ class ScriptedLab(ImitatedLab):
         self.machines = {name: ScriptedMachine(self, name) for name in "ab"}
         self.machines["a"].has_free(5000)
         self.machines["b"].has_free(50000)
-        self.removed, self.phones, self.in_code = set(), {"a": {}, "b": {}}, []
+        self.removed, self.phones = set(), {"a": {}, "b": {}}
         self.has_backups = False
         self.name, self._agrees = "lab", True
         self.said = SimpleNamespace(append=self._answer)
@@ -163,6 +176,7 @@ class ScriptedLab(ImitatedLab):
             logins.connect: self._reach,
             streams.receive: ScriptedMachine.receive,
             streams.sent: ScriptedMachine.sent,
+            streams.held: ScriptedMachine.held,
             restore.inspect_lab: lambda *_: SimpleNamespace(alive=True, known=1),
         }
         for module in [it for name, it in sys.modules.items() if re.match("cloudlet|compo", name)]:
@@ -280,7 +294,8 @@ class ScriptedLab(ImitatedLab):
             vars(phone).update(self.phones[name])
         lab.configured.all_stacks = lab.configured.stacks
         if self.has_backups:
-            lab.configured.backup = SimpleNamespace(addresses=["nas"], every=3600)
+            lab.configured.backup = SimpleNamespace(addresses=["nas"], every=3600, is_default=False)
+            lab.configured.declines_backup = False
         vars(lab.stack).update(name=self.name, replace_state=self._import_state, start_log=_nothing)
         return lab
 

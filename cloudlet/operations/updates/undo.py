@@ -119,6 +119,9 @@ def go_back(app: RunningLab, update: Update, lab: SwarmLab | None = None) -> str
 def _roll_back(lab: SwarmLab, update: Update) -> Rollback:
     stack = lab.journal.stack
     again = f"The rollback of {stack} has not ended; `{hint('up')}` ends it"
+    if not is_in_code(stack):
+        keep = hint("update", app=stack, keep=True)
+        again += f". `{keep}` cancels it, unless it has replaced data"
     try:
         return steps.roll_back(update, lab)
     except CloudletError as error:
@@ -140,5 +143,7 @@ def _check_backups(app: RunningStack, update: Update) -> None:
 
 
 def _restore_advice(stack: str) -> str:
-    images = not is_in_code(stack)
-    return f"`{hint('restore', file='<file>', volumes=stack, images=images)}` restores a backup"
+    restore = hint("restore", file="<file>", volumes=stack, images=True)
+    if is_in_code(stack):
+        restore = hint("restore", file="<file>", volumes=stack)
+    return f"`{restore}` restores a backup"

@@ -8,7 +8,6 @@ from backup_phone import NAS, PLACE
 from compose_app import LARGE, chosen
 from file_trees import write
 
-from cloudlet.operations import labs
 from cloudlet.operations.monitoring.service_problems import TaskFailure, of_services
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.volumes import backup_status
@@ -84,11 +83,8 @@ def test_a_running_lab_gets_only_the_volumes_of_a_file(lab):
     assert (lab.serves(), lab.all_rows()) == (("b", 5), [5, 8])
 
 
-def test_the_advised_backup_brings_back_what_a_failed_update_has_changed(lab):
-    spec = lab.swarm["app_web"]
-    (warning,) = volume_data.image_warnings(spec, can_update=False)
-    lab.follow(warning, "run `` before such an update")
-    (file,) = lab.folder.glob("*.age")
+def test_the_advised_restore_brings_back_what_a_failed_edit_has_changed(lab):
+    spec, file = lab.swarm["app_web"], lab.save()
     (lab.files() / "row-0").unlink()
     lab.follow(volume_data.restore_advice(spec), "`` brings the old data back", file=file)
     assert (lab.serves(), lab.all_rows()) == (("b", 5), [4, 5])
@@ -250,12 +246,6 @@ def test_a_phone_without_the_volume_cannot_keep_it(lab):
     assert "a does not answer, or lacks" in lab.refuses("make restore VOLUMES=app PHONE=a KEEP=1")
 
 
-def test_a_lab_without_scheduled_backups_is_saved_in_a_file(lab, monkeypatch):
-    monkeypatch.setattr(labs, "configured", lambda _: lab.deployed.configured)
-    lab.follow(lab.refuses("make backup KEYS=1"), "`` saves the lab in a file")
-    assert rows_of_only_file(lab) == 5
-
-
 def test_a_lost_volume_returns_once_the_settings_of_its_backups_are_back(lab):
     back_up(lab)
     lab.type("make up")
@@ -266,7 +256,7 @@ def test_a_lost_volume_returns_once_the_settings_of_its_backups_are_back(lab):
     refusal = lab.refuses("make up")
     lab.has_backups = True
     lab.machines["a"].backups.configure([NAS])
-    lab.follow(refusal, "into the lab's file again; `` then reads the backups")
+    lab.follow(refusal, "into the lab's file again.*; `` then reads the backups")
     assert lab.serves() == ("a", 5)
 
 

@@ -8,7 +8,7 @@ import yaml
 from catalogue_samples import FileLab
 
 from cloudlet.operations.configuration.remove import remove
-from components.placement import diagnostics
+from components.placement import diagnostics, writers
 from components.placement.constraints import Node
 from components.placement.pipeline import Ingress
 from components.volumes import anonymous_volumes
@@ -179,7 +179,7 @@ def test_a_copy_that_two_phones_have_is_named_by_its_phone(lab, moved):
 def test_a_renamed_volume_keeps_its_rows(lab):
     lab.stacks["app"]["services"]["web"]["volumes"] = ["renamed:/data"]
     lab.stacks["app"]["volumes"] = {"renamed": {}}
-    (key,) = advised(lab.type("make up"), "mount a volume with ``")
+    (key,) = advised(lab.refuses("make up"), "mount a volume with ``")
     lab.stacks["app"]["volumes"] = {"renamed": yaml.safe_load(key)}
     lab.type("make up")
     assert lab.serves() == ("b", 5)
@@ -244,6 +244,9 @@ def test_a_copy_comes_back_once_the_disk_works_again(lab, program, advice):
 
 
 def warnings_of_writers(lab):
+    lab.read_files()
+    if refusals := writers.refusals(lab.specs["app"]):
+        return "\n".join(refusals)
     lab.type("make up")
     nodes = [Node(name=name, role="manager") for name in lab.hosts]
     own = diagnostics.warnings(lab.specs["app"], Ingress(routing="mesh"), nodes)

@@ -18,11 +18,12 @@ def fill(file):
     return file.unlink
 
 
-def test_a_new_version_is_recorded_once_there_is_room(lab):
+def test_a_new_version_starts_once_there_is_room_to_record_it(lab):
     make_room = fill(lab.files().with_name("cloudlet.images.part"))
     lab.releases.publish(IMAGE)
     lab.describe(tag="1.1.0")
-    assert "check that the disk or store is not full" in lab.type("make up")
+    assert "check that the disk or store is not full" in lab.refuses("make up")
+    assert (lab.serves(), [*lab.files().glob("schema-*")]) == (("b", 5), [])
     make_room()
     lab.type("make up")
     assert "1.1.0" in lab.files().with_name("cloudlet.images").read_text()

@@ -3,6 +3,7 @@
 from types import SimpleNamespace
 
 import pytest
+import yaml
 
 from cloudlet.operations.monitoring import service_problems
 from tests.advised import advised
@@ -92,7 +93,7 @@ def test_a_stack_in_code_gets_the_images_of_a_file(lab):
     lab.add_rows(3)
     assert "first deploy them with `replicas: 0`" in question_of_restore(lab, file)
     lab.describe(tag="1.0.0", replicas=0)
-    lab.type("make up")
+    lab.follow(lab.refuses("make up"), "To start .* anyway: ``")
     lab.type(f"make restore FILE='{file}' VOLUMES=app")
     lab.describe(tag="1.0.0")
     lab.type("make up")
@@ -121,15 +122,14 @@ def test_newer_data_of_a_dead_phone_is_restored(lab):
 
 
 def test_a_full_phone_is_updated_with_a_file_as_its_way_back(lab):
+    file = lab.save()
     lab.releases.publish(IMAGE)
     lab.machines["b"].has_free(1)
-    refusal = lab.refuses("make update APP=app")
-    lab.follow(refusal, "without a backup on the phone, run ``")
-    lab.describe(tag="1.1.0")
-    lab.follow(refusal, "new tags into the compose file, and run ``")
+    (label,) = advised(lab.refuses(line := "make update APP=app"), "with no rollback: write ``")
+    lab.describe(labels=yaml.safe_load(label))
+    lab.type(line)
     assert state(lab) == NEW | {"rows": 5}
     lab.machines["b"].has_free(5000)
-    (file,) = lab.folder.glob("*.age")
     lab.follow(lab.refuses("make update APP=app UNDO=1"), "`` restores a backup", file=file)
     assert state(lab) == OLD
 
@@ -154,7 +154,7 @@ def test_an_update_is_undone_after_the_edit_that_hinders_it(lab, edit):
     else:
         shared = {"data": {"external": True, "name": "app_data"}}
         lab.stacks["viewer"] = {"services": services, "volumes": shared}
-    lab.type("make up")
+    lab.type("make up FORCE=app")
     refusal = lab.refuses(line := "make update APP=app UNDO=1")
     lab.stacks = {}
     lab.describe()

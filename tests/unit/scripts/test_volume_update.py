@@ -35,10 +35,13 @@ def inode(phone, folder):
 
 
 def test_the_copy_shares_no_file_with_the_volume_but_the_way_back_does(phone):
-    assert phone.run(SCRIPT, "keep", "data", "old", "app").returncode == 0
+    assert phone.run(SCRIPT, "keep", "data", "old", "app", "why").returncode == 0
     assert inode(phone, "old/_data") != inode(phone, "data/_data")
-    assert [it.name for it in (phone.root / VOLUMES / "old").iterdir()] == ["_data"]
-    assert phone.run(SCRIPT, "keep", "data", "new", "app", "link").returncode == 0
+    assert {it.name for it in (phone.root / VOLUMES / "old").iterdir()} == {
+        "_data",
+        "cloudlet.purpose",
+    }
+    assert phone.run(SCRIPT, "keep", "data", "new", "app", "why", "link").returncode == 0
     assert inode(phone, "new/_data") == inode(phone, "data/_data")
     assert phone.run("volume_replace.sh", "stage", "old", "data", "link").returncode == 0
     assert inode(phone, "data/cloudlet.new") == inode(phone, "old/_data")
@@ -47,16 +50,29 @@ def test_the_copy_shares_no_file_with_the_volume_but_the_way_back_does(phone):
 
 def test_a_copy_that_fails_stays_hidden_and_frees_its_disk(phone):
     phone.program("cp", 'mkdir "$3"; echo "No space left on device" >&2; exit 1')
-    done = phone.run(SCRIPT, "keep", "data", "old", "app")
+    done = phone.run(SCRIPT, "keep", "data", "old", "app", "why")
     assert done.returncode == 1
     assert "No space left on device" in done.stderr
     left = {it.name for it in (phone.root / VOLUMES / "old").iterdir()}
-    assert left == {"_data", "cloudlet.waits"}
+    assert left == {"_data", "cloudlet.waits", "cloudlet.purpose"}
+
+
+def test_only_the_complete_copies_of_updates_are_listed_with_their_purpose(phone):
+    assert phone.succeeds(SCRIPT, "kept") == ""
+    phone.write(f"{VOLUMES}/data.moved-1/_data/rows", "set aside by a move")
+    phone.succeeds(SCRIPT, "keep", "data", "data.moved-2", "app", "before-update")
+    phone.succeeds(SCRIPT, "keep", "data", "data.moved-3", "app", "failed-update", "link")
+    phone.program("cp", "exit 1")
+    assert phone.run(SCRIPT, "keep", "data", "data.moved-4", "app", "before-update").returncode
+    assert phone.succeeds(SCRIPT, "kept").splitlines() == [
+        "data.moved-2 before-update app",
+        "data.moved-3 failed-update app",
+    ]
 
 
 @pytest.mark.parametrize(
     "words",
-    [(SCRIPT, "keep", "data", "old", "app"), ("volume_replace.sh", "stage", "data", "data")],
+    [(SCRIPT, "keep", "data", "old", "app", "why"), ("volume_replace.sh", "stage", "data", "data")],
 )
 def test_a_volume_in_use_is_neither_copied_nor_replaced(phone, words):
     (phone.state / "users").write_text("app_web.1\n")

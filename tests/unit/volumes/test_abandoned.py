@@ -1,5 +1,7 @@
 """A service that changes its volume, where the records alone must tell whose data is whose."""
 
+from dataclasses import replace
+
 import pytest
 
 from components.volumes import abandoned
@@ -20,6 +22,8 @@ def used_by(service, *images, is_empty=False):
         (used_by("t_db", "postgres:16"), [], ["old"]),
         (used_by("t_db", "postgres:16"), ["t_db"], []),
         (used_by("t_db", "postgres:16", "redis:7"), [], []),
+        (replace(used_by("t_db", "postgres:16"), is_retired=True), [], []),
+        (replace(used_by("s_db", "postgres:16"), is_retired=True), [], ["old"]),
     ],
 )
 def test_only_the_data_of_a_removed_twin_counts_as_left_behind(old, declared, found):

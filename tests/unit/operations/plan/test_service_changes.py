@@ -325,3 +325,27 @@ def test_the_plan_names_the_restart_for_a_volume_that_cloudlet_adds():
     new["spec"]["TaskTemplate"]["ContainerSpec"]["Mounts"][0]["Source"] = "shop_of-web-data"
     assert "restarts to keep the files of /data in a named volume" in in_words(old, new)
     assert "restarts to keep" not in in_words(new, new)
+
+
+@pytest.mark.parametrize(
+    ("edit", "more", "is_backed_up"),
+    [
+        ("image: web:2", {"backed_up": ["shop_data"]}, True),
+        ("image: web:2", {"backed_up": ["shop_data"], "built": True}, False),
+        ("image: web:2", {}, False),
+        ("user: nobody", {"backed_up": ["shop_data"]}, False),
+    ],
+)
+def test_the_plan_names_the_backup_and_the_pause_only_for_a_new_image_on_data(
+    edit, more, is_backed_up
+):
+    plan = plan_of(inputs("") | more, inputs(edit) | more)
+    (service,) = plan.of_kind(ItemKind.SERVICE)
+    assert ("stops while shop_data is backed up" in text.as_text(plan, width=1000)) is is_backed_up
+    assert not is_backed_up or service.effects == (Effect.PAUSE,)
+
+
+def test_a_stopped_service_does_not_pause_for_a_backup():
+    olds, news = (inputs(it, stopped=True) for it in ("", "image: web:2"))
+    (service,) = plan_of(olds, news | {"backed_up": ["shop_data"]}).of_kind(ItemKind.SERVICE)
+    assert Effect.PAUSE not in service.effects
