@@ -69,7 +69,7 @@ def inputs(lines, secrets=(), *, stopped=False):
     parts = spec_parts(service, [], secrets)
     props = {
         "service": "shop_web",
-        "replicas": -1 if service.mode == "global" else service.replicas,
+        "replicas": -1 if service.mode == "global" else service.started_replicas,
         "spec": service_spec(service, f"{service.image}@sha256:{'0' * 64}", [], around),
         "parts": parts,
         "legend": spec_changes.legend(service, around, names, secrets),
