@@ -259,6 +259,9 @@ class Computer:
         ((self.reach(host).unpacked,),) = pieces
         self.change()
 
+    def stage_from(self, source, name, target):
+        self.unpack(target.host, None, [[self._files(source, name).copy(generation=0)]])
+
     # image_record.sh
 
     def _image_record_list(self, phone):

@@ -11,7 +11,7 @@ from components.project import hints, polling
 from components.remote import parallel
 from components.updates import services, watching
 from components.updates.swarm_lab import SwarmLab
-from components.volumes import failover, image_records, on_phones
+from components.volumes import failover, image_records, on_phones, replacing
 
 # The modules whose clock, threads, connections and output are imitated.
 PACKAGES = (
@@ -79,6 +79,7 @@ class Wiring:
             (archive, "contents", lambda file, _, wanted: [(it, [[file.copy()]]) for it in wanted]),
             (failover, "_install", self._method("install")),
             *((volume_files, name, self._method(name)) for name in transfers),
+            (replacing, "stage_from", self._method("stage_from")),
             (watching, "watch", self._method("watch")),
             (SwarmLab, "put_back", self._method("put_back")),
             (services, "has_served", self._method("has_served")),

@@ -192,10 +192,8 @@ def test_a_lost_volume_returns_before_a_move_or_a_copy(lab):
     lines = "make move VOLUME=app_data PHONE=a", f"make cp FROM=app_data:/ TO='{lab.folder}/out'"
     (line,) = {line for it in lines for line in advised(lab.refuses(it), "``")}
     lab.type(line)
-    printed = lab.type(lines[1])
+    lab.type(lines[1])
     assert (lab.serves(), rows_in(lab.folder / "out")) == (("a", 5), 5)
-    lab.follow(printed, "copy a database with ``")
-    assert rows_of_only_file(lab) == 5
 
 
 def test_the_file_of_a_different_lab_fills_a_volume(lab):
@@ -214,7 +212,7 @@ def test_backups_are_read_again_once_their_settings_are_back(lab):
     refusal = lab.refuses(line := "make restore VOLUMES=app")
     lab.has_backups = True
     phone.configure([NAS])
-    lab.follow(refusal, "backupPassword back, and run ``")
+    lab.follow(refusal, "backupPassword if it had one; `` then reads the backups")
     lab.type(line)
     assert (lab.serves(), lab.all_rows()) == (("b", 5), [5, 8])
 

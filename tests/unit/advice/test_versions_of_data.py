@@ -66,7 +66,8 @@ def test_a_stack_in_code_goes_back_without_a_migration(lab):
     lab.follow(refusal, "write `replicas: 0` .* run `` and ``", file=file)
     lab.describe()
     lab.type("make up")
-    assert (state(lab), lab.all_rows()) == (OLD, [5, 8])
+    # Both the forced downgrade and the restore have kept the newer data.
+    assert (state(lab), lab.all_rows()) == (OLD, [5, 8, 8])
 
 
 def test_a_stack_in_code_keeps_the_newer_version(lab):
@@ -97,7 +98,8 @@ def test_a_stack_in_code_gets_the_images_of_a_file(lab):
     lab.type(f"make restore FILE='{file}' VOLUMES=app")
     lab.describe(tag="1.0.0")
     lab.type("make up")
-    assert (state(lab), lab.all_rows()) == (OLD, [5, 8])
+    # Both the forced downgrade and the restore have kept the newer data.
+    assert (state(lab), lab.all_rows()) == (OLD, [5, 8, 8])
 
 
 def test_the_rows_of_an_undone_update_return_with_their_version(lab):
@@ -192,6 +194,13 @@ def test_a_stack_in_code_gets_the_version_of_newer_data_first(lab):
     lab.follow(refusal, "that version: write it into the compose file and run ``")
     lab.type(line)
     assert state(lab) == NEW
+
+
+def test_an_undo_after_a_move_fetches_the_old_data_from_the_former_phone(lab):
+    printed = update(lab)
+    lab.type("make move VOLUME=app_data PHONE=a")
+    lab.follow(printed, r"\. `` rolls it back")
+    assert (state(lab), lab.serves()[0]) == (OLD, "a")
 
 
 def test_a_file_undoes_an_update_whose_old_data_is_on_a_dead_phone(lab):
