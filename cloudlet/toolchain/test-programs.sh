@@ -1,16 +1,16 @@
 #!/bin/sh
-# Puts the programs that unit tests need into .venv/programs: BusyBox, the phones' shell, and promtool.
+# Puts the programs that unit tests need into .venv/programs: BusyBox, the phones' shell; attr; and promtool.
 # It unpacks this system's packages and does not install them. So it needs no root, starts no
 # Prometheus, and does not replace the BusyBox with which the system boots.
 set -eu
 cd "$(dirname "$0")/../.."
 programs=$PWD/.venv/programs
 
-if [ -x "$programs/busybox" ] && [ -x "$programs/promtool" ]; then
+if [ -x "$programs/busybox" ] && [ -x "$programs/setfattr" ] && [ -x "$programs/promtool" ]; then
 	exit
 fi
 if ! command -v apt-get >/dev/null; then
-	for program in busybox promtool; do
+	for program in busybox getfattr setfattr promtool; do
 		if ! command -v "$program" >/dev/null; then
 			echo "warning: some tests will fail without $program; install it with this system's package manager" >&2
 		fi
@@ -18,7 +18,7 @@ if ! command -v apt-get >/dev/null; then
 	exit
 fi
 
-echo "Unpacking BusyBox and promtool into .venv"
+echo "Unpacking BusyBox, attr and promtool into .venv"
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 trap 'exit 130' INT TERM
@@ -33,7 +33,7 @@ packages() {
 
 # A source that fails may be one that we do not need.
 packages update || true
-packages download busybox
+packages download busybox attr
 # Before Debian 13, promtool has no package of its own.
 if ! packages download promtool 2>/dev/null; then
 	packages download prometheus
@@ -41,7 +41,7 @@ fi
 for package in ./*.deb; do
 	dpkg-deb --extract "$package" files
 done
-for program in busybox promtool; do
+for program in busybox getfattr setfattr promtool; do
 	cp "$(find files -type f -path "*/bin/$program")" "$programs/$program.part"
 	mv "$programs/$program.part" "$programs/$program"
 done

@@ -248,6 +248,9 @@ main() {
 	if ! have busybox && ! install_package busybox; then
 		echo "without BusyBox, forward and the lab's registry cannot use this phone"
 	fi
+	if ! have getfattr && ! (install_package attr); then
+		echo "without the package attr, backups, moves and rollbacks on this phone drop extended attributes"
+	fi
 	load_modules
 	join_docker_group "$1"
 	# Also on a phone with a network cable, which has no address while the router boots after a power cut.

@@ -16,6 +16,7 @@
 # shellcheck shell=sh
 . include/restic.sh
 . include/volumes.sh
+. include/attributes.sh
 . include/origins.sh
 
 KEPT=/var/lib/cloudlet-copies/volumes
@@ -158,7 +159,7 @@ check() {
 		dump "$snapshot" "$repository" "$bytes" unpack_for_check ||
 			die "the copy in $repository is damaged, or the connection broke"
 	done
-	rm -f "$trial/files/.$IMAGES"
+	rm -f "$trial/files/.$IMAGES" "$trial/files/$PACKED_ATTRIBUTES"
 	files=$(find "$trial" -type f -print0 | tr -dc '\000' | wc -c)
 	echo "$files $(du -sk "$trial/files" | cut -f 1) $(printf '%s\n' "$chosen" | head -n 1 | cut -d ' ' -f 1,2)"
 	printf '%s\n' "$unread"

@@ -4,6 +4,7 @@
 #       prints the files as a tar, and pauses these containers meanwhile. If COMMAND is set, it runs in
 #       the first container instead, prints the tar itself, and nothing is paused. A protected volume is read
 #       from a snapshot, without a pause. If WITH_IMAGES is set, the tar's first file is the image record.
+#       Without COMMAND, the list of the files' extended attributes comes next, if they have any.
 #       If CHANGED is set, it is the last change of a volume that no container uses; a later one fails the copy.
 #   volume.sh hold VOLUME SECONDS    pauses the volume's containers, prints a line, and unpauses them when standard
 #       input ends. Fails if that takes SECONDS more than PAUSE_SECONDS, or if the pause did not last.
@@ -16,6 +17,7 @@
 # shellcheck shell=sh
 . include/volumes.sh
 . include/discard.sh
+. include/attributes.sh
 
 # A paused service must not wait for a connection that broke: taking a volume may last this long, and a
 # second more for each megabyte.
@@ -127,14 +129,20 @@ stream() {
 	wait "$!"
 }
 
-# pack_images FOLDER: prints the record as a tar without its end, so that the volume's files can follow
-pack_images() {
+# pack_record NAME: prints this file of $own_record as a tar without its end, so that the volume's files can follow
+pack_record() {
 	local bytes
-	copy_images "$1" "$own_record/$PACKED_IMAGES"
-	[ -e "$own_record/$PACKED_IMAGES" ] || return 0
-	bytes=$(stat -c %s "$own_record/$PACKED_IMAGES")
-	tar -C "$own_record" -cf "$own_record/images.tar" "$PACKED_IMAGES"
-	dd if="$own_record/images.tar" bs="$TAR_BLOCK" count=$((1 + (bytes + TAR_BLOCK - 1) / TAR_BLOCK)) 2>/dev/null
+	[ -s "$own_record/$1" ] || return 0
+	bytes=$(stat -c %s "$own_record/$1")
+	tar -C "$own_record" -cf "$own_record/record.tar" "$1"
+	dd if="$own_record/record.tar" bs="$TAR_BLOCK" count=$((1 + (bytes + TAR_BLOCK - 1) / TAR_BLOCK)) 2>/dev/null |
+		relay "$STALL" "$STALL" || die "the copy of $volume made no progress"
+}
+
+# pack_attributes FOLDER [SECONDS]
+pack_attributes() {
+	list_attributes "$@" >"$own_record/$PACKED_ATTRIBUTES"
+	pack_record "$PACKED_ATTRIBUTES"
 }
 
 begin_record() {
@@ -189,7 +197,8 @@ take() {
 	megabytes=$(($(copy_kilobytes "$folder") / 1024))
 	begin_record
 	if [ -n "${WITH_IMAGES-}" ]; then
-		pack_images "$folder"
+		copy_images "$folder" "$own_record/$PACKED_IMAGES"
+		pack_record "$PACKED_IMAGES"
 	fi
 	if [ -n "${COMMAND-}" ]; then
 		mark=CLOUDLET_COPY=${own_record##*/}
@@ -213,6 +222,7 @@ take() {
 	fi
 	if [ $# -eq 0 ]; then
 		# No service waits, so a slow wifi may take its time.
+		pack_attributes "$folder"
 		stream "$LONG_STALL" "$LONG_STALL" tar -C "$folder" --numeric-owner -cf - . || die "copying $volume failed"
 		if [ -n "${CHANGED-}" ] && [ "$(last_change "$folder")" != "$CHANGED" ]; then
 			die "something began to write to $volume during the copy"
@@ -220,13 +230,14 @@ take() {
 		return
 	fi
 	pause "$@"
+	pack_attributes "$folder" $((PAUSE_SECONDS + megabytes))
 	stream "$STALL" "$STALL" bounded $((PAUSE_SECONDS + megabytes)) tar -C "$folder" --numeric-owner -cf - . ||
 		die "copying $volume failed or took too long"
 	require_paused "$@"
 }
 
 unpack() {
-	local folder root beside part
+	local folder root beside part list why
 	if ! folder=$(folder_of "$1"); then
 		confirm_missing "$1"
 		# The mark comes first, so that the empty volume never exists without it.
@@ -255,6 +266,14 @@ unpack() {
 	if [ -f "$part/$PACKED_IMAGES" ] && [ ! -L "$part/$PACKED_IMAGES" ]; then
 		cat "$part/$PACKED_IMAGES" >"$beside/$NEW_IMAGES"
 		rm "$part/$PACKED_IMAGES"
+	fi
+	if [ -f "$part/$PACKED_ATTRIBUTES" ] && [ ! -L "$part/$PACKED_ATTRIBUTES" ]; then
+		list=$(cat "$part/$PACKED_ATTRIBUTES")
+		rm "$part/$PACKED_ATTRIBUTES"
+		if ! why=$(set_attributes "$part" "$list"); then
+			discard "$part"
+			die "the files of $1 cannot get their extended attributes: $why"
+		fi
 	fi
 	# After a power cut, the folder could otherwise have its new name and empty files.
 	flush "$part"

@@ -14,6 +14,7 @@
 # shellcheck shell=sh
 . include/volumes.sh
 . include/discard.sh
+. include/attributes.sh
 . include/duplicate.sh
 . include/mirrors.sh
 

@@ -11,6 +11,7 @@
 # So only one of the two names may be written afterwards, and the other one must go.
 # shellcheck shell=sh
 . include/volumes.sh
+. include/attributes.sh
 . include/duplicate.sh
 
 MARK=cloudlet.put-back

@@ -207,6 +207,7 @@ class FakePhone:
             "iptables": _IPTABLES,
             "date": _DATE,
             "chown": "",
+            "getfattr": "",
         }
         if kind == "dash":
             # This shell finds the computer's own programs; no script may install a package there.

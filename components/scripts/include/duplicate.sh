@@ -1,4 +1,5 @@
-# Copies the files of a volume that no container uses. Needs include/volumes.sh, and $volumes from volumes_folder.
+# Copies the files of a volume that no container uses. Needs include/volumes.sh, include/attributes.sh, and $volumes
+# from volumes_folder.
 # shellcheck shell=sh
 
 volumes_folder() {
@@ -43,7 +44,7 @@ create_incomplete() {
 duplicate() {
 	local unfinished="$2/$PART.update"
 	local options=-a
-	local errors
+	local errors list
 	rm -rf "$unfinished" "${2:?}/$NEW"
 	if [ "$3" = link ] && [ "$(stat -c %d "$1")" = "$(stat -c %d "$2")" ]; then
 		options=-al
@@ -51,6 +52,10 @@ duplicate() {
 	if ! errors=$(cp "$options" "$1" "$unfinished" 2>&1); then
 		rm -rf "$unfinished"
 		die "the files cannot be copied; check that the disk or store is not full ($(echo "$errors" | head -n 1))"
+	fi
+	if ! list=$(list_attributes "$1") || ! errors=$(set_attributes "$unfinished" "$list"); then
+		rm -rf "$unfinished"
+		die "the files' extended attributes cannot be copied${errors:+: $errors}"
 	fi
 	copy_images "$1" "$2/$NEW_IMAGES"
 	touch "$2/$NEW_IMAGES"
