@@ -80,7 +80,8 @@ def _check(lab: CheckedLab, *, has_seen_errors: bool) -> CheckResult:
 
 
 def _is_error(problem: Problem, snapshot: SwarmSnapshot, recorded: RecordedState) -> bool:
-    """Returns whether a service of the lab does not run, for any reason but a phone that is off."""
+    """Returns whether a service of the lab does not run, for any reason but a phone that is off
+    or drained. The owner drains a phone to maintain it, and knows that its services stop."""
     if problem.kind not in _FAILING_KINDS or problem.subject not in recorded.stacks:
         return False
     if problem.kind not in _PASSING_KINDS:
@@ -92,7 +93,11 @@ def _is_error(problem: Problem, snapshot: SwarmSnapshot, recorded: RecordedState
 
 
 def _waits_for_phone(service: SwarmService, snapshot: SwarmSnapshot) -> bool:
-    off = {node.id for node in snapshot.nodes if node.joined and node.state != "ready"}
+    off = {
+        node.id
+        for node in snapshot.nodes
+        if node.joined and (node.state != "ready" or node.availability == "drain")
+    }
     if not off or service.running >= service.wanted:
         return False
     if any(task.state == "pending" or task.node in off for task in snapshot.of(service.name)):

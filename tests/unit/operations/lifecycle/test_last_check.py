@@ -78,8 +78,9 @@ def test_a_task_that_is_just_starting_is_awaited(check, clock):
     assert result.lines == []
 
 
-def test_a_phone_that_is_off_excuses_only_the_stacks_that_need_it(check):
-    result = check(swarm([WEB, DB, WIKI], [NO_PHONE], state="down"), crashes="shop_web")
+@pytest.mark.parametrize("phone", [{"state": "down"}, {"availability": "drain"}])
+def test_a_phone_that_is_off_or_drained_excuses_only_the_stacks_that_need_it(check, phone):
+    result = check(swarm([WEB, DB, WIKI], [NO_PHONE], **phone), crashes="shop_web")
     assert subjects(result.warnings) == ["shop_db", "shop_web"]
     assert subjects(result.errors) == ["wiki_web"]
 
