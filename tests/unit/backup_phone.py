@@ -110,6 +110,8 @@ cd "$server/$folder" 2>/dev/null || { echo "stat remote: No such file or directo
 [ ! -e unreadable ] || { echo "remote readdir(\\"$folder\\"): Permission denied" >&2; exit 0; }
 case $task in
 @ls) ls -1 ;;
+@df) [ ! -e "$server.free" ] || printf 'Size Used Avail (root) %%Capacity\\n9 9 %s 9 9%%\\n' \\
+	"$(cat "$server.free")" ;;
 @rename) [ ! -e "$new" ] && mv "$old" "$new" ;;
 esac
 """

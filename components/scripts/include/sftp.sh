@@ -1,4 +1,4 @@
-# Lists and renames folders at a place of copies, which restic cannot do. Needs include/restic.sh.
+# Lists, measures and renames folders at a place of copies, which restic cannot do. Needs include/restic.sh.
 # shellcheck shell=sh
 
 # can_browse URL: phones have no client for S3, and sftp would read % and \ in a path differently from restic

@@ -13,6 +13,8 @@ RETRY_SECONDS=900
 OLDER=3
 # Docker names a volume that has no name by so many hex digits.
 ANONYMOUS_NAME_LENGTH=64
+# A phone that stores copies keeps this much for its own services. With less, `make status` calls its disk full.
+KEEPER_SPARE_MB=200
 
 # fingerprint FOLDER: differs after a change, even if the clock has gone back
 fingerprint() { find "$1/" -exec stat -c %Z {} + 2>/dev/null | sort | sha256sum | cut -c 1-16; }
@@ -178,9 +180,29 @@ thin_out() {
 	printf '%s\n' "$verdicts" | sed -n 's/^shrank //p'
 }
 
+# check_room REPOSITORY: after compare, fails and prints the reason if the copy may fill another phone's disk. Only
+# restic can tell how much of a volume is new, so this counts what it has grown since its largest copy there.
+check_room() {
+	local free stored needed
+	case $1 in
+	sftp://cloudlet-copies@*) can_browse "$1" || return 0 ;;
+	*) return 0 ;;
+	esac
+	free=$(browse "${1%/*}" df | awk '$1 $2 $3 ~ /^[0-9]+$/ && NF == 5 { print $3 }')
+	# restic has the better words for a phone that cannot be asked.
+	[ -n "$free" ] || return 0
+	stored=$(printf '%s\n' "$listing" | awk -v here="$1" '$6 == here && $7 > n + 0 { n = $7 } END { printf "%.0f\n", n / 1024 }')
+	needed=$(((kilobytes > stored ? kilobytes - stored : 0) / 1024 + KEEPER_SPARE_MB))
+	if [ $((free / 1024)) -lt "$needed" ]; then
+		echo "its disk is full, or would be: the backup needs $needed MB free, and it has $((free / 1024)) MB"
+		return 1
+	fi
+}
+
 # copy_to VOLUME FOLDER REPOSITORY FIRST: reads the volume only if FIRST is empty. Otherwise it takes the copy from the
 # repository FIRST, so that the service pauses only once. If it fails, it prints the reason.
 copy_to() {
+	check_room "$3" || return
 	# Two `restic init` at the same time both succeed, and damage the repository for good. Another run may be at work:
 	# `copies.sh now`, or a subshell that has survived OpenRC's stop.
 	(flock 9 && open_repository "$3" "$4") 9<"$PLACE" || return

@@ -71,7 +71,7 @@ class TestTheStatus:
         finally:
             lab.on(HOLDER, f"umount {KEPT}")
             lab.lab("start", KEEPER).ok()
-        assert f"{HOLDER}: its disk is full" in said
+        assert f"{HOLDER}: its disk is full, or would be" in said
         assert f"{KEEPER}: it does not answer" in said
 
     def test_names_a_wrong_password(self, lab):
