@@ -22,7 +22,8 @@ from components.phones.copy_places import are_external
 from components.project import saved_state
 from components.project.hints import hint
 from components.project.program_terms import lab_source
-from components.remote.parallel import map_all, query_reachable
+from components.remote.errors import NoAnswerError
+from components.remote.parallel import map_all, query_all, query_reachable
 from components.remote.ssh import Host, PhoneError, UnreachableError
 
 from . import old_passwords
@@ -81,12 +82,25 @@ class BackupPasswordsProvider(Provider):
 
     def delete(self, _id: str, _props: _Props) -> None:
         """Leaves a generated password beside the backups, which outlive the state. Nobody else
-        knows it. The next `up` replaces it, so a phone that is given away cannot reach that lab."""
+        knows it. The next `up` replaces it, so a phone that is given away cannot reach that lab.
+
+        Raises:
+            PhoneError: a phone has failed to write it. Its own copy would be deleted next.
+        """
         if not _props.get("is_generated"):
             return
         earlier = _props["previous_passwords"] if _props.get(UNSETTLED) else []
         lines = old_passwords.encode([_props["password"], *earlier])
-        query_reachable(lambda host: _run(host, "leave", OLD_PASSWORDS=lines), _hosts(_props))
+        answers = query_all(lambda host: _run(host, "leave", OLD_PASSWORDS=lines), _hosts(_props))
+        # The other errors are those of a phone that cannot be entered, and so loses nothing.
+        if failed := [
+            str(it) for it in answers.values() if type(it) in (PhoneError, NoAnswerError)
+        ]:
+            raise PhoneError(
+                "\n".join(
+                    [*failed, "The scheduled backups stay on, or their password would be lost"]
+                )
+            )
 
 
 class BackupPasswords(Resource, module="cloudlet", name="BackupPasswords"):

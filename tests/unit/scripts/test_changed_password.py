@@ -356,3 +356,14 @@ def test_a_refresh_finds_a_phone_that_has_lost_an_earlier_password(owner):
     state["BackupPasswords"] = provider.read("id", state["BackupPasswords"]).outs
     assert owner.up() == ["BackupPasswords"]
     assert "drift" not in provider.read("id", state["BackupPasswords"]).outs
+
+
+def test_a_generated_password_that_cannot_be_left_stops_the_removal(owner):
+    """The next step would delete the only copy of the password."""
+    props = owner.laptop.state["BackupPasswords"] | {"is_generated": True}
+    owner.phone.fake.write("var/lib/cloudlet-copies/volumes/their_data/config", "")
+    owner.phone.fake.write("var/lib/cloudlet-copies/passwords.new/in the way", "")
+    with pytest.raises(PhoneError, match="cannot write"):
+        BackupPasswordsProvider().delete("id", props)
+    owner.is_on = False
+    BackupPasswordsProvider().delete("id", props)
