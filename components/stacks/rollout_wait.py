@@ -19,6 +19,7 @@ from components.remote.swarm_api import inspect_service
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.services import (
     filled_folders,
+    image_volumes,
     job_runs,
     jobs,
     missed_stops,
@@ -131,6 +132,10 @@ def wait_or_roll_back(
         raise
     for line in filled_folders.report(manager, props["spec"]):
         echo_once(line)
+    if image_volumes.may_lose_data(props["spec"]):
+        declared = image_volumes.declared_by(manager, name)
+        if line := image_volumes.warning(props["spec"], declared):
+            echo_once(line)
 
 
 def _startup(

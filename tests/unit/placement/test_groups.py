@@ -6,6 +6,7 @@ from components import compose
 from components.placement import diagnostics, groups
 from components.placement.constraints import Node
 from components.placement.pipeline import Ingress, place
+from components.services import image_volumes
 
 NODES = [Node(name=name, role="worker", labels={"shelf": name}) for name in "abc"]
 VOLUMES = """
@@ -110,3 +111,23 @@ def test_host_routing_neither_multiplies_nor_moves_a_service_with_a_bind_mount(e
     ingress = Ingress(routing="host", entry_phone="a", entry_moves=entry_moves)
     service = stack(ingress, db="volumes: ['/srv:/d'], ports: ['80:80']").services["db"]
     assert (service.mode, service.pinned_folders) == ("replicated", ("/srv",))
+
+
+@pytest.mark.parametrize(("target", "warns"), [("/var/db/", False), ("/var", True), ("/x", True)])
+def test_only_a_mount_of_the_same_folder_covers_the_volume_of_an_image(target, warns):
+    spec = {"Name": "s_db", "TaskTemplate": {"ContainerSpec": {"Mounts": [{"Target": target}]}}}
+    assert ("keeps data in /var/db," in image_volumes.warning(spec, ["/var/db"])) is warns
+
+
+@pytest.mark.parametrize(
+    ("mode", "label", "warns"),
+    [
+        ({"Global": {}}, "no", True),
+        ({"Replicated": {"Replicas": 2}}, "no", True),
+        ({"Replicated": {"Replicas": 2}}, "yes", False),
+        ({"Replicated": {"Replicas": 1}}, "no", False),
+    ],
+)
+def test_only_a_service_that_gets_no_volume_by_default_is_warned(mode, label, warns):
+    spec = {"Mode": mode, "Labels": {"cloudlet.leaves-volume": label}}
+    assert image_volumes.may_lose_data(spec) is warns

@@ -38,7 +38,6 @@ IN_PYTHON = {
         image_records._read_phones carry_over.collect health._ask_swarm lab_lock._hold_lock
         moved.find copy_passwords._apply inventory.with_folders""",
     "`status` reports the silent phone itself": "unsaved.collect",
-    "a phone that is off keeps its own file with the password": "copy_passwords.delete",
     "it asks only the phones that have just answered": "on_phones.list_all",
     "a loop asks again": """
         reboot._knows_all_nodes status.await_new_leader upgrade._members nftables._namespace_of
@@ -64,7 +63,7 @@ IN_PYTHON = {
         health_checks._read health_checks.has_health_check out_of_memory.was_killed
         last_day.graphs memory.collect""",
     "only a warning is left out, while the phone, the backup or the file is unreadable": """
-        failover.read recovery.stale_data_warnings
+        failover.read image_volumes.declared_by recovery.stale_data_warnings
         unreachable_phones.warnings from_backup.before_update from_backup.named_in_files""",
 }
 IN_SHELL = {

@@ -1,0 +1,54 @@
+"""Finds the folders that an image declares with ``VOLUME``, and that get no named volume."""
+
+import posixpath
+from collections.abc import Iterable
+from contextlib import suppress
+from typing import Any
+
+from components.compose.identifiers import LEAVES_VOLUME_LABEL
+from components.compose.storage import leaves_volume
+from components.remote.engine_api import Engine, engine
+from components.remote.host_cache import host_of
+from components.remote.ssh import PhoneError
+from components.remote.swarm_api import inspect_node, name_of
+from components.remote.swarm_objects import ServiceSpec
+
+from .disk_marks import mounts_of
+from .task_records import container_id
+
+
+def may_lose_data(spec: ServiceSpec) -> bool:
+    """Returns whether the service has several tasks, and no label calls its data disposable. Only
+    its owner knows whether the tasks may share a volume, so cloudlet names none."""
+    mode = spec.get("Mode", {})
+    has_several = "Global" in mode or mode.get("Replicated", {}).get("Replicas", 1) > 1
+    return has_several and not leaves_volume(spec.get("Labels", {}))
+
+
+def warning(spec: ServiceSpec, declared: Iterable[str]) -> str:
+    """Returns a warning about an image's ``declared`` volumes that lack a mount; else empty. A
+    mount of a parent folder does not count, because Docker still creates an anonymous volume."""
+    covered = {posixpath.normpath(mount["Target"]) for mount in mounts_of(spec)}
+    if not (uncovered := sorted({*map(posixpath.normpath, declared)} - covered)):
+        return ""
+    return (
+        f"warning: {spec['Name']}: its image keeps data in {', '.join(uncovered)}, but the file "
+        "mounts nothing there, and several tasks get no volume by default. So each update or wifi "
+        f"drop deletes that data. Add a named volume, such as volumes: [data:{uncovered[0]}]; or, "
+        f'if the data may be lost, write {LEAVES_VOLUME_LABEL}: "true" under deploy.labels'
+    )
+
+
+def declared_by(manager: Engine, service: str) -> list[str]:
+    """Returns the image's ``VOLUME`` paths from a running container; empty if none is reachable."""
+    with suppress(PhoneError):
+        filters = {"service": [service], "desired-state": ["running"]}
+        for task in manager.get("/tasks", filters=filters):
+            if task["Status"]["State"] != "running" or "NodeID" not in task:
+                continue
+            if host := host_of(name_of(inspect_node(manager, task["NodeID"]))):
+                container = container_id(task)
+                with engine(host) as phone:
+                    config: dict[str, Any] = phone.get(f"/containers/{container}/json")["Config"]
+                return list(config.get("Volumes") or ())
+    return []
