@@ -26,7 +26,7 @@ def up(lab):
 
 
 def back_up(lab, rows):
-    lab.on(WORKER, f"seq {rows} >{ROWS}")
+    lab.on(WORKER, f"seq {rows} >{ROWS}; setfattr -n user.rows -v {rows} {ROWS}")
     copies.copy(lab, [(WORKER, copies.VOLUME)])
 
 
@@ -77,6 +77,7 @@ def test_a_dead_phones_rows_return_on_the_last_phone(home):
     configure(home)
     assert f"was on {WORKER} only. {MANAGER} now has its newest backup" in up(home)
     assert rows_on(home, MANAGER) == 50
+    assert 'user.rows="50"' in home.on(MANAGER, f"getfattr -d {ROWS}")
 
 
 def test_the_last_phones_data_is_a_problem_until_a_file_has_it(home):

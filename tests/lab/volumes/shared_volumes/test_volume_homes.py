@@ -13,6 +13,8 @@ from tests.lab.support.volume_data import VOLUMES, assert_whole, pinned, reader,
 pytestmark = pytest.mark.slow
 
 OLD, NEW = "phone-4", "phone-2"
+# A file capability, which each change of the owner would clear.
+NET_RAW = "0x0100000200200000000000000000000000000000"
 QUICK = {"update_config": {"monitor": "1s"}}
 
 
@@ -60,9 +62,12 @@ class TestAChangeAwayFromTheData:
         assert f"the lab's file has no {OLD}" in refused(lab.up())
 
     def test_after_the_advised_move_up_applies_the_changes(self, lab, volume):
+        marker = f"{VOLUMES}/{volume}/_data/marker"
+        lab.on(OLD, f"setfattr -n security.capability -v {NET_RAW} {marker}")
         lab.operations("move", volume, NEW).ok()
         lab.up().ok()
         assert_whole(lab, NEW, volume)
+        assert NET_RAW in lab.on(NEW, f"getfattr -e hex -n security.capability {marker}")
         assert lab.on(OLD, f"cat {VOLUMES}/{volume}.moved-*/_data/marker") == "precious\n"
         listed = lab.operations("volumes").ok().output
         (row,) = [line for line in listed.splitlines() if line.split()[:2] == [volume, NEW]]
