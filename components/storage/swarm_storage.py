@@ -156,6 +156,8 @@ class Storage:
             groups=groups,
             copies=bool(scheduled.copies),
             away=scheduled.are_external,
+            # After `down`, or with a lost state, the last phone may keep a dead phone's backups.
+            may_have_copies=self._args.backup_is_default and not scheduled.copies,
             opts=self._after(*phones.values(), *scheduled.copies, *scheduled.passwords).merge(
                 self._following_swarm("Volumes", resource_name)
             ),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
-from typing import Any, TypedDict
+from typing import Any, NotRequired, TypedDict
 
 import pulumi
 from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
@@ -44,6 +44,7 @@ class _Inputs(TypedDict):
     groups: list[dict[str, Any]]  # the fields of :class:`VolumeGroup`
     copies: bool
     away: bool
+    may_have_copies: NotRequired[bool]
 
 
 class _Outputs(inventory.StoredProps, total=False):
@@ -109,9 +110,12 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
     """Assigns each volume to a phone. Fails if a change would separate a service from its data.
 
     Each of ``phones`` is a ``PhoneProps``. ``copies`` is true if the lab has scheduled backups, and
-    ``away`` if they are stored outside the lab. The outputs are keyed by volume: ``homes`` has the
-    phones that store it, ``generations`` the version number of its data, and ``doubts`` a message
-    if its services must not start until the user has chosen which copy has the current data.
+    ``away`` if they are stored outside the lab. With ``may_have_copies``, a lab that makes none
+    still looks for earlier ones, before a volume starts empty.
+
+    The outputs are keyed by volume: ``homes`` has the phones that store it, ``generations`` the
+    version number of its data, and ``doubts`` a message if its services must not start until the
+    user has chosen which copy has the current data.
     """
 
     homes: pulumi.Output[dict[str, list[str]]]
@@ -126,6 +130,7 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
         groups: Sequence[VolumeGroup],
         copies: bool,
         away: pulumi.Input[bool],
+        may_have_copies: bool = False,
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         # Older states have this resource as LostVolumes. Its outputs have the phones of the last
@@ -146,6 +151,7 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
             ],
             "copies": copies,
             "away": away,
+            **({"may_have_copies": True} if may_have_copies else {}),
             "homes": None,
             "generations": None,
             "doubts": None,
@@ -190,7 +196,8 @@ def _assign_homes(
     has_backups = props["copies"]
     # The phones keep their backup repositories until the end of the `up` that disables backups.
     away = props["away"] if has_backups else stored.get("away", False)
-    scan = inventory.complete(scan, hosts, volumes, copies=has_backups, away=away)
+    reads_backups = has_backups or props.get("may_have_copies", False)
+    scan = inventory.complete(scan, hosts, volumes, copies=reads_backups, away=away)
     scan = inventory.with_folders(scan, hosts, groups)
 
     choices = choosing.choose(groups, scan)

@@ -75,6 +75,13 @@ def test_nothing_is_installed_if_backups_are_declined_needless_or_impossible(for
     assert made.of("Copies") == made.of("GeneratedPassword") == made.of("BackupPasswords") == []
 
 
+@pytest.mark.parametrize("form", [lab, own_program])
+def test_one_phone_looks_for_a_dead_phones_backups_unless_they_are_declined(form):
+    assert deployed(form, names=["one"]).of("Volumes")[0].inputs["may_have_copies"]
+    declined = deployed(form, names=["one"], backup=False)
+    assert "may_have_copies" not in declined.of("Volumes")[0].inputs
+
+
 def test_a_written_password_is_used_instead_of_a_generated_one():
     made = deployed(lab, backupPassword="a-second-drawer")
     assert {plain(it.inputs["password"]) for it in made.of("Copies")} == {"a-second-drawer"}

@@ -86,6 +86,18 @@ def test_the_last_phones_data_is_a_problem_until_a_file_has_it(home):
     assert problems(home) == {}
 
 
+def test_after_down_the_last_phone_does_not_start_empty_beside_a_backup(home):
+    home.destroy().ok()
+    # As if the volume had been on the dead phone until now.
+    home.on(MANAGER, f"rm -r {copies.BESIDE}")
+    refused = home.pulumi("up", "--yes")
+    assert refused.status
+    assert "write cloudlet:backup into the lab's file" in refused.output
+    configure(home, backup={})
+    up(home)
+    assert rows_on(home, MANAGER) == 50
+
+
 def test_cleanup_leaves_neither_the_backups_nor_their_password(home):
     configure(home, cleanup=["volumes"])
     up(home)
