@@ -8,10 +8,13 @@ PACKED_ATTRIBUTES=.cloudlet.attributes
 CARRIED_ATTRIBUTES='^(user\.|trusted\.|system\.posix_acl_|security\.(capability|NTACL)$)'
 ATTRIBUTES_SECONDS=3600
 
-# list_attributes FOLDER [SECONDS]: prints nothing if no file has any, or if the phone could not install getfattr
+# Some builds of BusyBox have a getfattr, which knows neither this option nor those that we need.
+has_attr() { getfattr --version >/dev/null 2>&1; }
+
+# list_attributes FOLDER [SECONDS]: prints nothing if no file has any, or if the phone could not install attr
 list_attributes() {
 	local errors
-	have getfattr || return 0
+	has_attr || return 0
 	{
 		errors=$({
 			cd "$1" && bounded "${2:-$ATTRIBUTES_SECONDS}" getfattr -R -P -h -d -e hex -m "$CARRIED_ATTRIBUTES" .
@@ -67,8 +70,8 @@ confined() (
 set_attributes() {
 	local top list errors
 	[ -n "$2" ] || return 0
-	if ! have setfattr; then
-		echo "this phone lacks setfattr; install the package attr"
+	if ! has_attr; then
+		echo "this phone lacks the package attr; install it"
 		return 1
 	fi
 	top=$(cd -P "$1" && pwd) || return

@@ -59,6 +59,10 @@ def attributes_in(folder):
     }
 
 
+def fail_to_read(phone, error):
+    phone.program("getfattr", f'[ "$1" = --version ] || {{ echo "{error}" >&2; exit 1; }}')
+
+
 def unpack(phone, tar):
     return phone.takes(tar, "volume.sh", "unpack", "new", "app", OWNER, "755")
 
@@ -81,14 +85,19 @@ def test_an_update_and_its_rollback_carry_them(phone, how):
 
 
 def test_attributes_that_cannot_be_read_fail_the_copy(phone):
-    phone.program("getfattr", 'echo "getfattr: deep: I/O error" >&2; exit 1')
+    fail_to_read(phone, "deep: I/O error")
     assert "deep: I/O error" in phone.fails("volume.sh", "take", "data", "one")
     assert "docker unpause one" in phone.asked()
     assert "deep: I/O error" in phone.fails("volume_update.sh", "keep", "data", "old", "app", "x")
 
 
 def test_a_file_system_without_attributes_has_none_to_lose(phone):
-    phone.program("getfattr", 'echo "getfattr: .: Not supported" >&2; exit 1')
+    fail_to_read(phone, ".: Not supported")
+    phone.succeeds("volume.sh", "take", "data")
+
+
+def test_the_getfattr_of_busybox_does_not_end_the_backups(phone):
+    phone.program("getfattr", 'echo "getfattr: unrecognized option: $1" >&2; exit 1')
     phone.succeeds("volume.sh", "take", "data")
 
 
@@ -113,8 +122,7 @@ def test_a_list_that_leads_out_of_the_volume_is_refused(phone, path):
 
 def test_the_engine_step_installs_the_programs_or_says_what_is_lost(tmp_path):
     phone = FakePhone(tmp_path, "busybox")
-    phone.place_of("getfattr").unlink()
-    (tmp_path / "applets/getfattr").unlink(missing_ok=True)
+    phone.program("getfattr", "exit 127")
     phone.program("apk", '[ "$1" != add ]')
     assert "drop extended attributes" in phone.succeeds("engine.sh", "cloudlet")
     assert any(call[:2] == ["apk", "add"] and call[-1] == "attr" for call in phone.calls())
