@@ -26,7 +26,7 @@ def up(lab):
 
 
 def back_up(lab, rows):
-    lab.on(WORKER, f"seq {rows} >{ROWS}")
+    lab.on(WORKER, f"seq {rows} >{ROWS}; setfattr -n user.rows -v {rows} {ROWS}")
     copies.copy(lab, [(WORKER, copies.VOLUME)])
 
 
@@ -77,12 +77,25 @@ def test_a_dead_phones_rows_return_on_the_last_phone(home):
     configure(home)
     assert f"was on {WORKER} only. {MANAGER} now has its newest backup" in up(home)
     assert rows_on(home, MANAGER) == 50
+    assert 'user.rows="50"' in home.on(MANAGER, f"getfattr -d {ROWS}")
 
 
 def test_the_last_phones_data_is_a_problem_until_a_file_has_it(home):
     assert "backup" in problems(home)["no-backup"]
     home.operations("backup", "--file", str(home.folder / "backup.age"), "--yes").ok()
     assert problems(home) == {}
+
+
+def test_after_down_the_last_phone_does_not_start_empty_beside_a_backup(home):
+    home.destroy().ok()
+    # As if the volume had been on the dead phone until now.
+    home.on(MANAGER, f"rm -r {copies.BESIDE}")
+    refused = home.pulumi("up", "--yes")
+    assert refused.status
+    assert "write cloudlet:backup into the lab's file" in refused.output
+    configure(home, backup={})
+    up(home)
+    assert rows_on(home, MANAGER) == 50
 
 
 def test_cleanup_leaves_neither_the_backups_nor_their_password(home):
