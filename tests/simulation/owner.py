@@ -142,7 +142,6 @@ class Owner:
         }
         stores = {STACK: 100} if self.has_failover else {}
         file = SimpleNamespace(
-            compose_stacks=[],
             phones=phones,
             stacks=[STACK],
             all_stacks=[STACK],

@@ -464,7 +464,6 @@ class ImitatedLab:
             lock=self.folder / "lock.yml",
             logins={},
             stores={},
-            compose_stacks=[*self.stacks],
             all_stacks=[*self.stacks],
             backup=None,
             declines_backup=True,

@@ -1,6 +1,10 @@
 """A plain `up` keeps a stack's data safe: the real admission and trial, in an imitated lab."""
 
 import copy
+import io
+import os
+import sys
+from contextlib import nullcontext
 from dataclasses import replace
 from itertools import count
 
@@ -12,15 +16,19 @@ from cloudlet.operations.updates import problems, undo, update
 from cloudlet.operations.updates.keep import keep
 from cloudlet.operations.updates.versions import locked
 from cloudlet.operations.volumes import update_copies
+from components import dynamic
 from components.images import lock_file
 from components.images.update_record import Stage, Update
+from components.members import swarm_end
+from components.project.errors import CloudletError
 from components.services import holds
-from components.updates import journal, steps
+from components.updates import journal, services, steps
 from components.updates.journal import SupersededError
+from components.volumes import consent
 from tests.advised import advised
 from tests.unit.imitated_lab import Data, ImitatedLab
 
-APP = "acme/app"
+APP, OTHER = "acme/app", "acme/other"
 UNFINISHED = [Stage.COPYING, Stage.TRYING, Stage.RESTORING, Stage.RESTARTING]
 OLD, NEW = (0, 0, {"old"}), (1, 1, {"old"})
 
@@ -78,7 +86,7 @@ class Lab(ImitatedLab):
         configured, manager = self.deployed.configured, self.machines["a"]
         configured.lock.write_text(self.lock_text)
         return [
-            *problems.unfinished(configured, journal.read_all(manager)),
+            *problems.unfinished(configured, journal.read_all(manager), manager.get("/services")),
             *problems.failed(configured, manager.get("/services")),
         ]
 
@@ -164,7 +172,8 @@ def test_the_label_accepts_one_downgrade_which_gets_a_backup(lab):
     accepted = lab.accepting()
     assert lab.deploy(0, **accepted) == 1
     assert (lab.deploy(1, **accepted), lab.starts[-1]) == (0, ("x_web", 1, 2))
-    assert lab.copies == [("before-update", 2, {"old"})]
+    # The older version may be able to read only the earlier backup.
+    assert lab.copies == [("before-update", 0, {"old"}), ("before-update", 2, {"old"})]
     assert (lab.deploy(1), lab.text) == (0, "")
 
 
@@ -303,6 +312,82 @@ def test_a_killed_run_cannot_go_on_once_a_later_one_has_taken_over(lab):
         with pytest.raises(SupersededError):
             act(manager, earlier)
     assert journal.read_all(manager) == {"x": later}
+
+
+def test_rows_written_after_a_rollback_that_stopped_nothing_outlast_later_failures(lab):
+    lab.unhealthy = {(APP, 1)}
+    assert lab.kill(lambda: lab.deploy(1), lambda: lab.stage("x") is Stage.RESTORING)
+    lab.data("x_data").rows.add("new")
+    assert ([lab.up() for _ in range(3)], lab.state) == ([1, 1, 1], OLD)
+    assert ("undone-update", 1, {"old", "new"}) in lab.copies
+
+
+@pytest.mark.parametrize("stage", UNFINISHED)
+def test_an_interrupted_update_ends_before_a_renamed_stack_gets_its_volume(lab, stage):
+    lab.interrupt(stage)
+    lab.write(2, stack="z")
+    lab.stacks["z"]["volumes"]["data"] = {"name": "x_data"}
+    del lab.stacks["x"]
+    assert (lab.up(), lab.stage("x"), lab.data("x_data").schema) == (0, None, 2)
+    assert lab.copies[-1] == ("before-update", 0, {"old"})
+
+
+@pytest.mark.parametrize("stage", UNFINISHED)
+def test_a_destroy_is_refused_only_while_the_volumes_may_be_half_restored(lab, stage):
+    lab.interrupt(stage)
+    manager = lab.machines["a"]
+    services.stop(manager, journal.read_all(manager)["x"])
+    is_restoring = stage is Stage.RESTORING
+    with pytest.raises(CloudletError, match="rollback of x") if is_restoring else nullcontext():
+        swarm_end._refuse_half_restored(manager)
+
+
+def test_a_different_program_gets_a_backup_before_it_writes_a_volume(lab):
+    lab.releases.publish(OTHER)
+    assert lab.deploy(0, service="tool", image=f"{OTHER}:1.0.0") == 0
+    assert lab.copies == [("before-update", 0, {"old"})]
+
+
+def test_two_stacks_that_back_up_one_volume_in_one_second_keep_both_backups(lab):
+    def write(release):
+        lab.write(release)
+        lab.write(0, stack="y", image=f"{OTHER}:1.{release}.0")
+        lab.stacks["y"]["volumes"]["data"] = {"external": True, "name": "x_data"}
+
+    for _ in range(2):
+        lab.releases.publish(OTHER)
+    write(0)
+    lab.up()
+    write(1)
+    lab.time += 60
+    lab.now = lambda: lab.time
+    assert lab.up() == 0
+    assert lab.copies == [("before-update", 0, {"old"}), ("before-update", 1, {"old"})]
+
+
+@pytest.mark.parametrize("has_data", [True, False], ids=["beside a volume", "alone"])
+def test_a_new_image_waits_until_unnamed_data_has_moved_into_a_volume(lab, has_data):
+    if not has_data:
+        lab.data("x_data").rows.clear()
+    lab.machines["b"].unnamed["x_web"] = "/uploads"
+    lab.write(1, volumes=["data:/data", "uploads:/uploads"])
+    lab.stacks["x"]["volumes"]["uploads"] = {}
+    assert (lab.up(), lab.starts, lab.copies) == (1, [], [])
+    assert "Deploy that with the images that run now" in lab.text
+
+
+def test_a_consent_for_a_tag_without_a_version_covers_only_that_image():
+    first, second = (f"{APP}:latest@sha256:{digit * 64}" for digit in "12")
+    assert consent.without_backup(first) != consent.without_backup(second)
+    assert consent.without_backup(first.replace("latest", "1.2")) == f"{APP}:1.2 without backup"
+
+
+def test_a_plugin_that_has_outlived_its_engine_goes_on_without_a_reader(monkeypatch):
+    reader, writer = os.pipe()
+    os.close(reader)
+    with io.TextIOWrapper(io.FileIO(writer, "w"), write_through=True) as broken:
+        monkeypatch.setattr(sys, "stdout", broken)
+        assert dynamic.show("watching the new version") is None
 
 
 def leave_in_lock_file(lab, stage):

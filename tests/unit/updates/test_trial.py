@@ -3,7 +3,7 @@
 import os
 import subprocess
 import sys
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
 from threading import Barrier, Event
 from types import SimpleNamespace
@@ -153,3 +153,30 @@ def test_two_stacks_take_turns_only_if_they_share_a_volume(run, volume, waits):
         second.result(0.3 if waits else PATIENCE)
     assert (run.roll_out("x_web"), second.result(PATIENCE)) == ("", "")
     assert (run.done.index("finish x") < run.done.index("begin y")) is waits
+
+
+def plain_rollout(run, work=lambda: None):
+    with trial.taking_part("y_web", "swarm", {}, lambda: None, ["data"]):
+        work()
+        run.done.append("y_web")
+
+
+def test_a_rollout_without_a_trial_waits_for_the_trial_on_its_volume(run):
+    assert run.roll_out("x_db") == ""
+    other = run.pool.submit(plain_rollout, run)
+    assert not wait([other], timeout=0.1).done
+    assert run.roll_out("x_web") == ""
+    other.result(PATIENCE)
+    assert run.done[-2:] == ["finish x", "y_web"]
+
+
+def test_a_trial_stops_nothing_during_another_rollout_on_its_volume(run):
+    updates = []
+
+    def begin_update():
+        updates.append(run.start("x_db", awaited=["x_db"]))
+        assert not wait(updates, timeout=0.1).done
+
+    plain_rollout(run, begin_update)
+    assert updates[0].result(PATIENCE) == ""
+    assert run.done.index("y_web") < run.done.index("begin x")
