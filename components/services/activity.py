@@ -1,7 +1,7 @@
 """Tracks the operations in progress in this Pulumi run. A rollout tolerates task failures while
 other operations continue, because its service may fail until its dependencies run."""
 
-from collections.abc import Generator
+from collections.abc import Collection, Generator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
@@ -16,11 +16,13 @@ from .startup_dependencies import may_need
 class Work:
     """A running rollout or image transfer. ``stuck`` marks a rollout whose tasks keep failing.
     ``server`` is the spec of a starting service that others may connect to, as to a database.
-    ``is_ready`` says that the server has passed its health check, or listens on its ports."""
+    ``is_ready`` says that the server has passed its health check, or listens on its ports.
+    ``needs`` names the services that it depends on."""
 
     stuck: bool = False
     server: ServiceSpec | None = None
     is_ready: bool = False
+    needs: Collection[str] = ()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -30,6 +32,7 @@ class StartedServer:
     spec: ServiceSpec
     ended: float
     is_ready: bool
+    needs: Collection[str] = ()
 
 
 class _Activity:
@@ -53,7 +56,9 @@ def busy() -> Generator[Work]:
         if not work.stuck:
             activity.work_ended = clock.now()
             if work.server:
-                server = StartedServer(spec=work.server, ended=clock.now(), is_ready=work.is_ready)
+                server = StartedServer(
+                    spec=work.server, ended=clock.now(), is_ready=work.is_ready, needs=work.needs
+                )
                 activity.started_servers.append(server)
 
 
@@ -78,11 +83,13 @@ def is_needed_server_starting(work: Work, spec: ServiceSpec) -> bool:
     others = [other for other in list(shared(_Activity).work) if other is not work]
     # Without a server, the operation may send a database's image or files.
     return any(
-        other.server is None or may_need(spec, other.server) for other in others if not other.stuck
+        other.server is None or may_need(spec, other.server, other.needs)
+        for other in others
+        if not other.stuck
     )
 
 
 def started_servers(spec: ServiceSpec) -> list[StartedServer]:
     """Returns the servers that this run has started, and a service with ``spec`` may need."""
     servers = list(shared(_Activity).started_servers)
-    return [server for server in servers if may_need(spec, server.spec)]
+    return [server for server in servers if may_need(spec, server.spec, server.needs)]

@@ -4,7 +4,7 @@ Few compose files declare all of that, so these rules also go by the names in a 
 """
 
 import re
-from collections.abc import Set
+from collections.abc import Collection, Set
 
 from components.compose import Service, StackSpec
 from components.compose.translation.run_time import mentions, settings_of
@@ -58,14 +58,15 @@ def _waiting_for(service: Service, stack: StackSpec) -> list[str]:
     return waiting
 
 
-def may_need(server: ServiceSpec, other: ServiceSpec) -> bool:
-    """Returns whether ``server`` may fail until ``other`` is ready, as with its database."""
+def may_need(server: ServiceSpec, other: ServiceSpec, others_needs: Collection[str] = ()) -> bool:
+    """Returns whether ``server`` may fail until ``other`` is ready, as with its database.
+    ``others_needs`` names the services on which ``other`` depends."""
     if has_in_settings(server, _addresses(other)):
         return True
     if _image(server) == _image(other):
         # A worker beside its web service. A database has an image of its own.
         return False
-    if _has_host(_settings(other), _names(server)):
+    if server["Name"] in others_needs or _has_host(_settings(other), _names(server)):
         # A proxy or another client, which may turn healthy only after the server.
         return False
     # The address may be in the server's code, or in a mounted file.

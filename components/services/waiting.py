@@ -6,7 +6,7 @@ This module polls Docker. ``verdict.py`` decides when a rollout has succeeded or
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -118,6 +118,8 @@ class Startup:
     """Whether to keep Swarm from restarting a task that exits with 0."""
     may_serve: bool = False
     """Whether other services may connect to this one, and fail until it is ready."""
+    needs: Sequence[str] = ()
+    """The services that this one depends on."""
     check_start_period: float = float("inf")
     """The ``start_period`` of the compose file's own health check, in seconds."""
     make_room: Callable[[], None] = lambda: None
@@ -368,7 +370,7 @@ class _Observer:
         self._task_starts: dict[str, float] = {}
         self._has_new_tasks = False
         if startup.may_serve:
-            work.server = self.service["Spec"]
+            work.server, work.needs = self.service["Spec"], startup.needs
         self._is_check_hidden = bool(hidden_test(self.service["Spec"]["TaskTemplate"]))
         self._runs_check = self._is_check_hidden and startup.runs_hidden_check
         self._placed: frozenset[tuple[str, str]] = frozenset()

@@ -76,7 +76,7 @@ class RolloutArgs:
     backed_up: Sequence[str] = ()
     """For the plan: the volumes that are backed up before a new image of the stack starts."""
     needs: Sequence[str] = ()
-    """For the plan of a stack with such volumes: the services that this one depends on."""
+    """The services that this one depends on. Only a stack with such volumes restarts dependents."""
     storage: pulumi.Input[dict[str, Any]] | None = None
     """For the next plan; see ``mounted_folders/last_deployment.py``."""
     image_volumes: pulumi.Input[dict[str, Any]] | None = None

@@ -149,6 +149,7 @@ def _startup(
         rolls_back=rolls_back,
         may_end=bool(props.get("may_end")) and not was_running,
         may_serve=True,
+        needs=props.get("needs", ()),
         check_start_period=props.get("check_start_period", float("inf")),
     )
 

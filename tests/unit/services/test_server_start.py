@@ -215,6 +215,15 @@ def test_neither_a_worker_nor_another_stack_delays_a_rollback(server, other):
     assert server.seconds < 22
 
 
+def test_a_service_that_depends_on_the_server_does_not_delay_its_rollback(server):
+    server.lives, server.listens_after = [20], NEVER
+    with busy() as starting:
+        starting.server, starting.needs = spec("nginx", "page"), [server.spec["Name"]]
+        with pytest.raises(PhoneError, match="the old version runs again"):
+            server.up()
+    assert server.seconds < 22
+
+
 def test_a_service_with_the_same_image_is_awaited_if_the_server_names_it(server):
     server.lives, server.listens_after = [8], 10
     server.spec["TaskTemplate"]["ContainerSpec"]["Env"] = ["BACKEND=http://api:80"]
