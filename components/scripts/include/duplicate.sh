@@ -17,9 +17,14 @@ exclusively() {
 } 9>/run/cloudlet-update
 
 refuse_used() {
-	local containers
+	local containers container
 	containers=$(docker ps --format '{{.Names}}' --filter "volume=$1") || die "Docker does not answer"
-	[ -z "$containers" ] || die "$1 is still in use by $containers; stop that first"
+	for container in $containers; do
+		# Docker goes on listing a container that has ended on a full disk.
+		if [ "$(docker inspect --format '{{.State.Running}}' "$container")" != false ]; then
+			die "$1 is still in use by $container; stop that first"
+		fi
+	done
 }
 
 # idle_folder VOLUME: prints its folder

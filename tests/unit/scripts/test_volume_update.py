@@ -81,6 +81,13 @@ def test_a_volume_in_use_is_neither_copied_nor_replaced(phone, words):
     assert "data is still in use by app_web.1" in done.stderr
 
 
+def test_a_container_that_has_ended_on_a_full_disk_does_not_block_the_rollback(phone):
+    (phone.state / "users").write_text("app_web.1\n")
+    (phone.state / "running").write_text("false\n")
+    phone.succeeds(SCRIPT, "keep", "data", "old", "app", "why")
+    assert (phone.root / VOLUMES / "old/_data").is_dir()
+
+
 def test_the_room_for_a_copy_counts_the_holes_of_a_sparse_file(phone):
     """BusyBox's cp and tar write the holes."""
     folder = phone.root / VOLUMES / "data/_data"
