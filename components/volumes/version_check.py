@@ -125,10 +125,17 @@ def _change_of(
             former_names[service.service] = _former_names(service, starting, record, declared)
     # `up` removes a running service that no compose file declares.
     staying = [service for service in (*running, *starting) if service.service in declared]
+    # A service of a different stack runs again after the update that has stopped it.
+    remaining = [
+        PlannedService(service=one.service, image=history.runs[-1].image, mounts=one.mounts)
+        for one in deployed
+        if not one.image and volume in one.mounts and one.service in declared
+        if one.service not in former_names and (history := record.get(one.service, History())).runs
+    ]
     return _VolumeChange(
         volume=volume,
         before=record,
-        after=_admit(volume, starting, record, former_names),
+        after=_admit(volume, starting, record, former_names, remaining),
         changing=changing,
         former_names=former_names,
         mounted_by={service.service for service in staying if volume in service.mounts},
@@ -386,6 +393,7 @@ def _admit(
     planned: Sequence[PlannedService],
     record: ImageRecord,
     former: Mapping[str, list[str]],
+    remaining: Sequence[PlannedService],
 ) -> ImageRecord:
     inherited = {name for names in former.values() for name in names}
     admitted = {name: history for name, history in record.items() if name not in inherited}
@@ -393,7 +401,7 @@ def _admit(
         names = former[service.service]
         runs = _runs_with(service, record[names[-1]] if names else History())
         admitted[service.service] = History(runs=runs, target=service.mounts.get(volume, ""))
-    for service in planned:
+    for service in (*planned, *remaining):
         peers = (admitted[name] for name in _peers(service, volume, admitted, [service.service]))
         last_run = admitted[service.service].runs[-1]
         beside = {run.image for peer in peers for run in peer.after(last_run.image, last_run.facts)}

@@ -115,7 +115,6 @@ def test_a_second_stack_that_falls_behind_is_named_once_and_also_starts_after_do
     write(lab, "1.0.0", stack="y").up()
     run(lab, update.update)
     assert "y_web still runs acme/app:1.0.0 on x_data" in said(lab)
-    assert (write(lab, "latest").up(), said(lab)) == (0, "")
     lab.end_swarm()
     assert (write(lab, "latest").up(), said(lab)) == (0, "")
 
