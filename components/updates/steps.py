@@ -21,6 +21,7 @@ from typing import Protocol
 
 from components.images.update_record import Stage, Update
 from components.project.errors import CloudletError
+from components.project.program_terms import lab_source
 from components.volumes import stores
 from components.volumes.scan_model import MOVED
 
@@ -141,7 +142,7 @@ def sources(update: Update, places: DataLocations) -> dict[str, str] | None:
         if phone in places.unreachable:
             raise UpdateError(
                 f"the old data of {volume} is on {phone}. {places.unreachable[phone]}. If it is "
-                "permanently lost, remove it from the lab's file"
+                f"permanently lost, remove it from {lab_source()}"
             )
         holders = places.holders.get(name, ())
         if not phone or not holders:
