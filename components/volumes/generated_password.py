@@ -15,7 +15,7 @@ from components.dynamic import Provider
 _BYTES = 24
 
 
-class _Props(TypedDict):
+class _Props(TypedDict, total=False):
     password: str | None
 
 
