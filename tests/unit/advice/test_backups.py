@@ -31,13 +31,6 @@ def back_up(lab, phone=""):
     return machine.backups
 
 
-def rows_of_only_file(lab):
-    (file,) = lab.folder.glob("*.age")
-    lab.add_rows(1)
-    lab.type(f"make restore FILE='{file}' VOLUMES=app")
-    return lab.serves()[1]
-
-
 def test_a_dead_phones_volumes_come_from_a_file_together(lab):
     lab.describe("data", "files")
     lab.type("make up")

@@ -12,7 +12,6 @@ from fake_phone import wait_for
 from volume_phone import HOST, VOLUMES, listed, with_volumes
 
 from cloudlet.operations.volumes import incomplete
-from cloudlet.operations.volumes.mounted import MountedVolume
 from components.remote.ssh import PhoneError
 from components.updates import data
 from components.volumes import on_phones, replacing
@@ -189,7 +188,7 @@ def test_what_a_failed_restore_of_an_older_release_left_is_set_aside(phone, volu
 
 def test_a_repeated_rollback_keeps_the_new_versions_data(phone, volumes):
     for _ in range(2):
-        data.put_back(SOURCE, HOST, MountedVolume(name="data", stack="app", services=()), HOST, "0")
+        data.put_back(SOURCE, HOST, "data", "app", HOST, "0")
     found = {name: contents(volumes / name) for name in listed(phone)}
     assert found == {"data": NEW, SOURCE: NEW, "data.moved-19700101-000000": OLD}
 
@@ -197,7 +196,8 @@ def test_a_repeated_rollback_keeps_the_new_versions_data(phone, volumes):
 def test_a_copy_under_way_is_listed_and_an_undo_ends_it(phone, volumes):
     phone.program("cp", 'mkdir "$3"; for _ in $(seq 300); do sleep 0.1; done; touch "$STATE/end"')
     name = "data.moved-slow"
-    copying = threading.Thread(target=phone.run, args=(data.SCRIPT, "keep", "data", name, "app"))
+    words = data.SCRIPT, "keep", "data", name, "app", "before-update"
+    copying = threading.Thread(target=phone.run, args=words)
     copying.start()
     assert wait_for((volumes / name / "cloudlet.part.update").exists)
     assert [*unfinished()] == [name]

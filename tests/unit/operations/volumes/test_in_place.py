@@ -69,7 +69,7 @@ class Lab:
             "app_migrate": service("app_migrate", {"Replicated": {"Replicas": 1}}),
         }
         self.updated, self.awaited, self.failed = [], [], {}
-        self.configured = SimpleNamespace(compose_stacks=())
+        self.configured = SimpleNamespace(all_stacks=())
 
     def read_state(self):
         return self.state
