@@ -1,7 +1,6 @@
 # engine.sh USER, as root.
 # Installs and starts Docker, now and at each boot after the wifi; lets USER use it; keeps the phone awake.
 # shellcheck shell=sh
-. include/attributes.sh
 
 # This step does not fail if the swarm takes longer, because the other phones may be off.
 REJOIN_SECONDS=20
@@ -249,7 +248,7 @@ main() {
 	if ! have busybox && ! install_package busybox; then
 		echo "without BusyBox, forward and the lab's registry cannot use this phone"
 	fi
-	if ! has_attr && ! (install_package attr); then
+	if ! getfattr --version >/dev/null 2>&1 && ! (install_package attr); then
 		echo "without the package attr, backups, moves and rollbacks on this phone drop extended attributes"
 	fi
 	load_modules
