@@ -48,7 +48,7 @@ def notes(lab, own_stack):
     app.write_rows()
     app.release(image, "1.1", 2, dies_after=7)
     app.write_stack(lab, f"{image}:1.1", name, {"forwarder": FORWARDER}, **WEB)
-    return SimpleNamespace(name=name, old=await_standby(lab, name))
+    return SimpleNamespace(name=name, image=image, old=await_standby(lab, name))
 
 
 def kill_up_at(lab, text):
@@ -89,4 +89,8 @@ class TestThePrimaryDiesDuringARollback:
         copies = set_aside(lab, now.home, f"{notes.name}_data")
         assert ["2:ada", "2:bob"] in [app.rows_in(lab, now.home, copy) for copy in copies]
         assert lab.on(now.standby, f"cat {in_snapshot(notes.name)}/rows").split() == app.ROWS
+
+    def test_the_lab_is_healthy_once_the_edit_is_taken_back(self, lab, notes):
+        app.write_stack(lab, f"{notes.image}:1.0", notes.name, {"forwarder": FORWARDER}, **WEB)
+        lab.up().ok()
         becomes_well(lab)
