@@ -13,6 +13,7 @@ case $* in
 "volume create"*) mkdir -p "$folder/$name/_data" ;;
 "volume rm"*) rm -r "$folder/$name" ;;
 info*) echo "${folder%/*}" ;;
+inspect*) cat "$STATE/running" 2>/dev/null || echo true ;;
 ps*) cat "$STATE/users" 2>/dev/null || true ;;
 esac
 """
