@@ -1,12 +1,12 @@
 # Carries extended attributes, which BusyBox's tar and cp drop. engine.sh installs the programs.
 # shellcheck shell=sh
 
-# The list's name in a volume's tar.
-# shellcheck disable=SC2034 # for volume.sh and read_copies.sh
-PACKED_ATTRIBUTES=.cloudlet.attributes
 # Other names, such as SELinux's labels and btrfs's properties, belong to the phone.
 CARRIED_ATTRIBUTES='^(user\.|trusted\.|system\.posix_acl_|security\.(capability|NTACL)$)'
 ATTRIBUTES_SECONDS=3600
+# The list's name in a volume's tar.
+# shellcheck disable=SC2034 # for volume.sh and read_copies.sh
+PACKED_ATTRIBUTES=.cloudlet.attributes
 
 # Some builds of BusyBox have a getfattr, which knows neither this option nor those that we need.
 has_attr() { getfattr --version >/dev/null 2>&1; }
