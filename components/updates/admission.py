@@ -49,6 +49,7 @@ class Admission:
         self._site, self._check, self._options, self._needed = site, check, options, needed
         self._interrupted: dict[str, journal.Journal] | None = None
         self._last_began = options.update_began
+        self._tried_volumes: set[str] = set()
         # Two stacks may share a volume, and therefore its image record.
         self._mutex = Lock()
 
@@ -56,6 +57,9 @@ class Admission:
         """Checks the stack's ``planned`` services. Unless a trial must back the data up first, it
         records on the phones which images use each volume."""
         with self._mutex:
+            # An earlier stack's trial may have written their image records since.
+            if self._tried_volumes.intersection(downgrade_inputs.pinned_data(spec)):
+                self._check.forget()
             try:
                 resumed = self._settle_interrupted(spec, planned)
             except CloudletError as error:
@@ -72,6 +76,7 @@ class Admission:
                 ruling = replace(ruling, refusal=refusal)
             elif starts and not ruling.refusal:
                 ruling = replace(ruling, refusal=self._unnamed_data(spec.name, planned, given))
+            self._tried_volumes.update(trial.volumes if trial else ())
             starts_now = starts and not (ruling.refusal or trial)
             warnings = self._check.record(spec.name, verdict, planned if starts_now else None)
             return Decision(
