@@ -6,6 +6,7 @@
 #                                    leaves MARK in the volume's store, after a rollback has replaced its files
 #   volume_update.sh marks STACK VOLUME...
 #                                    prints the marks in the last snapshot that this standby has received
+#   volume_update.sh free VOLUME...  if the disk is full, kills these volumes' containers, and makes room for Docker
 #   volume_update.sh drop NAME       deletes a set-aside copy, also one that is still being made
 # `link` makes hard links where it can. A rollback then needs no disk, which a migration may have filled.
 # So only one of the two names may be written afterwards, and the other one must go.
@@ -67,9 +68,25 @@ drop() {
 	fi
 }
 
+# A container that is still writing would take the room at once.
+free_disk() {
+	local volume containers
+	[ "$(free_mb "$volumes")" -lt "$FULL_DISK_MB" ] || return 0
+	for volume; do
+		containers=$(docker ps -q --filter "volume=$volume") || die "Docker does not answer"
+		# Docker fails for one that has ended already.
+		echo "$containers" | xargs -r docker kill >/dev/null 2>&1 || true
+	done
+	make_room
+}
+
 main() {
 	volumes=$(volumes_folder)
 	case $1 in
+	free)
+		shift
+		free_disk "$@"
+		;;
 	kept) "$@" ;;
 	drop)
 		end_duplicate "$2"

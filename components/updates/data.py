@@ -236,6 +236,17 @@ def keep(host: Host, volume: str, name: str, stack: str, purpose: Purpose) -> No
     _run(host, "keep", volume, name, stack, purpose.value, *["link"] * link)
 
 
+def free_disk(host: Host, volumes: Collection[str]) -> None:
+    """Makes room if a new version has filled the disk. Swarm's agent would miss the order to stop
+    its tasks, and never ask for it again."""
+    _run(host, "free", *volumes)
+
+
+def is_full(host: Host, volume: str) -> bool:
+    """Returns whether the phone's disk lacks the room that an update leaves for the services."""
+    return replacing.room(host, volume).disk < _SPARE
+
+
 def kept_copies(hosts: Mapping[str, Host]) -> list[KeptCopy]:
     """Returns the copies that updates have made, on the phones that answer."""
     printed = query_reachable(lambda host: on_phones.run(host, SCRIPT, "kept"), hosts)

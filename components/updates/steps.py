@@ -99,6 +99,10 @@ class Lab(Protocol):
     def await_standby(self, volumes: Collection[str], home: str, mark: str) -> None:
         """Waits until no standby phone can take over with data from before the rollback."""
 
+    def is_full(self, volume: str, phone: str) -> bool:
+        """Returns whether the disk of the volume's phone has no room for its services."""
+        ...
+
     def drop(self, name: str, phone: str) -> None:
         """Deletes an update's backup volume, if the phone has it."""
 
@@ -239,16 +243,12 @@ def _purpose_of_new_data(update: Update) -> Purpose:
 def _restart(update: Update, lab: Lab) -> Rollback:
     intact = {volume: phone for volume, phone in update.copies.items() if volume in update.intact}
     _drop_backups(update, update.copies.keys() - intact.keys(), lab)
+    has_failed = _purpose_of_new_data(update) is Purpose.FAILED_UPDATE
+    lines = [_set_aside(update, volume, lab, may_drop=has_failed) for volume in update.set_aside]
     lab.echo("starting the old version")
     fault = lab.start_old()
-    has_failed = _purpose_of_new_data(update) is Purpose.FAILED_UPDATE
-    for volume, phone in update.set_aside.items():
-        name = copy_name(volume, update.undone)
-        if has_failed:
-            kept = f"{phone} keeps them in {name}, until another version fails"
-        else:
-            kept = stores.kept_as(name, phone)
-        lab.echo(f"{volume} lacks the new version's writes. {kept}")
+    for line in lines:
+        lab.echo(line)
     if fault:
         for volume, phone in intact.items():
             lab.echo(stores.kept_as(copy_name(volume, update.began), phone))
@@ -258,6 +258,20 @@ def _restart(update: Update, lab: Lab) -> Rollback:
     if update.set_aside and has_failed and not fault:
         _drop_earlier(update, update.undone, Purpose.FAILED_UPDATE, lab)
     return Rollback(update=update, fault=fault)
+
+
+def _set_aside(update: Update, volume: str, lab: Lab, *, may_drop: bool) -> str:
+    """Returns where the new version's data is. Deletes that of a failed version if it fills the
+    disk, on which the old version could not run."""
+    name, phone = copy_name(volume, update.undone), update.set_aside[volume]
+    lacks = f"{volume} lacks the new version's writes."
+    if not may_drop:
+        return f"{lacks} {stores.kept_as(name, phone)}"
+    with suppress(CloudletError):
+        if lab.is_full(volume, phone):
+            lab.drop(name, phone)
+            return f"{lacks} {phone} has no room to keep them"
+    return f"{lacks} {phone} keeps them in {name}, until another version fails"
 
 
 def _drop_backups(update: Update, volumes: Collection[str], lab: Lab) -> None:

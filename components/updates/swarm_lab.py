@@ -2,12 +2,12 @@
 
 import time
 from collections.abc import Callable, Collection, Mapping
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass, field, replace
 
-from components.images.update_record import Update
+from components.images.update_record import Stage, Update
 from components.remote.engine_api import Engine
-from components.remote.ssh import Host
+from components.remote.ssh import Host, PhoneError
 
 from . import data, journal, services
 from .journal import Journal
@@ -67,6 +67,12 @@ class SwarmLab:
 
     def stop(self) -> None:
         self.echo("stopping its services")
+        update = self.journal.update
+        if update.stage is Stage.RESTORING:
+            for phone in {*update.copies.values()} & self.site.hosts.keys():
+                # The next step reports a phone that is off, once the services have stopped.
+                with suppress(PhoneError):
+                    data.free_disk(self.site.hosts[phone], update.volumes)
         with self.site.manager() as manager:
             services.stop(manager, self.journal)
 
@@ -89,6 +95,9 @@ class SwarmLab:
     def await_standby(self, volumes: Collection[str], home: str, mark: str) -> None:
         marks = dict.fromkeys(volumes, mark)
         data.await_standby(self.site.hosts, self.journal.stack, home, marks, self.site.echo)
+
+    def is_full(self, volume: str, phone: str) -> bool:
+        return phone in self.site.hosts and data.is_full(self.site.hosts[phone], volume)
 
     def drop(self, name: str, phone: str) -> None:
         data.drop(self.site.hosts[phone], name)

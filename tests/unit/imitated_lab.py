@@ -173,6 +173,9 @@ class Machine:
         kept = copy.deepcopy(self._idle(volume))
         self.volumes[name] = replace(kept, generation=0, purpose=f"{purpose} {stack}")
 
+    def do_free(self, *_volumes):
+        pass
+
     def do_kept(self):
         return "".join(f"{key} {it.purpose}\n" for key, it in self.volumes.items() if it.purpose)
 

@@ -342,6 +342,14 @@ def test_a_destroy_is_refused_only_while_the_volumes_may_be_half_restored(lab, s
         swarm_end._refuse_half_restored(manager)
 
 
+@pytest.mark.parametrize(("is_undo", "kept"), [(False, []), (True, ["undone-update"])])
+def test_only_a_failed_versions_data_gives_way_on_a_full_disk(lab, is_undo, kept):
+    lab.interrupt(Stage.TRYING if is_undo else Stage.RESTORING)
+    lab.machines["b"].free = 1
+    lab.command(undo.undo) if is_undo else lab.deploy(0)
+    assert (lab.state, [purpose for purpose, *_ in lab.copies]) == (OLD, kept)
+
+
 def test_a_different_program_gets_a_backup_before_it_writes_a_volume(lab):
     lab.releases.publish(OTHER)
     assert lab.deploy(0, service="tool", image=f"{OTHER}:1.0.0") == 0

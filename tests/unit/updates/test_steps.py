@@ -214,6 +214,9 @@ class World:
         self.start(number_of(self.journal.old))
         return ""
 
+    def is_full(self, _volume, _phone):
+        return False
+
     def start_present(self):
         self.start(self.version)
 
