@@ -38,7 +38,7 @@ class Updates:
         self._mark_times, self._purposes = {}, {}
         # By copy, the writes of the version that has failed on it.
         self._failed = {}
-        for name in ("keep", "kept", "mark", "marks", "drop"):
+        for name in ("keep", "kept", "mark", "marks", "drop", "free"):
             setattr(self._computer, f"_volume_update_{name}", getattr(self, f"_{name}"))
         for name in ("watch", "has_served", "await_no_tasks", "put_back"):
             setattr(self._computer, name, getattr(self, f"_{name}"))
@@ -173,6 +173,9 @@ class Updates:
     def _marks(self, phone, *_):
         latest = phone.store.latest
         return self._mark_times.get(latest.files.written, "") if latest and latest.files else ""
+
+    def _free(self, phone, *_):
+        """No imitated disk is full."""
 
     def _drop(self, phone, name):
         phone.need_docker()

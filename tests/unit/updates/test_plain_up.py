@@ -344,7 +344,7 @@ def test_a_destroy_is_refused_only_while_the_volumes_may_be_half_restored(lab, s
 
 @pytest.mark.parametrize(("is_undo", "kept"), [(False, []), (True, ["undone-update"])])
 def test_only_a_failed_versions_data_gives_way_on_a_full_disk(lab, is_undo, kept):
-    lab.interrupt(Stage.TRYING if is_undo else Stage.RESTORING)
+    lab.interrupt(Stage.TRYING if is_undo else Stage.RESTARTING)
     lab.machines["b"].free = 1
     lab.command(undo.undo) if is_undo else lab.deploy(0)
     assert (lab.state, [purpose for purpose, *_ in lab.copies]) == (OLD, kept)
