@@ -4,6 +4,7 @@ Pulumi then skips the services and memberships, which it would delete one by one
 """
 
 from collections.abc import Collection, Mapping, Sequence
+from functools import partial
 from typing import Any, NotRequired, cast
 
 import pulumi
@@ -23,7 +24,8 @@ from components.remote.parallel import map_all
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import Access, hosts_of, leader_of, manager_of
 from components.services.stopping import stop_all
-from components.updates import journal, services
+from components.updates import journal, services, steps
+from components.updates.swarm_lab import Site, SwarmLab
 from components.volumes import image_records
 
 from . import joining, leaving
@@ -122,19 +124,27 @@ def _stop_tasks(props: _Inputs, hosts: Sequence[Host]) -> str:
     """Stops all tasks gracefully, because leaving the swarm would kill them. Returns the leader's
     name, or an empty string if there is no leader or a manager cannot be reached."""
     with reporting_phone_errors(), manager_of(props) as manager:
-        _refuse_half_restored(manager)
+        _end_rollbacks(props, hosts, manager)
         image_records.record_or_warn(manager, {host.name: host for host in hosts}, echo_once)
         stop_all(manager, hosts)
         return leader_of(manager)[1]
     return ""
 
 
-def _refuse_half_restored(manager: Engine) -> None:
-    """Raises CloudletError if a rollback may have restored only some of a stack's volumes. Nothing
-    but the swarm knows that."""
+def _end_rollbacks(props: _Inputs, hosts: Sequence[Host], manager: Engine) -> None:
+    """Ends each rollback that may have restored only some of its stack's volumes. Nothing but the
+    swarm knows of that."""
+    by_name = {host.name: host for host in hosts}
+    site = Site(hosts=by_name, manager=partial(manager_of, props), echo=echo_once)
     for stack, written in journal.read_all(manager).items():
         if written.update.stage is Stage.RESTORING and services.held(manager, written):
-            raise CloudletError(
-                f"the rollback of {stack} has not ended, so its volumes may not fit together. Run "
-                f"`{hint('up')}` first, which ends it"
-            )
+            try:
+                if owned := journal.take_over(manager, stack):
+                    steps.roll_back(owned.update, SwarmLab(site=site, journal=owned))
+            except CloudletError as error:
+                update = written.update
+                copies = " ".join(steps.copy_name(name, update.began) for name in update.volumes)
+                echo_once(
+                    f"warning: the rollback of {stack} cannot end, so its volumes may not fit "
+                    f"together: {error}. `{hint('restore', volumes=copies)}` ends it later"
+                )

@@ -332,14 +332,13 @@ def test_an_interrupted_update_ends_before_a_renamed_stack_gets_its_volume(lab, 
     assert lab.copies[-1] == ("before-update", 0, {"old"})
 
 
-@pytest.mark.parametrize("stage", UNFINISHED)
-def test_a_destroy_is_refused_only_while_the_volumes_may_be_half_restored(lab, stage):
-    lab.interrupt(stage)
+def test_a_destroy_first_ends_a_rollback_that_has_begun_to_restore(lab, monkeypatch):
+    lab.interrupt(Stage.RESTORING)
     manager = lab.machines["a"]
     services.stop(manager, journal.read_all(manager)["x"])
-    is_restoring = stage is Stage.RESTORING
-    with pytest.raises(CloudletError, match="rollback of x") if is_restoring else nullcontext():
-        swarm_end._refuse_half_restored(manager)
+    monkeypatch.setattr(swarm_end, "manager_of", lambda _: nullcontext(manager))
+    swarm_end._end_rollbacks({}, [*lab.hosts.values()], manager)
+    assert (lab.data("x_data").schema, lab.stage("x")) == (0, None)
 
 
 @pytest.mark.parametrize(("is_undo", "kept"), [(False, []), (True, ["undone-update"])])
