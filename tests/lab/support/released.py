@@ -97,7 +97,7 @@ def lend_pulumi(folder: Path) -> None:
 def at_work(folder: Path) -> Iterator[None]:
     """Whatever a lab runs meanwhile, it runs with the code in ``folder``. The lab's file loses the
     setting that a release would refuse."""
-    run = Lab._run
+    run, start = Lab._run, Lab.start
 
     def run_as_released(lab: Lab, *arguments: Any) -> harness.Run:
         written = yaml.safe_load(lab.config.read_text()) if lab.config.exists() else None
@@ -124,7 +124,18 @@ def at_work(folder: Path) -> Iterator[None]:
             lab.config.write_text(yaml.safe_dump(written, sort_keys=False))
         return done
 
-    with patch.object(harness, "ROOT", folder), patch.object(Lab, "_run", run_as_released):
+    def start_as_released(lab: Lab, *arguments: Any, **options: Any) -> Any:
+        written = yaml.safe_load(lab.config.read_text())
+        if written["config"].get("cloudlet:backup") is False:
+            del written["config"]["cloudlet:backup"]
+            lab.config.write_text(yaml.safe_dump(written, sort_keys=False))
+        return start(lab, *arguments, **options)
+
+    with (
+        patch.object(harness, "ROOT", folder),
+        patch.object(Lab, "_run", run_as_released),
+        patch.object(Lab, "start", start_as_released),
+    ):
         yield
 
 

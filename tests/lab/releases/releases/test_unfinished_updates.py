@@ -21,7 +21,7 @@ def code(lab, tmp_path_factory):
     folder = released.unpack(tmp_path_factory.mktemp("tenth") / "code", released.TENTH)
     app.provide(tmp_path_factory.mktemp("image"))
     stacks = {"notes": app.write_stack(lab, app.release(IMAGE, "1.0", 1))}
-    lab.configure(stacks=stacks, lock=str(lock_file(lab)), backup=None)
+    lab.configure(stacks=stacks, lock=str(lock_file(lab)))
     with marker_stack.editing(lab, "ssh") as ssh:
         # Outside of both checkouts, so that both write the same path, as after `git pull`.
         ssh["privateKeyFile"] = str(shutil.copy(ROOT / ssh["privateKeyFile"], lab.folder / "key"))
