@@ -71,6 +71,11 @@ class Update:
         return self.old if self.stage in (Stage.COPYING, Stage.RESTARTING) else self.new
 
     @property
+    def only_adds(self) -> bool:
+        """Whether each service that gets a different image is new, and so has no old version."""
+        return bool(self.changed) and self.old.keys().isdisjoint(self.changed)
+
+    @property
     def changed(self) -> list[str]:
         """The services that get a different image."""
         return [name for name, version in self.new.items() if version != self.old.get(name)]

@@ -5,6 +5,7 @@ from typing import Any, cast
 
 from pulumi.output import Unknown
 
+from components.compose.identifiers import OWNER_STOPPED_LABEL
 from components.compose.units import whole_numbers
 from components.dynamic import RUN_SECONDS, plan_words, targeting
 from components.dynamic.memo import cached
@@ -94,7 +95,9 @@ def data_messages(olds: Any, news: Any) -> Iterator[str]:
 
 def begins_update(olds: Any, news: Any) -> bool:
     """Returns whether a service's change makes `up` stop its stack for a pre-update backup."""
-    return "backed_up" in news and "built" not in news and gets_new_image(olds, news)
+    if "backed_up" not in news or "built" in news or not gets_new_image(olds, news):
+        return False
+    return OWNER_STOPPED_LABEL not in news["spec"].get("Labels", ())
 
 
 class _InUpdate(set[str]):

@@ -210,7 +210,7 @@ class Gates:
             raise pulumi.RunError(str(error)) from None
         if was_open:
             raise pulumi.RunError(
-                f"the update of {stack} needs all its services, but this run has left some out; "
+                f"the update of {stack} needs all its services, but this run has not deployed all; "
                 f"run `{hint('up')}` for the whole stack"
             )
 

@@ -60,15 +60,19 @@ class Admission:
             # An earlier stack's trial may have written their image records since.
             if self._tried_volumes.intersection(downgrade_inputs.pinned_data(spec)):
                 self._check.forget()
-            try:
-                resumed = self._settle_interrupted(spec, planned)
-            except CloudletError as error:
-                return Decision(ruling=Ruling(refusal=str(error)))
-            verdict = self._without_undone(spec.name, self._check.verdict(planned))
-            given = Consent.of(spec, run_options.forced())
-            ruling, trial = rule(spec.name, verdict, given), None
             # The images of a stopped stack meet the data, and get their trial, when it starts.
             starts = not all(service.stopped for service in spec.services.values())
+            given = Consent.of(spec, run_options.forced())
+            try:
+                resumed = self._settle_interrupted(spec, planned if starts else ())
+                verdict = self._check.verdict(planned)
+                if not starts or self._is_undoing(spec.name):
+                    verdict = _without_downgrades(verdict)
+                ruling, trial = rule(spec.name, verdict, given), None
+                if resumed and ruling.refusal:
+                    self._settle(spec.name, ())
+            except UpdateError as error:
+                return Decision(ruling=Ruling(refusal=str(error)))
             if resumed and not ruling.refusal:
                 trial = self._resumed(spec, planned, resumed)
             elif starts and not ruling.refusal and self._needs_backup(spec.name, planned, verdict):
@@ -109,8 +113,11 @@ class Admission:
         """Ends the interrupted updates of the stack's volumes, also those of a different or renamed
         stack. Returns the stack's own if this run continues its trial."""
         if self._interrupted is None and self._check.view.managers:
-            with self._site.manager() as manager:
-                self._interrupted = journal.read_all(manager)
+            try:
+                with self._site.manager() as manager:
+                    self._interrupted = journal.read_all(manager)
+            except CloudletError as error:
+                raise UpdateError(f"the updates of {spec.name} cannot be read: {error}") from None
         interrupted = self._interrupted or {}
         mounted = {mount.source for service in spec.services.values() for mount in service.mounts}
         for stack, written in [*interrupted.items()]:
@@ -157,12 +164,9 @@ class Admission:
             self._check.forget()
         return None
 
-    def _without_undone(self, stack: str, verdict: VersionVerdict) -> VersionVerdict:
-        """Drops the downgrades of an undo. Its user knows which data has no backup."""
-        if stack != self._options.updating or not self._options.is_undoing:
-            return verdict
-        findings = [finding for finding in verdict.findings if not isinstance(finding, Downgrade)]
-        return replace(verdict, findings=findings)
+    def _is_undoing(self, stack: str) -> bool:
+        """Returns whether this run is an undo, whose user knows which data has no backup."""
+        return stack == self._options.updating and self._options.is_undoing
 
     def _needs_backup(
         self, stack: str, planned: Sequence[PlannedService], verdict: VersionVerdict
@@ -280,6 +284,11 @@ class Admission:
             if service["Name"] in declared
             if {ROLLED_BACK_LABEL, Hold.UPDATE} & {*(service.get("Labels") or ())}
         ]
+
+
+def _without_downgrades(verdict: VersionVerdict) -> VersionVerdict:
+    findings = [finding for finding in verdict.findings if not isinstance(finding, Downgrade)]
+    return replace(verdict, findings=findings)
 
 
 def _is_planned(update: Update, planned: Sequence[PlannedService]) -> bool:

@@ -63,7 +63,8 @@ class Attempt:
         self._watch()
         steps.finish(lab.journal.update, lab)
         self._lab = None
-        if not plan.is_by_update:
+        update = lab.journal.update
+        if not plan.is_by_update and not (update.old and update.only_adds):
             undo = hint("update", app=plan.stack, undo=True)
             lab.echo(f"the new version runs; `{undo}` brings back the old one, with its data")
 

@@ -174,7 +174,7 @@ def finish(update: Update, lab: Lab) -> None:
     """Ends an update with the new version. Its backups replace those of the update before."""
     lab.start_present()
     lab.close()
-    if update.copies and not update.is_downgrade:
+    if update.copies and not (update.is_downgrade or (update.old and update.only_adds)):
         _drop_earlier(update, update.began, Purpose.BEFORE_UPDATE, lab)
 
 

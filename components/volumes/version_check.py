@@ -220,7 +220,7 @@ def observe(volume: str, record: ImageRecord, deployed: Sequence[DeployedService
     observed = dict(record)
     for service in users(volume, deployed):
         history = observed.get(service.service, History(target=service.mounts.get(volume, "")))
-        if service.is_stopped and history.runs:
+        if service.is_stopped and any(known.runs for known in record.values()):
             continue
         # An older image that is scaled to zero has not touched the data.
         if service.is_running or not history.after(service.image):

@@ -27,7 +27,12 @@ from cloudlet.operations.updates.versions import locked
 from cloudlet.operations.volumes import homes
 from components.compose import load_compose
 from components.compose.data_folders import FolderRole
-from components.compose.identifiers import NAMESPACE_LABEL, PHONE_LABEL, VOLUME_LABEL
+from components.compose.identifiers import (
+    NAMESPACE_LABEL,
+    OWNER_STOPPED_LABEL,
+    PHONE_LABEL,
+    VOLUME_LABEL,
+)
 from components.images import image_lock, lock_file
 from components.images.image_facts import Registries
 from components.images.upstream import NotFoundError, Upstream
@@ -720,13 +725,14 @@ class ImitatedLab:
             if has_files and not self.data(name).stops_filler:
                 self.data(name).rows |= self.local_rows()
             return None
+        stopped = {OWNER_STOPPED_LABEL: "true"} if service.stopped else {}
         mounts = [
             {"Type": "volume", "Source": it.source, "Target": it.target, "ReadOnly": it.read_only}
             for it in service.mounts
         ]
         return {
             "Name": name,
-            "Labels": {NAMESPACE_LABEL: spec.name},
-            "Mode": {"Replicated": {"Replicas": 1}},
+            "Labels": {NAMESPACE_LABEL: spec.name} | stopped,
+            "Mode": {"Replicated": {"Replicas": service.started_replicas}},
             "TaskTemplate": {"ContainerSpec": {"Image": self.planned[name], "Mounts": mounts}},
         }

@@ -105,6 +105,9 @@ def go_back(app: RunningLab, update: Update, lab: SwarmLab | None = None) -> str
         if not ended.is_done:
             app.save(before)
             raise OperationError(describe(app.stack, ended))
+        if not update.old:
+            # `up` would install the new version again.
+            return f"{describe(app.stack, ended)}. Write its old tags, and run `{hint('up')}`"
     else:
         app.save(before.rolled_back(app.spec, undoing))
     app.allow_start()
@@ -136,8 +139,8 @@ def _roll_back(lab: SwarmLab, update: Update) -> Rollback:
 def _check_old_version(stack: str, update: Update) -> None:
     """Raises OperationError if an update has only added services, which an undo would start on the
     old data again."""
-    added = update.changed
-    if update.stage is Stage.DONE and added and update.old.keys().isdisjoint(added):
+    if update.stage is Stage.DONE and update.only_adds:
+        added = update.changed
         copies = " ".join(steps.copy_name(volume, update.began) for volume in update.volumes)
         raise OperationError(
             f"the last update of {stack} has added {', '.join(added)}, which has no old version; "

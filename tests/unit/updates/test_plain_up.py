@@ -20,7 +20,6 @@ from components import dynamic
 from components.images import lock_file
 from components.images.update_record import Stage, Update
 from components.members import swarm_end
-from components.project.errors import CloudletError
 from components.services import holds
 from components.updates import journal, services, steps
 from components.updates.journal import SupersededError
@@ -36,6 +35,8 @@ OLD, NEW = (0, 0, {"old"}), (1, 1, {"old"})
 class Lab(ImitatedLab):
     """The stack x runs release 0 with one row. The registry has the releases up to 3."""
 
+    stopped = False
+
     def __init__(self, folder, monkeypatch):
         super().__init__(folder, monkeypatch)
         for _ in range(4):
@@ -43,6 +44,12 @@ class Lab(ImitatedLab):
         assert self.deploy(0) == 0
         self.data("x_data").rows.add("old")
         self.starts = []
+
+    def read_files(self):
+        super().read_files()
+        for name, spec in self.specs.items():
+            found = {key: replace(it, stopped=self.stopped) for key, it in spec.services.items()}
+            self.specs[name] = replace(spec, services=found)
 
     def write(self, release, *, stack="x", service="web", volume="data", **keys):
         web = {"image": f"{APP}:1.{release}.0", "volumes": [f"{volume}:/data"], **keys}
@@ -347,6 +354,58 @@ def test_only_a_failed_versions_data_gives_way_on_a_full_disk(lab, is_undo, kept
     lab.machines["b"].free = 1
     lab.command(undo.undo) if is_undo else lab.deploy(0)
     assert (lab.state, [purpose for purpose, *_ in lab.copies]) == (OLD, kept)
+
+
+@pytest.mark.parametrize("service", ["web", "renamed"])
+def test_a_tag_that_was_edited_while_stopped_gets_its_trial_at_the_start(lab, service):
+    lab.breaks(1)
+    lab.stopped = True
+    assert (lab.up(), lab.deploy(1, service=service), lab.copies) == (0, 0, [])
+    lab.stopped = False
+    assert (lab.up(), lab.data("x_data").schema) == (1, 0)
+    assert (lab.deploy(0, service=service), lab.state) == (0, OLD)
+
+
+def test_an_older_tag_of_a_stopped_stack_is_held_back_at_the_start(lab):
+    lab.deploy(1)
+    lab.stopped = True
+    assert [lab.deploy(0), lab.up()] == [0, 0]
+    lab.stopped = False
+    assert (lab.up(), lab.tasks) == (1, {})
+    assert "goes back to an older version" in lab.text
+
+
+def test_a_stop_does_not_accept_the_untried_version_of_an_interrupted_update(lab):
+    lab.breaks(1)
+    assert lab.kill(lambda: lab.deploy(1), lambda: lab.data("x_data").schema == 1)
+    lab.stopped = True
+    assert (lab.up(), lab.data("x_data").schema, lab.stage("x")) == (0, 0, None)
+
+
+def test_the_undo_of_an_interrupted_start_does_not_migrate_the_data_again(lab):
+    lab.stopped = True
+    lab.up()
+    lab.stopped = False
+    assert lab.kill(lambda: lab.deploy(1), lambda: lab.data("x_data").schema == 1)
+    lab.command(undo.undo)
+    assert (lab.data("x_data").schema, lab.tasks) == (0, {})
+
+
+def test_an_interrupted_update_that_is_now_refused_leaves_the_old_version_running(lab):
+    lab.deploy(1)
+    lab.write(0)
+    assert lab.kill(lambda: lab.up(force="x"), lambda: lab.stage("x") is Stage.TRYING)
+    assert (lab.up(), lab.state, lab.stage("x")) == (1, NEW, None)
+
+
+def test_an_added_service_leaves_the_backup_of_the_last_real_update(lab):
+    lab.deploy(1)
+    lab.releases.publish(OTHER)
+    lab.stacks["x"]["services"]["tool"] = {"image": f"{OTHER}:1.0.0", "volumes": ["data:/data"]}
+    lab.said.clear()
+    assert lab.up() == 0
+    assert lab.copies == [("before-update", 0, {"old"}), ("before-update", 1, {"old"})]
+    assert "UNDO" not in lab.text
 
 
 def test_a_different_program_gets_a_backup_before_it_writes_a_volume(lab):

@@ -144,7 +144,7 @@ def test_undo_stops_nothing_if_it_cannot_find_its_service(updated):
     write(updated, "1", "app", image=OTHER).up()
     with pytest.raises(OperationError, match="has added x_app, which has no old version"):
         run(updated, undo.undo)
-    assert (runs(updated), copies(updated)) == ({"x_app": 0}, [{"old", "new"}])
+    assert (runs(updated), copies(updated)) == ({"x_app": 0}, [{"old"}, {"old", "new"}])
 
 
 def test_undo_restarts_a_second_stack_on_its_volume(updated):
