@@ -37,6 +37,9 @@ class School(Lab):
     def __init__(self, folder, state=UPGRADED, source=SCHOOL):
         super().__init__(folder)
         self.source = source
+        # The preview of an upgrade asks for images' volumes, and the lab's mirror no longer exists.
+        self.environment |= dict.fromkeys(("http_proxy", "https_proxy"), "http://127.0.0.1:9")
+        self.environment["no_proxy"] = "127.0.0.1,localhost"
         self.undo_edits()
         file = folder / "state.json"
         file.write_text(self._here(lzma.decompress((source / state).read_bytes()).decode()))
