@@ -26,6 +26,20 @@ NEEDED_MODULES = (
     *("pulumi", "hypothesis", "importlinter", "playwright", "pyrage", "pytest_timeout"),
     *("locust", "matplotlib", "pg8000"),
 )
+USERS_VARIABLES = (
+    *("STACK", "CI", "NO_COLOR", "SSH_AUTH_SOCK", "REGISTRY_AUTH_FILE"),
+    *("PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE", "PULUMI_BACKEND_URL"),
+    *("PULUMI_ACCESS_TOKEN", "PULUMI_OPTION_CONFIG_FILE", "PULUMI_HOME", "PULUMI_PARALLEL"),
+    *("CLOUDLET_BACKUP_PASSPHRASE", "CLOUDLET_PHONE_PASSWORD", "CLOUDLET_WIFI_PASSWORD"),
+    *("CLOUDLET_OFFLINE", "CLOUDLET_CLOSED_LAB", "CLOUDLET_REPORT_URL", "CLOUDLET_DEBUG"),
+    *("CLOUDLET_LISTEN_TIMEOUT", "CLOUDLET_ROLLOUT_TIMEOUT", "CLOUDLET_TAKE_OVER"),
+    *("CLOUDLET_FORCE", "CLOUDLET_PRUNE", "CLOUDLET_RENEW", "CLOUDLET_CLEANUP"),
+)
+# With these, the slower tests reach this computer's Docker and the package servers.
+COMPUTERS_VARIABLES = (
+    *("DOCKER_HOST", "DOCKER_CONTEXT", "DOCKER_CONFIG"),
+    *("http_proxy", "https_proxy", "no_proxy"),
+)
 # These limits end a test that hangs, and include its fixtures. The first mark that it has counts.
 TIMEOUT_MINUTES = {"slow": 150, "lab": 45, "integration": 15}
 FAST_TIMEOUT_MINUTES = 2
@@ -80,12 +94,14 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def _leave_the_users_choices_alone(config: pytest.Config) -> None:
-    """No test uses or changes the lab that the checkout has selected, or the user's keyring."""
+    """No test uses or changes the lab that the checkout has selected, or the user's keyring. No
+    variable of the manual changes a test's result."""
     folder = tempfile.TemporaryDirectory(prefix="cloudlet-selection-")
     config.add_cleanup(folder.cleanup)
     os.environ["CLOUDLET_SELECTION_FILE"] = f"{folder.name}/selected-lab"
     os.environ["PYTHON_KEYRING_BACKEND"] = "keyring.backends.null.Keyring"
-    os.environ.pop("STACK", None)
+    for name in USERS_VARIABLES:
+        os.environ.pop(name, None)
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:

@@ -19,6 +19,7 @@ from components.project.hints import LAB
 from components.project.selection import SELECTION_FILE
 from components.remote import pace
 from components.run import begin_run
+from tests.conftest import COMPUTERS_VARIABLES
 from tests.unit.fake_clock import FakeClock
 from tests.unit.needed_programs import NO_PROGRAMS
 
@@ -28,6 +29,8 @@ def only_python(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch)
     """The fast tests must pass on a computer that has no other program."""
     if not any(map(request.node.get_closest_marker, ("integration", "slow"))):
         monkeypatch.setenv("PATH", NO_PROGRAMS)
+        for name in COMPUTERS_VARIABLES:
+            monkeypatch.delenv(name, raising=False)
         # Inside a repository, a mounted folder needs git.
         monkeypatch.setenv("GIT_CEILING_DIRECTORIES", str(SOURCE.resolve()))
 
