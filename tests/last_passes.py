@@ -4,19 +4,23 @@ from __future__ import annotations
 
 import subprocess
 from collections.abc import Sequence
+from pathlib import Path
 from typing import NamedTuple
 
+from cloudlet.toolchain.launchers import is_launcher
 from components.project import atomic_file
 from tests.parts import LAST_PASSES, OF_LABS, parts
 
 _HEADER = (
-    "# The last pass of each part of `make test-long`, which writes this file: PART COMMIT SECONDS"
+    "# The last pass of each part of `make test-long`, which writes this file: "
+    "PART COMMIT SECONDS PLUGINS"
 )
 
 
 class LastPass(NamedTuple):
     commit: str
     seconds: int
+    plugins: str
 
 
 def read() -> dict[str, LastPass]:
@@ -25,17 +29,25 @@ def read() -> dict[str, LastPass]:
     passes: dict[str, LastPass] = {}
     for line in lines:
         match line.split():
-            case [part, commit, seconds] if commit.isalnum() and seconds.isdecimal():
-                passes[part] = LastPass(commit, int(seconds))
+            case [part, commit, seconds, plugins] if commit.isalnum() and seconds.isdecimal():
+                passes[part] = LastPass(commit, int(seconds), plugins)
     return passes
 
 
 def record(part: str, commit: str, seconds: float) -> None:
     """Replaces the part's line, and drops the lines of parts that no longer exist."""
-    passes = read() | {part: LastPass(commit, round(seconds))}
+    passes = read() | {part: LastPass(commit, round(seconds), plugins_in_use())}
     names = sorted(name for name in parts() if name in passes)
-    lines = [f"{name} {passes[name].commit} {passes[name].seconds}" for name in names]
+    lines = [" ".join(map(str, (name, *passes[name]))) for name in names]
     atomic_file.write(LAST_PASSES, "\n".join([_HEADER, *lines, ""]))
+
+
+def plugins_in_use() -> str:
+    """Whether this checkout has any stand-in for Pulumi's official plugins. `make ready` deletes
+    each one whose official plugin it finds."""
+    patterns = ("bin/pulumi-*", "pulumi/plugins/*/pulumi-*")
+    files = (file for pattern in patterns for file in Path(".cloudlet").glob(pattern))
+    return "stand-ins" if any(map(is_launcher, files)) else "official"
 
 
 def tested_commit() -> str:

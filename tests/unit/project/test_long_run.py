@@ -14,6 +14,8 @@ from types import SimpleNamespace
 
 import pytest
 
+from cloudlet.toolchain import launchers
+from cloudlet.toolchain.layout import current_layout
 from tests import last_passes, long_run, parts, promises
 
 ROOT = Path(__file__).parents[3]
@@ -348,6 +350,19 @@ def test_each_part_keeps_the_commit_on_which_it_last_passed(run):
     assert run()[:2] == (1, ALL)
     commits = {part: last.commit for part, last in last_passes.read().items()}
     assert commits == dict.fromkeys(ALL, second) | {"power": first}
+
+
+@pytest.mark.integration
+def test_a_pass_says_whether_it_was_on_the_official_plugins(run):
+    commit(2020)
+    plugin = Path(".cloudlet/bin/pulumi-language-python")
+    plugin.parent.mkdir(parents=True)
+    plugin.write_bytes(b"\x7fELF")
+    run()
+    launchers.write(plugin, "language_host", current_layout())
+    run("power")
+    plugins = {part: last.plugins for part, last in last_passes.read().items()}
+    assert plugins == dict.fromkeys(ALL, "official") | {"power": "stand-ins"}
 
 
 @pytest.mark.parametrize("edited", ["code.py", "new.py"])
