@@ -117,16 +117,17 @@ class TestEditedTags:
         free = "$(df -Pm /var/lib/docker | awk 'NR == 2 { print $4 }')"
         small_disks.fill(lab, PHONE, f"head -c 300M /dev/zero >{data}/photos")
         small_disks.fill(lab, PHONE, f"fallocate -l $(({free} - 250))M {HOG}")
-        notes.write("1.2")
+        app.release(notes.image, "1.2.1", 2)
+        notes.write("1.2.1")
         refused = notes.try_up()
-        assert f"{notes.image}:1.2 without backup" in refused.output
+        assert f"{notes.image}:1.2.1 without backup" in refused.output
         assert (bool(refused.status), lab.tasks()) == (True, tasks)
         lab.on(PHONE, f"rm {HOG}")
 
     def test_a_migration_that_fills_the_disk_is_rolled_back(self, lab, notes):
         app.release(notes.image, "1.3", 2, fills_disk="yes", dies_at_once="yes")
         notes.write("1.3")
-        assert notes.try_up().status
+        assert f"runs {notes.image}:1.0 again" in notes.try_up().output
         notes.assert_serves("1.0", app.ROWS)
         assert (
             lab.on(PHONE, f"stat -c %s {app.VOLUMES}/notes_data/_data/photos") == f"{300 << 20}\n"
