@@ -11,43 +11,51 @@ from tests.lab.support.versioned_app import lock_file, refusals, update
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 
+WIKI_PORT = 9000
 IMAGE = versioned_app.new_repository()
 
 
 @pytest.fixture(scope="module")
-def code(lab, tmp_path_factory):
+def old(lab, tmp_path_factory):
+    """The update of notes was killed while the new version served, that of wiki in its backup."""
     if reason := released.missing():
         pytest.skip(reason)
-    folder = released.unpack(tmp_path_factory.mktemp("tenth") / "code", released.TENTH)
+    code = released.unpack(tmp_path_factory.mktemp("tenth") / "code", released.TENTH)
     app.provide(tmp_path_factory.mktemp("image"))
-    stacks = {"notes": app.write_stack(lab, app.release(IMAGE, "1.0", 1))}
+    first = app.release(IMAGE, "1.0", 1)
+    stacks = {
+        "notes": app.write_stack(lab, first),
+        "wiki": app.write_stack(lab, first, "wiki", port=WIKI_PORT, volumes=["data:/data"]),
+    }
     lab.configure(stacks=stacks, lock=str(lock_file(lab)))
     with marker_stack.editing(lab, "ssh") as ssh:
         # Outside of both checkouts, so that both write the same path, as after `git pull`.
         ssh["privateKeyFile"] = str(shutil.copy(ROOT / ssh["privateKeyFile"], lab.folder / "key"))
-    with released.at_work(folder):
+    with released.at_work(code):
         lab.up().ok()
-    app.rows("before")
-    app.release(IMAGE, "1.1", 2)
-    return folder
-
-
-def interrupt(lab, code, step):
-    with released.at_work(code), versioned_app.update_until(lab, step):
-        pass
-    assert "the update of notes has not ended" in lab.up().output
-
-
-def test_one_that_had_stopped_its_stack_for_the_backup_can_be_finished(lab, code):
-    interrupt(lab, code, "copying notes")
-    update(lab, "notes", "--seconds=1").ok()
-    assert (app.rows("between"), app.version()) == (["before", "between"], "1.1")
-
-
-def test_one_that_had_started_the_new_version_can_be_undone(lab, code):
-    app.release(IMAGE, "1.2", 3)
-    interrupt(lab, code, "watching notes")
+        app.rows("before")
+        app.rows("before", port=WIKI_PORT)
+        app.release(IMAGE, "1.1", 2)
+        for stack, step in (("notes", "watching notes"), ("wiki", "copying wiki")):
+            with versioned_app.update_until(lab, step, stack):
+                pass
     app.rows("after")
-    update(lab, "notes", "--undo", "--yes").ok()
-    assert (app.rows(), app.version(), refusals(lab)) == (["before", "between"], "1.1", [])
-    lab.pulumi("preview", "--expect-no-changes").ok()
+    return lab
+
+
+def test_up_names_the_command_that_ends_each(old):
+    printed = old.up().output
+    assert [
+        it for it in ("notes", "wiki") if f"`make update APP={it}` ends it" not in printed
+    ] == []
+
+
+def test_one_that_had_started_the_new_version_can_be_undone(old):
+    update(old, "notes", "--undo", "--yes").ok()
+    assert (app.rows(), app.version(), refusals(old)) == (["before"], "1.0", [])
+
+
+def test_one_that_had_stopped_its_stack_for_the_backup_can_be_finished(old):
+    update(old, "wiki", "--seconds=1").ok()
+    assert (app.rows(port=WIKI_PORT), app.version(WIKI_PORT)) == (["before"], "1.1")
+    old.pulumi("preview", "--expect-no-changes").ok()
