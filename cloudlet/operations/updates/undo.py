@@ -76,7 +76,13 @@ def from_what_runs(app: RunningStack, update: Update) -> Update:
     }
     # After `down`, no service exists.
     now = {**update.new, **{name: version for name, version in now.items() if version.digest}}
-    update = replace(update, new=now)
+    # A backup's record lacks the images' platforms, which must not make a service count as changed.
+    same = {
+        name: now[name]
+        for name, old in update.old.items()
+        if name in now and old.digest == now[name].digest and old.name() == now[name].name()
+    }
+    update = replace(update, old={**update.old, **same}, new=now)
     # `up` provides an earlier build.
     app.pull({name: old for name, old in update.old.items() if _is_pulled(update, name)})
     return update

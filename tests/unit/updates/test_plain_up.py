@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.updates import problems, undo, update
+from cloudlet.operations.updates import problems, undo, update, versions
 from cloudlet.operations.updates.keep import keep
 from cloudlet.operations.updates.versions import locked
 from cloudlet.operations.volumes import update_copies
@@ -157,6 +157,20 @@ def test_only_the_backup_of_the_last_update_stays_and_volumes_names_it(lab):
     assert lab.copies == [("before-update", 2, {"old"})]
     notes = update_copies.notes(update_copies.find(lab.hosts))
     assert notes[0].endswith("is the data before an update, from acme/app:1.2.0.")
+
+
+def test_an_undo_names_only_the_changed_service_as_failed(lab, monkeypatch):
+    def with_platforms(image, known=()):
+        return replace(locked(image), platforms=("linux/arm64",) if known else ())
+
+    monkeypatch.setattr(versions, "locked", with_platforms)
+    lab.releases.publish(OTHER)
+    for release in (0, 1):
+        lab.write(release)
+        lab.stacks["x"]["services"]["cache"] = {"image": f"{OTHER}:1.0.0"}
+        lab.up()
+    lab.command(undo.undo)
+    assert [*lab.locks.own("x").failed] == ["x_web"]
 
 
 def test_a_stack_of_an_own_program_is_undone_without_a_lock_file(lab):
