@@ -57,6 +57,11 @@ create() {
 
 # What an interrupted start left besides its .new folder is not a database and may go.
 if [ ! -s "$PGDATA/PG_VERSION" ]; then
+    # From version 18, the public image has a new default folder, and does not start empty beside the old one.
+    if [ "$PGDATA" = /var/lib/postgresql/18/docker ] && [ -s /var/lib/postgresql/data/PG_VERSION ]; then
+        say '/var/lib/postgresql/data has the database of an older version, which needs a dump'
+        exit 1
+    fi
     find "$PGDATA" -mindepth 1 -maxdepth 1 ! -name lost+found -exec rm -rf {} +
     create
 fi
