@@ -26,7 +26,7 @@ from components.volumes.on_phones import FILES_SECONDS
 TIMEOUT_SECONDS = 30.0
 # The user may have deleted data on purpose, so the warning about a smaller volume expires.
 SHRINK_WARNING_SECONDS = 7 * 86400
-NOTHING_YET = "These phones have made no backup yet; they make their first ones soon after `up`."
+NOTHING_YET = "These phones have made no backup yet; they begin within five minutes of `up`."
 COLUMNS = ("volume", "of phone", "last copy", "copies on")
 
 

@@ -83,7 +83,7 @@ def test_copies_of_a_phone_that_is_off_are_known_by_the_others() -> None:
 
 def test_status_says_that_there_is_no_copy_yet() -> None:
     assert shown(phone_1="") == [
-        "These phones have made no backup yet; they make their first ones soon after `up`."
+        "These phones have made no backup yet; they begin within five minutes of `up`."
     ]
 
 
