@@ -252,9 +252,9 @@ class StackServices:
             # Only the phones know the folders' roles, and a saved plan must allow any answer.
             return cast("Any", UNKNOWN)
         passed = pulumi.Output.from_input([*self._gates.get(self._swarm_name(service), ())])
-        gates = scope.swarm.storage.gates
+        folders = scope.swarm.storage.gates.folders
         return passed.apply(
-            lambda _: storage_of(scope.spec, service.name, gates.roles, gates.edits)
+            lambda _: storage_of(scope.spec, service.name, folders.roles, folders.edits)
         )
 
     def _trial(self, service: Service) -> pulumi.Input[dict[str, Any] | None]:

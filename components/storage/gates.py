@@ -7,7 +7,6 @@ another stack's failure cannot keep it from starting.
 
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
-from contextvars import copy_context
 from dataclasses import dataclass
 from functools import cached_property, partial
 from pathlib import Path
@@ -17,19 +16,13 @@ import pulumi
 
 from components import pulumi_compat
 from components.compose import StackSpec
-from components.compose.data_folders import DataFolder, FolderRole
-from components.compose.secret_places import masked
 from components.images.image_facts import Registries
 from components.images.lock_file import LockFile, unfinished
-from components.mounted_folders import releases, separate_files
-from components.mounted_folders.importer import Importer, Manager
-from components.mounted_folders.mirroring import Consent, forecasts
-from components.mounted_folders.receipts import Receipts
+from components.mounted_folders.importer import Manager
 from components.names import proxy
 from components.placement import writers
 from components.project import run_log, run_options
 from components.project.errors import CloudletError
-from components.project.folder import lab_folder
 from components.project.hints import hint
 from components.project.hook_threads import in_thread
 from components.remote import host_cache
@@ -44,7 +37,10 @@ from components.volumes.version_model import PlannedService
 from components.volumes.volume_homes import Volumes
 from components.volumes.volume_labels import VolumeLabels
 
+from . import folder_gate
 from .cluster import Cluster
+from .folder_gate import FolderGate, pinned_volumes
+from .in_program import logger, resolved
 
 # A stack that has waited for a different one is registered within this time.
 _REGISTRATION_SECONDS = 1.0
@@ -94,17 +90,12 @@ class Gates:
     ) -> None:
         self._registries = registries
         self.stacks: dict[str, GatedStack] = {}
-        self.roles: dict[str, FolderRole] = {}
-        """The role that each folder's volume has on its phone, once its stack has passed."""
-        self.edits: Mapping[str, Any] = {}
-        """What this `up` has changed in each mirrored folder's volume."""
-        self.backups: Sequence[pulumi.CustomResource] = ()
-        """The resources that let the phones read scheduled backups, once ``homes`` is done."""
         self.handed_over: dict[str, Callable[[], Awaitable[Collection[str]]]] = {}
         """By stack, the services whose volumes a handover gives to that stack's services."""
         self.decisions: dict[str, Decision] = {}
         """What the rollouts of each stack with data must know, once it has passed."""
         self._specs: dict[str, StackSpec] = {}
+        self.folders = FolderGate(self._specs, self._phones)
         self._swarm, self._plan, self._lock, self._homes = swarm, plan, lock, homes
         self._holds: dict[str, asyncio.Future[_Hold]] = {}
         self._is_real = not pulumi.runtime.is_dry_run() and not pulumi_compat.is_mocked()
@@ -115,16 +106,14 @@ class Gates:
         """Returns the data safety check that a Docker stack's services await; None if stateless."""
         stack = spec.name
         self._specs[stack] = spec
-        has_folders = _spread_mirrors(spec) or _released(spec) or _new_folders(spec)
-        has_folders = has_folders or _newly_sharing(spec)
+        has_folders = folder_gate.has_work(spec)
         two_writers = writers.refusals(spec)
-        if not (_pinned_volumes(spec) or _has_versions(spec) or has_folders or two_writers):
+        if not (pinned_volumes(spec) or _has_versions(spec) or has_folders or two_writers):
             return None
         if not self._is_real:
             for line in two_writers:
                 pulumi.warn(f"{line}. Until then, `up` holds {stack} back")
-            for line in masked(forecasts(spec.data_folders, _receipts()), [spec]):
-                pulumi.info(line)
+            folder_gate.announce(spec)
             # A saved plan must have the same dependencies as its `up`.
             return lambda images: dict.fromkeys(images, self._swarm.end)
 
@@ -158,11 +147,11 @@ class Gates:
             return _Hold(services={*images}, reasons=[unfinished(stack)])
         doubt = await self._check_volumes(spec)
         starting = {name: image for name, image in images.items() if name not in doubt.services}
-        planned = downgrade_inputs.planned(spec, await _resolved(starting), lock)
+        planned = downgrade_inputs.planned(spec, await resolved(starting), lock)
         ruling = await self._check_versions(spec, planned) if _has_versions(spec) else Ruling()
         # The version check comes first: it detects a service that would switch to an empty volume.
         if not (doubt.services or ruling.refusal or ruling.question):
-            ruling = await self._check_releases(spec) or await self._import(stack)
+            ruling = await self.folders.check_releases(spec) or await self.folders.bring(stack)
         if ruling.refusal or ruling.question:
             reasons = [*doubt.reasons, ruling.refusal or "The question follows below."]
             return await self._hold_all(stack, images, reasons, ruling.question)
@@ -237,70 +226,13 @@ class Gates:
         homes = await self._homes
         doubts = (await homes.volumes.doubts.future() if homes else None) or {}
         if not (
-            reasons := [doubts[volume] for volume in sorted(_pinned_volumes(spec) & doubts.keys())]
+            reasons := [doubts[volume] for volume in sorted(pinned_volumes(spec) & doubts.keys())]
         ):
             return _Hold()
         pinned = [
             f"{spec.name}_{key}" for key, service in spec.services.items() if service.pinned_volumes
         ]
         return _Hold(services=with_dependents(self._specs, self._plan, pinned), reasons=reasons)
-
-    async def _check_releases(self, spec: StackSpec) -> Ruling | None:
-        """Refuses a new folder if it would leave files behind, or cannot be mounted."""
-        receipts = _receipts()
-        if first := _new_folders(spec):
-            hosts, manager, _ = await self._phones()
-            backups = self.backups if _released(spec) else ()
-            await _resolved({"backups": [backup.id for backup in backups]})
-            check = partial(releases.check, has_backups=bool(backups))
-            if refusal := await in_thread(check, first, hosts, manager, receipts):
-                return Ruling(refusal=refusal)
-        if sharing := _newly_sharing(spec):
-            hosts, manager, _ = await self._phones()
-            if refusal := await in_thread(separate_files.check, sharing, hosts, manager):
-                return Ruling(refusal=refusal)
-        for folder in _released(spec):
-            releases.record(folder, receipts)
-        return None
-
-    async def _import(self, stack: str) -> Ruling:
-        """Copies local folders into a stack's volumes, including those another stack defines."""
-        volumes, specs = _pinned_volumes(self._specs[stack]), self._specs.values()
-        folders = [
-            folder for spec in specs for folder in spec.data_folders if folder.volume in volumes
-        ]
-        spread = _spread_mirrors(self._specs[stack])
-        if not (folders or spread):
-            return Ruling()
-        importer, consent = await self._importer, self._consent()
-        ruling = await in_thread(importer.bring, stack, folders, consent)
-        self.roles |= importer.roles
-        self.edits = importer.edits
-        warnings = ruling.warnings
-        if spread and not (ruling.refusal or ruling.question):
-            ruling = await in_thread(importer.bring_to_all, stack, spread, consent)
-            warnings += ruling.warnings
-        for warning in warnings:
-            pulumi.warn(warning)
-        return ruling
-
-    def _consent(self) -> Consent:
-        options = run_options.current()
-        # The stack of an update must not stay down for a question.
-        return Consent(
-            yes=options.may_remove_many,
-            may_ask=bool(options.question_file) and not self._updating,
-            agreed=options.agreed,
-            pruned=run_options.pruned(),
-        )
-
-    @cached_property
-    def _importer(self) -> asyncio.Future[Importer]:
-        async def when_homes_are_labelled() -> Importer:
-            echo, show = _logger(), _logger(is_status=True)
-            return Importer(*await self._phones(), _receipts(), echo=echo, show=show)
-
-        return asyncio.ensure_future(when_homes_are_labelled())
 
     @cached_property
     def _admission(self) -> asyncio.Future[Admission]:
@@ -309,7 +241,7 @@ class Gates:
             declared = downgrade_inputs.declared(self._specs.values())
             # Only a task's own phone has its ports, and the results of its health check.
             host_cache.remember_all(hosts)
-            site = Site(hosts=hosts, manager=manager, echo=_logger(), show=_logger(is_status=True))
+            site = Site(hosts=hosts, manager=manager, echo=logger(), show=logger(is_status=True))
             check = DowngradeCheck(hosts, manager, declared, homes, self._registries)
             return Admission(site, check, run_options.current(), self._first)
 
@@ -319,12 +251,12 @@ class Gates:
         """Waits until the node labels that tie volumes to phones are set. Returns the phones' SSH
         hosts, a function that connects to a Swarm manager, and the phones of each volume."""
         swarm, made = self._swarm, await self._homes
-        await _resolved({"nodes": swarm.node_ids, "labels": made and made.labels.id})
+        await resolved({"nodes": swarm.node_ids, "labels": made and made.labels.id})
         homes = made.volumes.homes if made else dict[str, list[str]]()
-        known = await _resolved({"hosts": swarm.hosts, "homes": homes})
+        known = await resolved({"hosts": swarm.hosts, "homes": homes})
         return (
             {name: Host.from_inputs(host) for name, host in known["hosts"].items()},
-            partial(manager_of, await _resolved(swarm.access.to_inputs())),
+            partial(manager_of, await resolved(swarm.access.to_inputs())),
             known["homes"],
         )
 
@@ -422,61 +354,9 @@ def with_dependents(
     return dependents
 
 
-async def _resolved(inputs: Mapping[str, Any]) -> dict[str, Any]:
-    known = await pulumi.Output.from_input({**inputs}).future()
-    if known is None:
-        # Only with --continue-on-error.
-        raise pulumi.RunError("an earlier step has failed, so a stack with data is not deployed")
-    return known
-
-
-def _logger(*, is_status: bool = False) -> Callable[[str], None]:
-    """Returns a function for other threads: Pulumi's log works only in the program's own."""
-    loop, context = asyncio.get_running_loop(), copy_context()
-
-    def log(line: str) -> None:
-        loop.call_soon_threadsafe(partial(pulumi.info, line, ephemeral=is_status), context=context)
-
-    return log
-
-
 def _write_question(text: str) -> None:
     Path(run_options.current().question_file).write_text(text, "utf-8")
 
 
 def _has_versions(spec: StackSpec) -> bool:
     return spec.name not in proxy.STACKS and downgrade_inputs.has_data(spec)
-
-
-def _receipts() -> Receipts:
-    return Receipts(lab_folder(), pulumi.get_stack())
-
-
-def _spread_mirrors(spec: StackSpec) -> list[DataFolder]:
-    """Returns the mirrored folders of which each phone has its own copy."""
-    mirrors = (
-        folder
-        for folder in spec.data_folders
-        if folder.role is FolderRole.MIRROR and folder.has_files
-    )
-    return [
-        folder
-        for folder in mirrors
-        if folder.has_filler and folder.volume not in _pinned_volumes(spec)
-    ]
-
-
-def _released(spec: StackSpec) -> list[DataFolder]:
-    return [folder for folder in spec.data_folders if folder.role is FolderRole.RELEASE]
-
-
-def _new_folders(spec: StackSpec) -> list[DataFolder]:
-    return [folder for folder in spec.data_folders if folder.is_new]
-
-
-def _newly_sharing(spec: StackSpec) -> list[DataFolder]:
-    return [folder for folder in spec.data_folders if folder.newly_shared]
-
-
-def _pinned_volumes(spec: StackSpec) -> set[str]:
-    return {volume for service in spec.services.values() for volume in service.pinned_volumes}

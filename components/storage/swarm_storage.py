@@ -93,7 +93,7 @@ class Storage:
         )
         with without_source_positions():
             scheduled = Backups() if is_unneeded else self._backups()
-            self.gates.backups = scheduled.copies
+            self.gates.folders.backups = scheduled.copies
             self._folder_labels = self._label_folders()
             if not (groups := volume_groups(self._specs.values(), protected=self._args.stores)):
                 return None
