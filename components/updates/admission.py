@@ -68,18 +68,15 @@ class Admission:
                 verdict = self._check.verdict(planned)
                 if not starts or self._is_undoing(spec.name):
                     verdict = _without_downgrades(verdict)
-                ruling, trial = rule(spec.name, verdict, given), None
+                ruling = rule(spec.name, verdict, given)
                 if resumed and ruling.refusal:
                     self._settle(spec.name, ())
             except UpdateError as error:
                 return Decision(ruling=Ruling(refusal=str(error)))
-            if resumed and not ruling.refusal:
-                trial = self._resumed(spec, planned, resumed)
-            elif starts and not ruling.refusal and self._needs_backup(spec.name, planned, verdict):
-                refusal, trial = self._plan(spec, planned, verdict, given)
+            trial = None
+            if starts and not ruling.refusal:
+                refusal, trial = self._protection(spec, planned, verdict, given, resumed)
                 ruling = replace(ruling, refusal=refusal)
-            elif starts and not ruling.refusal:
-                ruling = replace(ruling, refusal=self._unnamed_data(spec.name, planned, given))
             self._tried_volumes.update(trial.volumes if trial else ())
             starts_now = starts and not (ruling.refusal or trial)
             warnings = self._check.record(spec.name, verdict, planned if starts_now else None)
@@ -167,6 +164,21 @@ class Admission:
     def _is_undoing(self, stack: str) -> bool:
         """Returns whether this run is an undo, whose user knows which data has no backup."""
         return stack == self._options.updating and self._options.is_undoing
+
+    def _protection(
+        self,
+        spec: StackSpec,
+        planned: Sequence[PlannedService],
+        verdict: VersionVerdict,
+        given: Consent,
+        resumed: Update | None,
+    ) -> tuple[str, TrialPlan | None]:
+        """Returns the reason why the images must not start, or their trial if they need one."""
+        if resumed:
+            return "", self._resumed(spec, planned, resumed)
+        if self._needs_backup(spec.name, planned, verdict):
+            return self._plan(spec, planned, verdict, given)
+        return self._unnamed_data(spec.name, planned, given), None
 
     def _needs_backup(
         self, stack: str, planned: Sequence[PlannedService], verdict: VersionVerdict

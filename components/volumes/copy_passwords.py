@@ -94,7 +94,9 @@ class BackupPasswordsProvider(Provider):
         answers = query_all(lambda host: _run(host, "leave", OLD_PASSWORDS=lines), _hosts(_props))
         # The other errors are those of a phone that cannot be entered, and so loses nothing.
         if failed := [
-            str(it) for it in answers.values() if type(it) in (PhoneError, NoAnswerError)
+            str(answer)
+            for answer in answers.values()
+            if type(answer) in (PhoneError, NoAnswerError)
         ]:
             raise PhoneError(
                 "\n".join(

@@ -150,7 +150,8 @@ def restore(
         if target in errors and chosen and not listings[target].unread and _is_empty(lab, target)
     ]
     if faults := [error for target, error in errors.items() if target not in skipped]:
-        if others := {it.volume.name for it in chosen} - {it.volume.name for it in errors}:
+        failed = {target.volume.name for target in errors}
+        if others := {target.volume.name for target in chosen} - failed:
             command = hint("restore", volumes=",".join(sorted(others)), phone=maker, at=at)
             faults.append(f"Nothing was restored. `{command}` restores only the other volumes")
         raise OperationError("\n".join(faults))
