@@ -36,7 +36,7 @@ class FolderGate:
         self.edits: Mapping[str, Any] = {}
         """What this `up` has changed in each mirrored folder's volume."""
         self.backups: Sequence[pulumi.CustomResource] = ()
-        """The resources that let the phones read scheduled backups, once the volumes have phones."""
+        """The resources that let the phones read scheduled backups, once volumes have phones."""
 
     async def check_releases(self, spec: StackSpec) -> Ruling | None:
         """Refuses a new folder if it would leave files behind, or cannot be mounted."""
@@ -138,4 +138,5 @@ def _newly_sharing(spec: StackSpec) -> list[DataFolder]:
 
 
 def pinned_volumes(spec: StackSpec) -> set[str]:
+    """Returns the stack's volumes that have a primary phone."""
     return {volume for service in spec.services.values() for volume in service.pinned_volumes}

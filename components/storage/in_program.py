@@ -10,6 +10,7 @@ import pulumi
 
 
 async def resolved(inputs: Mapping[str, Any]) -> dict[str, Any]:
+    """Waits for the Outputs among the values. Raises pulumi.RunError if one stays unknown."""
     known = await pulumi.Output.from_input({**inputs}).future()
     if known is None:
         # Only with --continue-on-error.

@@ -93,16 +93,10 @@ class BackupPasswordsProvider(Provider):
         lines = old_passwords.encode([_props["password"], *earlier])
         answers = query_all(lambda host: _run(host, "leave", OLD_PASSWORDS=lines), _hosts(_props))
         # The other errors are those of a phone that cannot be entered, and so loses nothing.
-        if failed := [
-            str(answer)
-            for answer in answers.values()
-            if type(answer) in (PhoneError, NoAnswerError)
-        ]:
-            raise PhoneError(
-                "\n".join(
-                    [*failed, "The scheduled backups stay on, or their password would be lost"]
-                )
-            )
+        errors = (PhoneError, NoAnswerError)
+        if failed := [str(answer) for answer in answers.values() if type(answer) in errors]:
+            outcome = "The scheduled backups stay on, or their password would be lost"
+            raise PhoneError("\n".join([*failed, outcome]))
 
 
 class BackupPasswords(Resource, module="cloudlet", name="BackupPasswords"):
