@@ -49,7 +49,7 @@ def test_older_versions_are_refused_and_undo_can_be_cancelled_and_finds_its_serv
 
     assert "This also restarts second_job" in notes.update("--undo", "--yes").ok().output
     notes.assert_serves("1.0", app.ROWS)
-    data, _files = notes.set_aside()
+    data, _files = sorted({*notes.set_aside()} - {*before})
     assert app.rows_in(lab, PHONE, data) == MIGRATED
     read = "docker exec $(docker ps -q -f name=second_job) cat /data/rows"
     assert lab.on(PHONE, read).split() == app.ROWS
