@@ -1,26 +1,73 @@
-"""Finds the services whose own tasks would write to the same local files. Does no I/O.
+"""Finds the tasks that would write to the same local files. Does no I/O.
 
-Every service counts, not only the images of database servers: any application may keep a SQLite
-file in its volume, and nothing in a compose file shows that.
+Among its own tasks, every service counts: any application may keep a SQLite file in its volume, and
+nothing in a compose file shows that. Different services often share uploads, so among them only the
+servers of well-known databases count.
 """
+
+import posixpath
+from collections.abc import Iterable, Iterator
 
 from components.compose import Service, StackSpec, storage
 from components.compose.identifiers import ONE_WRITER_LABEL
+from components.compose.image_references import untagged
 from components.compose.secret_places import masked
 
 from .diagnostics import may_be_only_read
-from .pipeline import needs_guard, tasks_overlap
+from .pipeline import needs_guard, tasks_overlap, wants_one_writer
+
+# By the name of an official image, the programs of its server, and its folders for data.
+_SERVERS = {
+    "postgres": (("postgres",), ("/var/lib/postgresql", "/var/lib/postgresql/data")),
+    "mysql": (("mysqld",), ("/var/lib/mysql",)),
+    "mariadb": (("mariadbd", "mysqld"), ("/var/lib/mysql",)),
+    "mongo": (("mongod",), ("/data/db",)),
+}
 
 
-def refusals(spec: StackSpec) -> list[str]:
+def refusals(spec: StackSpec, others: Iterable[StackSpec] = ()) -> list[str]:
     """Returns a line for each service that the stack must not start as it is written, because two
-    of its tasks would share local data. ``spec`` comes from ``place`` or ``add_guards``."""
+    of its tasks would share local data. ``spec`` comes from ``place`` or ``add_guards``. The
+    ``others`` may have a second server for one of its databases."""
     lines = [
         _refusal(spec.name, service, data)
         for service in spec.services.values()
         if _runs_two_tasks(service) and (data := _shared_data(service, spec))
     ]
-    return [*masked(lines, [spec])]
+    stacks = {other.name: other for other in (*others, spec)}.values()
+    return [*masked([*lines, *_second_servers(spec, stacks)], stacks)]
+
+
+def _second_servers(spec: StackSpec, stacks: Iterable[StackSpec]) -> Iterator[str]:
+    servers = {
+        f"{stack.name}_{key}": _databases(service)
+        for stack in stacks
+        for key, service in stack.services.items()
+    }
+    for key in spec.services:
+        name = f"{spec.name}_{key}"
+        for other, databases in servers.items():
+            if other != name and (shared := databases & servers[name]):
+                yield (
+                    f"stacks.{spec.name}: services.{key}: this service and {other} would both run "
+                    f"the database in {min(shared)[0]}, which destroys it. Give each its own "
+                    "volume, or remove one of them"
+                )
+
+
+def _databases(service: Service) -> set[tuple[str, str]]:
+    """Returns the volume and subfolder of a database server's data; nothing for other services."""
+    programs, folders = _SERVERS.get(untagged(service.image).rpartition("/")[2], ((), ()))
+    program = service.command[0] if service.command else "-"
+    is_server = not service.entrypoint and (program in programs or program.startswith("-"))
+    if not (is_server and service.started_replicas and wants_one_writer(service)):
+        return set()
+    return {
+        (mount.source, service.environment.get("PGDATA", ""))
+        for mount in service.mounts
+        if posixpath.normpath(mount.target) in folders
+        if mount.source in service.pinned_volumes and not mount.read_only
+    }
 
 
 def _runs_two_tasks(service: Service) -> bool:

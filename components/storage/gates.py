@@ -107,7 +107,7 @@ class Gates:
         stack = spec.name
         self._specs[stack] = spec
         has_folders = folder_gate.has_work(spec)
-        two_writers = writers.refusals(spec)
+        two_writers = writers.refusals(spec, self._specs.values())
         if not (pinned_volumes(spec) or _has_versions(spec) or has_folders or two_writers):
             return None
         if not self._is_real:
@@ -141,7 +141,7 @@ class Gates:
 
     async def _decide(self, stack: str, images: Mapping[str, pulumi.Input[str]]) -> _Hold:
         spec, lock = self._specs[stack], self._lock.own(stack)
-        if two_writers := writers.refusals(spec):
+        if two_writers := writers.refusals(spec, self._specs.values()):
             return await self._hold_all(stack, images, two_writers)
         if lock.update:
             return _Hold(services={*images}, reasons=[unfinished(stack)])

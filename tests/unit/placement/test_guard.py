@@ -123,6 +123,37 @@ def test_tasks_that_share_no_written_data_are_not_refused(keys):
     assert refusals(stack(db=keys)) == []
 
 
+def server(name, key, keys="", volume="data", folder="/var/lib/postgresql/data"):
+    defined = "{name: rows}" if name == "s" else "{name: rows, external: true}"
+    service = f"{{image: 'postgres:16', volumes: ['{volume}:{folder}'], {keys}}}"
+    text = f"services: {{{key}: {service}}}\nvolumes: {{data: {defined}, own: {{}}}}"
+    return compose.load(text, source="s.yml", stack=name, variables={}, read=lambda path: path)
+
+
+@pytest.mark.parametrize("stack_name", ["s", "t"])
+@pytest.mark.parametrize(
+    ("second", "is_refused"),
+    [
+        ({}, True),
+        ({"keys": "command: postgres -c fsync=on"}, True),
+        ({"keys": "command: -c fsync=on"}, True),
+        ({"keys": "command: pg_dumpall"}, False),
+        ({"keys": "environment: {PGDATA: /var/lib/postgresql/data/two}"}, False),
+        ({"keys": "deploy: {replicas: 0}"}, False),
+        ({"keys": "deploy: {labels: {cloudlet.one-writer: 'false'}}"}, False),
+        ({"volume": "own"}, False),
+        ({"folder": "/backups"}, False),
+    ],
+)
+def test_two_database_servers_on_one_volume_are_refused(stack_name, second, is_refused):
+    first, other = server("s", "db"), server(stack_name, "copy", **second)
+    if stack_name == "s":
+        first = other = replace(first, services={**first.services, **other.services})
+    placed = place({"s": first, stack_name: other}, Ingress())
+    lines = writers.refusals(placed["s"], placed.values())
+    assert any(f"and {stack_name}_copy would both run" in it for it in lines) == is_refused
+
+
 def test_a_refused_stack_can_still_be_stopped():
     spec = stack(db=f"{DATA}, deploy: {{replicas: 2}}")
     assert (
