@@ -35,7 +35,7 @@ def stopped(done, newer, older):
     """The output of a command that has refused the downgrade."""
     print(done.output)
     assert done.status
-    assert done.output.count(f"notes_web: {IMAGE}:{newer} → {IMAGE}:{older}") == 1
+    assert done.output.count(f"notes_web: {IMAGE}:{newer} → {IMAGE}:{older} goes back") == 1
     assert "may have migrated the data in notes_data" in done.output
     assert "hook" not in done.output
     assert "Traceback" not in done.output
