@@ -71,6 +71,11 @@ def last_update_of(app: RunningLab) -> Update | None:
         mount.source for spec in others for one in spec.services.values() for mount in one.mounts
     }
     update = on_phones(app, images, volumes, shared)
+    if update is None:
+        # A revert may have given the services their names from before the update.
+        running = {name: service.image for name, service in app.services().items()}
+        update = on_phones(app, running, volumes, shared) if running.keys() - images else None
+        images = running
     if update is None or (known and known.began >= update.began):
         return known
     # After an undo, the history ends with the previous update. A repeated command must not undo
