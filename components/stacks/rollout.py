@@ -124,6 +124,8 @@ class RolloutProvider(Provider):
         and reverts services without recording that in Pulumi's state."""
         diff = super().diff(_id, _olds, _news)
         diff.changes = diff.changes or rollout_changes.is_new_attempt(_olds, _news)
+        if "hostname_ports" in _news and rollout_plan.gets_hostname_port(recorded_inputs(), _news):
+            diff.changes = True
         diff.changes = rollout_plan.follows_update(_olds, _news) or diff.changes
         if has_spec(_news) and (volumes := renewal.wanted(_news["spec"])):
             echo_once(f"{_news['service']}: renewing {', '.join(volumes)}")

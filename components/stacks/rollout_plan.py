@@ -100,6 +100,14 @@ def begins_update(olds: Any, news: Any) -> bool:
     return OWNER_STOPPED_LABEL not in news["spec"].get("Labels", ())
 
 
+def gets_hostname_port(olds: Props, news: Props) -> bool:
+    """Returns whether a hostname leads to a different port of the service. Its rollout then changes
+    nothing, but fails unless the tasks listen there, before the proxy gets the route."""
+    if "hostname_ports" not in olds or plan_words.is_for_plan():
+        return False
+    return bool({*news.get("hostname_ports", ())} - {*olds["hostname_ports"]})
+
+
 class _InUpdate(set[str]):
     """The services that this preview expects in a trial."""
 
