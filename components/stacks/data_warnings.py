@@ -10,7 +10,13 @@ from components.remote.swarm_objects import ServiceSpec
 from components.volumes import downgrade_inputs, version_messages
 from components.volumes.image_history import OTHER_DATA
 from components.volumes.version_check import check
-from components.volumes.version_model import Abandoned, Downgrade, PlannedService, VolumeState
+from components.volumes.version_model import (
+    Abandoned,
+    Displaced,
+    Downgrade,
+    PlannedService,
+    VolumeState,
+)
 
 _HELD = "`up` holds the stack back, unless you accept that"
 
@@ -31,7 +37,7 @@ def for_change(old: ServiceSpec, new: ServiceSpec, image: str) -> Iterator[str]:
         )
         findings = check([planned], deployed, dict.fromkeys(service.mounts, VolumeState())).findings
         for line in version_messages.describe(
-            [finding for finding in findings if isinstance(finding, Downgrade)]
+            [finding for finding in findings if isinstance(finding, Downgrade | Displaced)]
         ):
             yield f"warning: {line}. {_HELD}"
         for abandoned in (finding for finding in findings if isinstance(finding, Abandoned)):

@@ -1,5 +1,6 @@
 """Detects a service that would leave its data behind, as after a rename. Does no I/O."""
 
+import posixpath
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from components.images.release_order import (
@@ -10,7 +11,7 @@ from .image_history import (
     History,
     ImageRecord,
 )
-from .version_model import Abandoned, DeployedService, PlannedService, VolumeState
+from .version_model import Abandoned, DeployedService, Displaced, PlannedService, VolumeState
 
 
 def find(
@@ -24,6 +25,22 @@ def find(
         before = _last_mounts(service, planned, deployed, volumes, declared)
         yield from _abandoned(service, before, volumes)
         yield from _returned(service, deployed, volumes, declared)
+
+
+def displaced(
+    planned: Sequence[PlannedService],
+    deployed: Sequence[DeployedService],
+    volumes: Mapping[str, VolumeState],
+) -> Iterator[Displaced]:
+    """Yields a finding for each volume with data that a deployed service gets at a different path.
+    A mounted folder does not count, because its files are on the user's computer."""
+    mounts = {service.service: service.mounts for service in deployed}
+    for service in planned:
+        for name, target in service.mounts.items():
+            old = mounts.get(service.service, {}).get(name, target)
+            has_data = not volumes[name].is_empty and name not in service.imports
+            if has_data and posixpath.normpath(old) != posixpath.normpath(target):
+                yield Displaced(service=service.service, volume=name, old=old, target=target)
 
 
 def _last_mounts(

@@ -13,7 +13,7 @@ from components.compose.identifiers import ACCEPT_LABEL
 from components.images.release_order import tag_numbers
 
 from .image_history import contrast
-from .version_model import Abandoned, Downgrade, Risk, Unverified
+from .version_model import Abandoned, Displaced, Downgrade, Risk, Unverified
 
 _DIGEST_LENGTH = len("sha256:") + 12
 
@@ -43,6 +43,8 @@ def phrase(risk: Risk) -> str:
             return " to ".join(contrast(risk.later[-1].image, risk.image))
         case Abandoned():
             return f"{risk.old} to {risk.volume}"
+        case Displaced():
+            return f"{risk.old} to {risk.target}"
         case Unverified():
             return without_backup(risk.image)
 

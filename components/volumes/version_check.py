@@ -102,6 +102,7 @@ def check(
         else:
             findings += _unverified(name, starting, record)
     findings += abandoned.find(starting, deployed, volumes, declared)
+    findings += abandoned.displaced(starting, deployed, volumes)
     return VersionVerdict(
         findings=findings, observed=observed, admitted=admitted, new_images=new_images
     )

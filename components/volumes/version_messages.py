@@ -7,7 +7,16 @@ from components.project.own_program import is_in_code
 
 from . import consent
 from .image_history import OTHER_DATA, ImageOrigin, ImageRun, contrast
-from .version_model import Abandoned, Downgrade, Finding, Overtaken, Risk, Unordered, Unverified
+from .version_model import (
+    Abandoned,
+    Displaced,
+    Downgrade,
+    Finding,
+    Overtaken,
+    Risk,
+    Unordered,
+    Unverified,
+)
 
 _INSTALLED = {
     ImageOrigin.FILES: "",
@@ -44,6 +53,11 @@ def describe(findings: Sequence[Finding]) -> list[str]:
                     if (one.service, one.volume) == (finding.service, finding.volume)
                 )
                 lines.append(_abandoned([one for one in same if isinstance(one, Abandoned)]))
+            case Displaced():
+                lines.append(
+                    f"{finding.service} gets {finding.volume} at {finding.target}, and no longer "
+                    f"finds that data at {finding.old}. If that is a mistake, take the edit back"
+                )
             case Unverified():
                 lines.append(
                     f"{finding.service}: no phone serves {finding.volume} now, so cloudlet cannot "

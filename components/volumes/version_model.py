@@ -117,6 +117,17 @@ class Abandoned:
 
 
 @dataclass(frozen=True, kw_only=True)
+class Displaced:
+    """A finding: a service would get ``volume``, which has its data, at ``target`` instead of at
+    the path ``old``. After a typo, the application would find nothing there."""
+
+    service: str
+    volume: str
+    old: str
+    target: str
+
+
+@dataclass(frozen=True, kw_only=True)
 class Unverified:
     """A finding: ``image`` would start on a volume whose image history cannot be read. Swarm would
     start it unchecked as soon as the volume's phone is back."""
@@ -136,7 +147,7 @@ class NewImage:
 
 
 # The findings that hold a stack back, unless the user accepts them.
-Risk = Downgrade | Abandoned | Unverified
+Risk = Downgrade | Abandoned | Displaced | Unverified
 Finding = Risk | Unordered | Overtaken
 
 

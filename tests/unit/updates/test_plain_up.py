@@ -422,6 +422,22 @@ def test_an_added_service_leaves_the_backup_of_the_last_real_update(lab):
     assert "UNDO" not in lab.text
 
 
+@pytest.mark.parametrize("release", [0, 1])
+def test_a_mistyped_mount_is_held_back_until_the_label_accepts_that_path(lab, release):
+    assert lab.deploy(0, volumes=["data:/data/"]) == 0
+    lab.starts = []
+    assert (lab.deploy(release, volumes=["data:/date"]), lab.starts) == (1, [])
+    assert "x_web gets x_data at /date, and no longer finds that data at /data" in lab.text
+    assert lab.deploy(release, volumes=["data:/date"], **lab.accepting()) == 0
+
+
+def test_an_update_that_renamed_its_service_can_be_undone_after_git_revert(lab):
+    assert (lab.deploy(1, service="app"), lab.deploy(0)) == (0, 1)
+    lab.starts = []
+    lab.command(undo.undo)
+    assert (lab.state, [*lab.tasks]) == (OLD, ["x_web"])
+
+
 def test_a_different_program_gets_a_backup_before_it_writes_a_volume(lab):
     lab.releases.publish(OTHER)
     assert lab.deploy(0, service="tool", image=f"{OTHER}:1.0.0") == 0

@@ -281,7 +281,7 @@ def test_the_advice_for_a_renamed_folder_says_that_its_edits_would_end():
         ({"new": "/data"}, [live(OLD)], ran(OLD, is_empty=True)),
         ({"new": "/data"}, [live(OLD)], {}),
         ({"new": "/data"}, [live(OLD)], {**ran(OLD), "new": VolumeState()}),
-        ({"new": "/data", "data": "/old"}, [live(OLD)], ran(OLD)),
+        ({"data": "/old"}, [live(OLD)], ran(OLD, is_empty=True)),
         ({"new": "/new"}, [live(OLD, mounts={**DATA, "new": "/new"})], ran(OLD)),
         ({"new": "/data"}, [live(OLD, mounts={"@x": ""})], {**ran(OLD), "@x": VolumeState()}),
         ({"new": "/cache"}, [], ran(OLD)),
