@@ -44,13 +44,17 @@ def awaited(
 
 
 def successors(site: str, targets: Mapping[str, Target], saved: Saved) -> set[str]:
-    """Returns the services that have never run, and get a hostname that leads somewhere now."""
+    """Returns the services that get a hostname which leads somewhere now, if they have never run,
+    or if it leads to a different port of theirs."""
     deployed = {rollout["inputs"]["service"] for rollout in of_type(saved, "Rollout")}
     old_routes: dict[str, str] = {}
     for old in of_type(saved, "ProxySite"):
         if old["urn"].endswith(f"::{site}"):
             old_routes = old["inputs"]["routes"]
-    moved = (
-        new for url, new in targets.items() if old_routes.get(url, new.in_words) != new.in_words
-    )
-    return {target.service for target in moved} - deployed
+    names: set[str] = set()
+    for url, new in targets.items():
+        old_route = old_routes.get(url, new.in_words)
+        keeps_service = f"{new.service}:" in old_route
+        if old_route != new.in_words and (keeps_service or new.service not in deployed):
+            names.add(new.service)
+    return names
