@@ -13,7 +13,8 @@ ASK = "curl -fksS --resolve page-dev.local:443:127.0.0.1 https://page-dev.local/
 
 def test_a_wrong_port_fails_and_the_hostname_keeps_its_route(lab, own_stack, monkeypatch):
     page = f"{own_stack.name}_page"
-    own_stack.write(PAGE_IN_VOLUME)
+    # A published port would come and go with the hostname's, and so restart the task.
+    own_stack.write(PAGE_IN_VOLUME.replace('ports: ["8000:8000"]', ""))
     change_settings(lab, names={"page": f"{page}:8000"})
     lab.lab_up()
     make_authority(lab)
