@@ -103,7 +103,10 @@ class ImageMounts:
             paths = [*last.paths, *(path for path in known if name(path) in self.last.volumes)]
         else:
             query = self.query_unread if is_unread and self.query_unread else self.query
-            declared = query(image) if image else []
+            # The service keeps its digest, so an edit that leaves the image needs no request.
+            declared = self.cached(image) if image and is_same_image and not is_unread else None
+            if declared is None:
+                declared = query(image) if image else []
             paths = [*added_paths, *(declared or ())]
             if declared is None:
                 now = replace(now, definition=_UNKNOWN)
