@@ -54,7 +54,9 @@ def successors(site: str, targets: Mapping[str, Target], saved: Saved) -> set[st
     names: set[str] = set()
     for url, new in targets.items():
         old_route = old_routes.get(url, new.in_words)
-        keeps_service = f"{new.service}:" in old_route
-        if old_route != new.in_words and (keeps_service or new.service not in deployed):
+        # Options such as a login follow the target, and must not wait for the service.
+        old_target, new_target = old_route.split()[0], new.in_words.split()[0]
+        has_new_port = f"{new.service}:" in old_target and old_target != new_target
+        if has_new_port or (old_route != new.in_words and new.service not in deployed):
             names.add(new.service)
     return names

@@ -55,15 +55,15 @@ def _second_servers(spec: StackSpec, stacks: Iterable[StackSpec]) -> Iterator[st
                 )
 
 
-def _databases(service: Service) -> set[tuple[str, str]]:
-    """Returns the volume and subfolder of a database server's data; nothing for other services."""
+def _databases(service: Service) -> set[tuple[str, str, str]]:
+    """Returns the volume and subfolders of a database server's data; nothing for other services."""
     programs, folders = _SERVERS.get(untagged(service.image).rpartition("/")[2], ((), ()))
     program = service.command[0] if service.command else "-"
     is_server = not service.entrypoint and (program in programs or program.startswith("-"))
     if not (is_server and service.started_replicas and wants_one_writer(service)):
         return set()
     return {
-        (mount.source, service.environment.get("PGDATA", ""))
+        (mount.source, mount.volume_subpath, service.environment.get("PGDATA", ""))
         for mount in service.mounts
         if posixpath.normpath(mount.target) in folders
         if mount.source in service.pinned_volumes and not mount.read_only

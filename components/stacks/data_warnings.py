@@ -12,7 +12,6 @@ from components.volumes.image_history import OTHER_DATA
 from components.volumes.version_check import check
 from components.volumes.version_model import (
     Abandoned,
-    Displaced,
     Downgrade,
     PlannedService,
     VolumeState,
@@ -37,7 +36,7 @@ def for_change(old: ServiceSpec, new: ServiceSpec, image: str) -> Iterator[str]:
         )
         findings = check([planned], deployed, dict.fromkeys(service.mounts, VolumeState())).findings
         for line in version_messages.describe(
-            [finding for finding in findings if isinstance(finding, Downgrade | Displaced)]
+            [finding for finding in findings if isinstance(finding, Downgrade)]
         ):
             yield f"warning: {line}. {_HELD}"
         for abandoned in (finding for finding in findings if isinstance(finding, Abandoned)):

@@ -21,7 +21,13 @@ from components.volumes import consent, downgrade_inputs, version_messages
 from components.volumes.consent import Consent
 from components.volumes.downgrade_check import DowngradeCheck, Ruling, rule
 from components.volumes.image_history import OTHER_DATA, is_same_image
-from components.volumes.version_model import Downgrade, PlannedService, Unverified, VersionVerdict
+from components.volumes.version_model import (
+    Displaced,
+    Downgrade,
+    PlannedService,
+    Unverified,
+    VersionVerdict,
+)
 
 from . import data, journal, plan, services, steps
 from .health import TRIAL_SECONDS
@@ -66,8 +72,10 @@ class Admission:
             try:
                 resumed = self._settle_interrupted(spec, planned if starts else ())
                 verdict = self._check.verdict(planned)
-                if not starts or self._is_undoing(spec.name):
-                    verdict = _without_downgrades(verdict)
+                if self._is_undoing(spec.name):
+                    verdict = _without(verdict, Downgrade, Displaced)
+                elif not starts:
+                    verdict = _without(verdict, Downgrade)
                 ruling = rule(spec.name, verdict, given)
                 if resumed and ruling.refusal:
                     self._settle(spec.name, ())
@@ -298,8 +306,8 @@ class Admission:
         ]
 
 
-def _without_downgrades(verdict: VersionVerdict) -> VersionVerdict:
-    findings = [finding for finding in verdict.findings if not isinstance(finding, Downgrade)]
+def _without(verdict: VersionVerdict, *kinds: type) -> VersionVerdict:
+    findings = [finding for finding in verdict.findings if not isinstance(finding, kinds)]
     return replace(verdict, findings=findings)
 
 

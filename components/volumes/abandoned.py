@@ -39,7 +39,8 @@ def displaced(
         for name, target in service.mounts.items():
             old = mounts.get(service.service, {}).get(name, target)
             has_data = not volumes[name].is_empty and name not in service.imports
-            if has_data and posixpath.normpath(old) != posixpath.normpath(target):
+            has_moved = posixpath.normpath(old) != posixpath.normpath(target)
+            if has_data and has_moved and name not in service.repeated:
                 yield Displaced(service=service.service, volume=name, old=old, target=target)
 
 

@@ -47,8 +47,15 @@ def planned(spec: StackSpec, images: Mapping[str, str], lock: StackLock) -> list
         name, mounts = f"{spec.name}_{key}", _written_data(spec.name, service)
         if not _is_filler(name, {mount.source: mount.target for mount in service.mounts}):
             image, is_built = images.get(name, ""), service.build is not None
+            sources = [mount.source for mount in service.mounts]
+            repeated = tuple(volume for volume in mounts if sources.count(volume) > 1)
             plain = PlannedService(
-                service=name, image=image, mounts=mounts, is_built=is_built, imports=imports
+                service=name,
+                image=image,
+                mounts=mounts,
+                is_built=is_built,
+                imports=imports,
+                repeated=repeated,
             )
             services.append(plain if is_built else _with_origin(plain, service.image, lock))
     return services

@@ -34,6 +34,8 @@ class PlannedService:
     is_built: bool = False
     imports: Mapping[str, str] = field(default_factory=dict[str, str])
     facts: ImageFacts = NO_FACTS
+    repeated: Sequence[str] = ()
+    """The volumes that the service mounts at several paths. ``mounts`` has only one of those."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -528,7 +528,8 @@ class ImitatedLab:
         before, self.tasks = self.tasks, {}
         for name, spec in self.swarm.items():
             container = spec["TaskTemplate"]["ContainerSpec"]
-            image, volume = container["Image"], "".join(it["Source"] for it in container["Mounts"])
+            image = container["Image"]
+            volume = "".join(dict.fromkeys(it["Source"] for it in container["Mounts"]))
             if spec["Mode"]["Replicated"]["Replicas"]:
                 self.tasks[name] = image, volume
                 if volume and before.get(name) != (image, volume):

@@ -438,6 +438,20 @@ def test_an_update_that_renamed_its_service_can_be_undone_after_git_revert(lab):
     assert (lab.state, [*lab.tasks]) == (OLD, ["x_web"])
 
 
+def test_a_second_mount_of_a_volume_is_no_change_of_its_path(lab):
+    assert lab.deploy(0, volumes=["data:/data", "data:/backup"]) == 0
+
+
+def test_an_undo_brings_back_the_old_path_of_a_volume(lab):
+    lab.deploy(1, volumes=["data:/new"])
+    assert lab.deploy(1, volumes=["data:/new"], **lab.accepting()) == 0
+    lab.write(0)
+    lab.starts = []
+    lab.command(undo.undo)
+    (mount,) = lab.swarm["x_web"]["TaskTemplate"]["ContainerSpec"]["Mounts"]
+    assert (lab.state, mount["Target"]) == (OLD, "/data")
+
+
 def test_a_different_program_gets_a_backup_before_it_writes_a_volume(lab):
     lab.releases.publish(OTHER)
     assert lab.deploy(0, service="tool", image=f"{OTHER}:1.0.0") == 0
