@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 
 from cloudlet.operations.problems import Problem
-from components.compose.identifiers import ROLLED_BACK_LABEL
+from components.compose.identifiers import NAMESPACE_LABEL, ROLLED_BACK_LABEL
 from components.config.lab import LabConfig
 from components.images import lock_file
 from components.images.image_lock import LockError
@@ -13,7 +13,6 @@ from components.names import proxy
 from components.project import user_files
 from components.project.hints import hint
 from components.remote.swarm_objects import ServiceObject
-from components.updates.services import stack_of
 
 
 def unfinished(
@@ -21,9 +20,9 @@ def unfinished(
 ) -> Iterator[Problem]:
     """Yields a problem for each unfinished update. The stacks ``with_journal`` have one. That of a
     removed stack waits until a stack uses its volumes again."""
-    deployed = {stack_of(service["Spec"]) for service in services}
+    deployed = {(service["Spec"].get("Labels") or {}).get(NAMESPACE_LABEL) for service in services}
     in_lock = {stack for stack, stack_lock in _stack_locks(lab).items() if stack_lock.update}
-    for stack in sorted(in_lock | deployed.intersection(with_journal)):
+    for stack in sorted(in_lock | {stack for stack in with_journal if stack in deployed}):
         message = f"the update of {stack} has not ended; `{hint('up')}` ends it"
         if stack in in_lock:
             message = lock_file.unfinished(stack)
@@ -37,7 +36,7 @@ def failed(lab: LabConfig, services: Iterable[ServiceObject]) -> Iterator[Proble
     for spec in (service["Spec"] for service in services):
         labels = spec.get("Labels") or {}
         if ROLLED_BACK_LABEL in labels:
-            stack = stack_of(spec)
+            stack = labels.get(NAMESPACE_LABEL, "")
             messages[stack] = (
                 f"the last update of {stack} was rolled back; write the old tags into its files, "
                 f"or correct them, and run `{hint('up')}`"
