@@ -3,6 +3,7 @@
 import contextlib
 import math
 import threading
+from unittest.mock import patch
 
 import paramiko
 import ssh_server
@@ -10,6 +11,7 @@ from fake_phone import wait_for
 from keys import private_key
 from volume_phone import DOCKER
 
+from components.remote import shell
 from components.remote.ssh import Host
 
 
@@ -72,7 +74,15 @@ class WiredPhone:
     @contextlib.contextmanager
     def served(self, folder):
         key = paramiko.PKey.from_path(private_key(folder / "host"))
-        with ssh_server.phone(self.answer, key=key) as served:
+        script = shell.script
+
+        def with_own_run_folder(*arguments):
+            return script(*arguments).replace("=/run/", f"={self.phone.root}/run/")
+
+        with (
+            patch.object(shell, "script", with_own_run_folder),
+            ssh_server.phone(self.answer, key=key) as served,
+        ):
             own = str(private_key(folder / "id"))
             self.host = Host(
                 name="phone-7", host="127.0.0.1", port=served.port, user="u", key_file=own

@@ -98,8 +98,8 @@ def test_a_stack_in_code_gets_the_images_of_a_file(lab):
     lab.type(f"make restore FILE='{file}' VOLUMES=app")
     lab.describe(tag="1.0.0")
     lab.type("make up")
-    # Both the forced downgrade and the restore have kept the newer data.
-    assert (state(lab), lab.all_rows()) == (OLD, [5, 8, 8])
+    # Both the forced downgrade and the restore have kept the newer data. The first backup stays.
+    assert (state(lab), lab.all_rows()) == (OLD, [5, 5, 8, 8])
 
 
 def test_the_rows_of_an_undone_update_return_with_their_version(lab):
@@ -144,14 +144,11 @@ def test_an_interrupted_rollback_is_ended_or_cancelled(lab, choice, result):
     assert (state(lab), lab.all_rows()[-1]) == (result, 8)
 
 
-@pytest.mark.parametrize("edit", ["new service", "new volume", "second stack"])
+@pytest.mark.parametrize("edit", ["new volume", "second stack"])
 def test_an_update_is_undone_after_the_edit_that_hinders_it(lab, edit):
     update(lab)
     services = lab.stacks["app"]["services"]
-    if edit == "new service":
-        lab.releases.publish("acme/other")
-        services["other"] = services.pop("web") | {"image": "acme/other:1"}
-    elif edit == "new volume":
+    if edit == "new volume":
         lab.describe("other")
     else:
         shared = {"data": {"external": True, "name": "app_data"}}
@@ -163,6 +160,21 @@ def test_an_update_is_undone_after_the_edit_that_hinders_it(lab, edit):
     lab.follow(refusal, "(?:again|after the rollback), and run ``")
     lab.type(line)
     assert (state(lab), lab.all_rows()[-1]) == (OLD, 8)
+
+
+def test_the_data_from_before_an_added_service_comes_back(lab):
+    update(lab)
+    services = lab.stacks["app"]["services"]
+    lab.releases.publish("acme/other")
+    services["other"] = services.pop("web") | {"image": "acme/other:1"}
+    lab.type("make up")
+    lab.add_rows(2)
+    refusal = lab.refuses("make update APP=app UNDO=1")
+    lab.stacks = {}
+    lab.describe()
+    lab.follow(refusal, "edit back, and run ``")
+    lab.follow(refusal, "Then `` brings back")
+    assert state(lab) == NEW
 
 
 @pytest.mark.parametrize("in_code", [[], ["app"]], ids=["file", "code"])
