@@ -63,7 +63,11 @@ def _databases(service: Service) -> set[tuple[str, str, str]]:
     if not (is_server and service.started_replicas and wants_one_writer(service)):
         return set()
     return {
-        (mount.source, mount.volume_subpath, service.environment.get("PGDATA", ""))
+        (
+            mount.source,
+            posixpath.normpath(mount.volume_subpath),
+            service.environment.get("PGDATA", ""),
+        )
         for mount in service.mounts
         if posixpath.normpath(mount.target) in folders
         if mount.source in service.pinned_volumes and not mount.read_only

@@ -34,13 +34,14 @@ def displaced(
 ) -> Iterator[Displaced]:
     """Yields a finding for each volume with data that a deployed service gets at a different path.
     A mounted folder does not count, because its files are on the user's computer."""
-    mounts = {service.service: service.mounts for service in deployed}
+    by_name = {service.service: service for service in deployed}
     for service in planned:
+        before = by_name.get(service.service, service)
         for name, target in service.mounts.items():
-            old = mounts.get(service.service, {}).get(name, target)
+            old = before.mounts.get(name, target)
             has_data = not volumes[name].is_empty and name not in service.imports
             has_moved = posixpath.normpath(old) != posixpath.normpath(target)
-            if has_data and has_moved and name not in service.repeated:
+            if has_data and has_moved and name not in (*service.repeated, *before.repeated):
                 yield Displaced(service=service.service, volume=name, old=old, target=target)
 
 

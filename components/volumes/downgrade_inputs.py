@@ -70,12 +70,14 @@ def deployed(specs: Iterable[ServiceSpec]) -> list[DeployedService]:
         image, stack = container.get("Image", NO_IMAGE), labels.get(NAMESPACE_LABEL)
         mounts = written_volumes(container)
         if stack and image != NO_IMAGE and not _is_filler(spec["Name"], mounts):
+            sources = [mount.get("Source") for mount in container.get("Mounts") or ()]
             service = DeployedService(
                 service=spec["Name"],
                 stack=stack,
                 image="" if Hold.UPDATE in labels else image,
                 mounts={**mounts, OTHER_DATA + stack: ""},
                 is_running=spec["Mode"].get("Replicated", {}).get("Replicas") != 0,
+                repeated=tuple(volume for volume in mounts if sources.count(volume) > 1),
                 is_stopped=OWNER_STOPPED_LABEL in labels and not wants_tasks(spec),
                 is_as_written=is_same_tag(labels.get(IMAGE_LABEL, ""), image),
             )

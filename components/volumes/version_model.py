@@ -50,6 +50,8 @@ class DeployedService:
     mounts: Mapping[str, str] = field(default_factory=dict[str, str])
     is_running: bool = True
     is_as_written: bool = False
+    repeated: Sequence[str] = ()
+    """As in :class:`PlannedService`."""
     is_stopped: bool = False
     """Whether `up` has deployed it without tasks, because its stack has ``stopped``."""
 
