@@ -25,7 +25,6 @@ _MODULES: Final = {
     "fixed_names": "stacks.fixed_names",
     "floating_address": "names.floating_address",
     "image": "images.image",
-    "kept_network": "stacks.kept_network",
     "known_managers": "members.known_managers",
     "locked_images": "images.locked_images",
     "membership": "members.membership",

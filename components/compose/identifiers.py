@@ -15,6 +15,8 @@ PROXY_STACKS = ("cloudlet-names", "cloudlet-network", "cloudlet-public")
 NAMESPACE_LABEL = "com.docker.stack.namespace"
 # Marks an external network that `up` has created, because it was missing.
 CREATED_EXTERNAL_LABEL = "cloudlet.external"
+# Says that cloudlet has made a service, network, secret or config: see `services/marks.py`.
+MARK_LABEL = "cloudlet.made"
 IMAGE_LABEL = "com.docker.stack.image"
 # A label PAGE_LABEL + PORT of a service holds the title of the page at this port.
 PAGE_LABEL = "cloudlet.page."
@@ -41,6 +43,8 @@ TIMETABLE_LABEL = "cloudlet.schedule.timetable"
 TIMEOUT_LABEL = "cloudlet.schedule.timeout"
 NEEDS_LABEL = "cloudlet.schedule.needs"
 RESULTS_LABEL = "cloudlet.schedule.results"
+# The labels of a service that its file does not have, and that each update keeps.
+KEPT_LABELS = (MARK_LABEL, RESULTS_LABEL)
 RUN_LABEL = "cloudlet.run"
 # Marks a job whose runs cannot overlap, because it has a guard port and a pinned volume.
 GUARDED_LABEL = "cloudlet.schedule.guarded"

@@ -18,15 +18,16 @@ _KINDS = {
     "docker:index/serviceConfig:ServiceConfig": "configs",
 }
 _DYNAMIC = ("cloudlet:TemplatedContent", "cloudlet:TakenOver")
-_FINGERPRINT = re.compile(r"-([0-9a-f]{8})$")
+_FINGERPRINT = re.compile(r"[- ]([0-9a-f]{8})$")
 
 
 @dataclass(frozen=True, kw_only=True)
 class Holder:
-    """The resource that has a name in Docker, and its stack."""
+    """The resource that has a name in Docker, its stack, and the hash of its content, if known."""
 
     urn: str
     stack: str
+    fingerprint: str = ""
 
 
 def holders(saved: Saved) -> dict[tuple[str, str], Holder]:
@@ -37,8 +38,12 @@ def holders(saved: Saved) -> dict[tuple[str, str], Holder]:
         inputs = resource.get("inputs", {})
         kind = inputs["kind"] if resource["type"].endswith(_DYNAMIC) else None
         if kind := _KINDS.get(resource["type"], kind):
-            holder = Holder(urn=resource["urn"], stack=stacks[resource["parent"]])
-            by_name[kind, str(inputs.get("name"))] = holder
+            hashed = _FINGERPRINT.search(inputs.get("mark") or resource["urn"])
+            by_name[kind, str(inputs.get("name"))] = Holder(
+                urn=resource["urn"],
+                stack=stacks[resource["parent"]],
+                fingerprint=hashed[1] if hashed else "",
+            )
     return by_name
 
 
@@ -52,8 +57,7 @@ def problems(
                 holder = held.get((kind, content.name))
                 if holder is None or content.external or not content.pinned_name:
                     continue
-                old = _FINGERPRINT.search(holder.urn)
-                if old and old[1] != fingerprint(content):
+                if holder.fingerprint not in ("", fingerprint(content)):
                     yield new_content(stack.name, f"{kind}.{key}", content.name)
 
 

@@ -19,6 +19,7 @@ from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.model import services_by_name
 from components.project.identities import Saved, docker_stacks
 from components.project.saved_state import SavedResource, of_type
+from components.services import marks
 from components.services.fingerprints import network_suffix
 
 NETWORK_TYPE = "docker:index/network:Network"
@@ -29,7 +30,8 @@ _SUFFIX = re.compile(r"-[0-9a-f]{8}$")
 
 @dataclass(frozen=True, kw_only=True)
 class SavedNetwork:
-    """A network in the state. ``stack`` is empty if the state knows it only as an external one."""
+    """A network in the state. ``stack`` is empty if the state knows it only as an external one,
+    and ``urn`` for a stray. An adopted one has a ``mark``, unless an older release saved it."""
 
     name: str
     docker_id: str
@@ -38,6 +40,7 @@ class SavedNetwork:
     subnets: tuple[str, ...] = ()
     created: str = ""
     is_adopted: bool = False
+    mark: str = ""
 
     @property
     def resource(self) -> str:
@@ -93,9 +96,15 @@ def endangered(saved: Saved) -> set[str]:
     return recorded & {old.docker_id for old in saved_networks(saved)}
 
 
-def plan(saved: Saved, stacks: Collection[StackSpec], gone: Collection[str] = ()) -> NetworkPlan:
+def plan(
+    saved: Saved,
+    stacks: Collection[StackSpec],
+    gone: Collection[str] = (),
+    strays: Collection[SavedNetwork] = (),
+) -> NetworkPlan:
     """Compares one swarm's ``saved`` resources with the networks of all its stacks. ``gone`` has
-    the ids of networks that no longer exist."""
+    the ids of networks that no longer exist. The ``strays`` are in the swarm, but in neither the
+    state nor the files."""
     networks = [*saved_networks(saved)]
     current: dict[str, SavedNetwork] = {}
     made: set[str] = set()
@@ -114,8 +123,8 @@ def plan(saved: Saved, stacks: Collection[StackSpec], gone: Collection[str] = ()
                 if old.created == newest and _is_same(old, stack.name, key, network):
                     current[network.name] = old
     staying = {old.docker_id for old in current.values()}
-    known = {old.docker_id for old in networks}
-    removed = [old for old in networks if old not in current.values()]
+    known = {old.docker_id for old in (*networks, *strays)}
+    removed = [old for old in (*networks, *strays) if old not in current.values()]
     removed += [old for old in _external_networks(saved) if old.docker_id not in known | staying]
     return NetworkPlan(
         current=current, removed=[old for old in removed if old.name not in used - made]
@@ -176,8 +185,8 @@ def _is_same(old: SavedNetwork, stack: str, key: str, network: Network) -> bool:
     if old.name != network.name:
         return False
     if old.is_adopted:
-        # Its own provider compares the settings.
-        return True
+        # Without a mark, its own provider compares the settings.
+        return not old.mark or (old.stack, old.mark) == (stack, marks.of_network(network))
     # A resource's name ends with the hash of its settings, unless they are the defaults. A refresh
     # keeps that name, but may change the inputs.
     if suffix := network_suffix(network):
@@ -201,6 +210,7 @@ def saved_networks(saved: Saved) -> Iterator[SavedNetwork]:
                 subnets=_subnets(resource["inputs"]),
                 created=resource.get("created", ""),
                 is_adopted=resource["type"] != NETWORK_TYPE,
+                mark=resource["inputs"].get("mark", ""),
             )
 
 

@@ -45,6 +45,11 @@ def membership(saved: Saved, swarm_id: str | None, phone: SavedResource) -> list
     return [member for member in members if phone["urn"] in _sources(member, "phone")]
 
 
+def has_swarm(saved: Saved, swarm_id: object) -> bool:
+    """Returns whether the state is that of this swarm."""
+    return any(resource.get("id") == swarm_id for resource in of_type(saved, "SwarmInit"))
+
+
 def in_swarm(saved: Saved, noun: str, swarm_id: str | None) -> list[SavedResource]:
     """Returns one swarm's dynamic resources of a type."""
     resources = of_type(saved, noun)

@@ -4,9 +4,10 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from components.compose import Network, Service
-from components.compose.identifiers import NAMESPACE_LABEL, NOWHERE
+from components.compose.identifiers import MARK_LABEL, NAMESPACE_LABEL, NOWHERE
 from components.remote.swarm_objects import ServiceSpec
 
+from . import marks
 from .docker_spec import Conceal
 from .drift import changed_keys, touches
 
@@ -16,10 +17,10 @@ _VXLAN = "com.docker.network.driver.overlay.vxlanid_list"
 
 def idle_service(stack: str, service: Service) -> ServiceSpec:
     """Returns a spec with no tasks or real image, to create a service before it is rolled out."""
-    is_global = service.mode == "global"
+    name, is_global = f"{stack}_{service.name}", service.mode == "global"
     return {
-        "Name": f"{stack}_{service.name}",
-        "Labels": {NAMESPACE_LABEL: stack},
+        "Name": name,
+        "Labels": {MARK_LABEL: marks.of_service(name, service.mode), NAMESPACE_LABEL: stack},
         "Mode": {"Global": {}} if is_global else {"Replicated": {"Replicas": 0}},
         "TaskTemplate": {
             "ContainerSpec": {"Image": "none"},
@@ -35,7 +36,8 @@ def network_spec(network: Network, conceal: Conceal) -> dict[str, Any]:
         "Driver": network.driver,
         "Attachable": network.attachable,
         "Internal": network.internal,
-        "Labels": {key: conceal(value) for key, value in network.labels.items()},
+        "Labels": {key: conceal(value) for key, value in network.labels.items()}
+        | {MARK_LABEL: marks.of_network(network)},
         "Options": {key: conceal(value) for key, value in network.options.items()},
         "IPAM": {
             "Driver": network.ipam_driver or "default",
@@ -48,19 +50,25 @@ def can_adopt(kind: str, item: Mapping[str, Any], wanted: Mapping[str, Any]) -> 
     """Returns whether the existing Docker object ``item`` matches ``wanted`` and can be reused."""
     spec: Mapping[str, Any] = item.get("Spec") or item
     labels: dict[str, str] = spec.get("Labels") or {}
-    stack = wanted["Labels"][NAMESPACE_LABEL]
-    if spec["Name"] != wanted["Name"] or labels.get(NAMESPACE_LABEL) != stack:
+    if spec["Name"] != wanted["Name"]:
+        return False
+    is_of_stack = labels.get(NAMESPACE_LABEL) == wanted["Labels"][NAMESPACE_LABEL]
+    if (mark := marks.read(spec)) and kind in ("secrets", "configs"):
+        return mark == marks.read(wanted)
+    if not is_of_stack:
         return False
     if kind == "services":
         return spec["Mode"].keys() == wanted["Mode"].keys()
     if kind == "networks":
-        return _is_same_network(spec, wanted)
+        # Swarm reports a network's settings only after it has allocated the network.
+        return bool(mark and mark == marks.read(wanted)) or is_same_network(spec, wanted)
     # Swarm never returns a secret's data. The name includes its hash, unless the file sets the
     # name.
     return kind == "secrets" or spec.get("Data", "") == wanted["Data"]
 
 
-def _is_same_network(network: Mapping[str, Any], wanted: Mapping[str, Any]) -> bool:
+def is_same_network(network: Mapping[str, Any], wanted: Mapping[str, Any]) -> bool:
+    """Returns whether an existing network has the settings of a :func:`network_spec`."""
     options: dict[str, str] = network.get("Options") or {}
     ipam: Mapping[str, Any] = network.get("IPAM") or {}
     pools: list[Mapping[str, Any]] = ipam.get("Config") or []

@@ -2,13 +2,13 @@
 
 import json
 
-from components.compose.identifiers import NOWHERE, RESULTS_LABEL
+from components.compose.identifiers import KEPT_LABELS, MARK_LABEL, NOWHERE
 from components.project.retries import attempts
 from components.remote.engine_api import Engine, EngineError, auth_headers
 from components.remote.swarm_api import CONFLICT_PAUSES, inspect_service
 from components.remote.swarm_objects import ModeSpec, ServiceObject, ServiceSpec
 
-from . import disks, job_runs, jobs, task_history
+from . import disks, job_runs, jobs, marks, task_history
 from .docker_spec import constraints_of
 from .drift import changed_keys
 
@@ -38,10 +38,10 @@ def update_service(
         full_spec = disks.guarded(manager, spec, running["Spec"])
         full_spec = _with_run_time(manager, full_spec, running["Spec"])
         job_runs.record(manager, running["Spec"])
-        if results := running["Spec"].get("Labels", {}).get(RESULTS_LABEL):
-            full_spec = full_spec.copy()
-            full_spec["Labels"] = full_spec["Labels"] | {RESULTS_LABEL: results}
         full_spec = full_spec.copy()
+        labels = running["Spec"].get("Labels", {})
+        if kept := {name: labels[name] for name in KEPT_LABELS if labels.get(name)}:
+            full_spec["Labels"] = full_spec["Labels"] | kept
         full_spec["TaskTemplate"] = full_spec["TaskTemplate"].copy()
         full_spec["TaskTemplate"]["ForceUpdate"] = forced
         sent = None if _has_spec(running, full_spec) else full_spec
@@ -100,7 +100,9 @@ def _host_ports(spec: ServiceSpec) -> set[tuple[str, int, int]]:
 
 def create_service(manager: Engine, spec: ServiceSpec, login: str) -> str:
     """Creates a service and returns its id."""
-    spec = disks.guarded(manager, spec)
+    spec = disks.guarded(manager, spec).copy()
+    mark = marks.of_service(spec["Name"], next(iter(spec["Mode"])))
+    spec["Labels"] = spec["Labels"] | {MARK_LABEL: mark}
     answer = manager.request("POST", "/services/create", {}, spec, auth_headers(login))
     return json.loads(answer)["ID"]
 

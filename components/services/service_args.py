@@ -6,7 +6,9 @@ import pulumi
 import pulumi_docker as docker
 
 from components.compose import Service
-from components.compose.identifiers import NAMESPACE_LABEL, NOWHERE
+from components.compose.identifiers import MARK_LABEL, NAMESPACE_LABEL, NOWHERE
+
+from . import marks
 
 # The rollout sets these. The mode is not among them: Swarm cannot change it, so the plan must show
 # a new service.
@@ -26,10 +28,13 @@ REPLACING: Final = ("mode.global", "mode.replicated")
 
 def service_args(stack: str, service: Service, image: pulumi.Input[str]) -> dict[str, Any]:
     """Returns the arguments of a :class:`docker.Service` that runs no tasks yet."""
-    is_global = service.mode == "global"
+    name, is_global = f"{stack}_{service.name}", service.mode == "global"
     return {
-        "name": f"{stack}_{service.name}",
-        "labels": [docker.ServiceLabelArgs(label=NAMESPACE_LABEL, value=stack)],
+        "name": name,
+        "labels": [
+            docker.ServiceLabelArgs(label=MARK_LABEL, value=marks.of_service(name, service.mode)),
+            docker.ServiceLabelArgs(label=NAMESPACE_LABEL, value=stack),
+        ],
         "mode": docker.ServiceModeArgs(global_=True)
         if is_global
         else docker.ServiceModeArgs(replicated=docker.ServiceModeReplicatedArgs(replicas=0)),

@@ -8,12 +8,12 @@ from components.compose.identifiers import (
     GUARD_PORTS,
     GUARDED_LABEL,
     IMAGE_LABEL,
+    KEPT_LABELS,
     NAMESPACE_LABEL,
     NEEDS_LABEL,
     NOWHERE,
     OWNER_STOPPED_LABEL,
     PERIODIC_LABEL,
-    RESULTS_LABEL,
     SCHEDULE_LABEL,
     TIMEOUT_LABEL,
     TIMETABLE_LABEL,
@@ -113,7 +113,7 @@ def _service_labels(_key: str, values: Mapping[str, str], show: Show) -> Setting
         for label in own_labels
         if label in values
     )
-    derived = (TIMETABLE_LABEL, GUARDED_LABEL, PERIODIC_LABEL, RESULTS_LABEL)
+    derived = (TIMETABLE_LABEL, GUARDED_LABEL, PERIODIC_LABEL, *KEPT_LABELS)
     written = {name: values[name] for name in values.keys() - {*own_labels, *derived}}
     yield from _map("deploy.labels", written, show)
 

@@ -43,8 +43,11 @@ def _without_tasks(spec: ServiceSpec) -> None:
         set_constraints(spec, [NOWHERE])
 
 
-def _without_networks(spec: ServiceSpec) -> None:
-    spec["TaskTemplate"].pop("Networks", None)
+def _without_objects(spec: ServiceSpec) -> None:
+    task = spec["TaskTemplate"]
+    task.pop("Networks", None)
+    task["ContainerSpec"].pop("Secrets", None)
+    task["ContainerSpec"].pop("Configs", None)
 
 
 @contextmanager
@@ -60,13 +63,14 @@ def ignoring_missing_service() -> Generator[None]:
 
 
 def drain(manager: Engine, service: str) -> None:
-    """Stops the tasks of a service that the docker provider will delete, and detaches its networks.
+    """Stops the tasks of a service that the docker provider will delete, and takes its networks,
+    secrets and configs from it.
 
     Pulumi deletes the service and its networks concurrently, and Swarm refuses to delete a network
     that is in use.
     """
     _stop_tasks(manager, service)
-    update_spec(manager, f"/services/{service}", _without_networks)
+    update_spec(manager, f"/services/{service}", _without_objects)
 
 
 def remove(manager: Engine, service: str) -> None:

@@ -21,6 +21,8 @@ from components.project.errors import CloudletError
 from components.project.identities import Saved
 from components.project.saved_state import of_type
 from components.services import orphans
+from components.unrecorded import sweep
+from components.unrecorded.ledger import LedgerProps
 
 
 class _ServiceProps(TypedDict):
@@ -35,6 +37,7 @@ class _ServiceProps(TypedDict):
 class _Props(TypedDict):
     stack: str
     contents: NotRequired[list[str]]  # the secrets and configs that it defines, as KIND/NAME
+    ledger: NotRequired[LedgerProps | Unknown]
     services: dict[str, _ServiceProps] | Unknown
     nodes: list[dict[str, Any] | Unknown] | Unknown  # the fields of :class:`constraints.Node`
 
@@ -49,6 +52,8 @@ class CompatibilityProvider(Provider):
 
     def check(self, _olds: dict[str, Any], news: _Props) -> CheckResult:
         orphans.set_defined(news["stack"], news.get("contents", ()))
+        if isinstance(ledger := news.get("ledger"), dict):
+            sweep.postpone(ledger["strays"])
         if lines := problems(news):
             # Pulumi would start a CheckFailure with the name of the resource that "has a problem".
             raise CloudletError("\n".join(lines))
@@ -75,7 +80,7 @@ class Compatibility(Resource, module="cloudlet", name="Compatibility"):
         services: Mapping[str, Mapping[str, pulumi.Input[Any]]],
         nodes: Sequence[Mapping[str, pulumi.Input[Any]]],
         noted: pulumi.Input[str] = "",
-        records: Mapping[str, pulumi.Input[list[str] | None]] | None = None,
+        records: Mapping[str, pulumi.Input[Any]] | None = None,
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         inputs = {

@@ -10,13 +10,14 @@ from typing import TypedDict
 import pulumi
 from pulumi.dynamic import CreateResult, Resource
 
-from components.dynamic import Provider
+from components.dynamic import Provider, echo_once
 from components.dynamic.props import SwarmProps
 from components.handover.claims import Claims
 from components.handover.service_plan import CLAIMS, STOPPED
 from components.pulumi_compat import recorded_inputs
 from components.remote.swarm_api import Access, inspect_service, manager_of
 from components.services import stopping
+from components.unrecorded import sweep
 
 
 class _Outputs(TypedDict):
@@ -47,6 +48,7 @@ class DrainProvider(Provider):
             # the mode first, because a service may have taken the job's name by now.
             elif stopping.is_job(service := inspect_service(manager, _id)):
                 stopping.remove(manager, service["ID"])
+            sweep.remove_postponed(manager, echo_once)
 
 
 class Drain(Resource, module="cloudlet", name="Drain"):

@@ -15,6 +15,7 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
+from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.units import whole_numbers
 from components.dynamic import Provider, echo, echo_once, plan_words, show
 from components.dynamic.props import DRIFT, UNSETTLED
@@ -32,7 +33,7 @@ from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import inspect_service, manager_of
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
-from components.services import allocation, filled_folders, stopping
+from components.services import allocation, filled_folders, leftovers, stopping
 from components.services.adoption import keep_equivalent_parts
 from components.services.convergence import is_kept_ended, without_recovered_failures
 from components.services.disk_marks import mounts_of
@@ -170,8 +171,7 @@ class RolloutProvider(Provider):
             spec = whole_numbers(props["spec"])
             if not props["service_id"]:
                 # The docker provider cannot create a job.
-                job_id = look_up(manager, "services", spec["Name"])
-                outs["docker_id"] = job_id or create_service(manager, spec, props.get("login", ""))
+                outs["docker_id"] = _own_job(manager, spec, props.get("login", ""))
             with handover.own_turn() as running:
                 changed = changed_keys(spec, running["Spec"])
                 if changed and not changed_since_first_release(spec, running["Spec"]):
@@ -350,6 +350,15 @@ def _deploying(props: RolloutInputs) -> Generator[tuple[Engine, ServiceHandover,
                 trial.attempt.before_old.append(partial(_undo_files, props, trial.attempt.site))
             handover.stop_predecessors()
             yield manager, handover, trial
+
+
+def _own_job(manager: Engine, spec: ServiceSpec, login: str) -> str:
+    """Returns the id of a job, and creates it if needed. Raises PhoneError if its name is taken."""
+    if not (job_id := look_up(manager, "services", spec["Name"])):
+        return create_service(manager, spec, login)
+    if NAMESPACE_LABEL not in (inspect_service(manager, job_id)["Spec"].get("Labels") or ()):
+        raise PhoneError(leftovers.name_taken("services", spec["Name"]))
+    return job_id
 
 
 def _site(props: RolloutInputs) -> Site:

@@ -1,22 +1,24 @@
 """Creates the networks, secrets and configs of a stack."""
 
 import base64
-from collections.abc import Sequence
+from dataclasses import replace
 from functools import partial
 from operator import itemgetter
-from typing import Any, Literal, cast
+from typing import Any, Literal
 
 import pulumi
 import pulumi_docker as docker
 
 from components.compose import Content, Network, StackSpec
-from components.pulumi_compat import is_mocked
+from components.compose.identifiers import MARK_LABEL
+from components.services import marks
 from components.services.adoption import network_spec
 from components.services.docker_spec import ServiceReferences
 from components.services.early_start import EarlyStarts
 from components.services.fingerprints import content_name, fingerprint, network_suffix
+from components.unrecorded.objects import Wanted
 
-from .kept_network import KeptNetwork
+from .existing import Adoption
 from .stack_checks import StackChecks
 from .stack_scope import StackScope
 from .taken_over import adopt_or_create
@@ -36,7 +38,6 @@ class StackObjects:
     def __init__(self, scope: StackScope, checks: StackChecks, early: EarlyStarts) -> None:
         self._scope, self._checks, self._early = scope, checks.resources, early
         spec, self._access, self._conceal = scope.spec, scope.swarm.access, scope.conceal
-        self._adopt_or_create = partial(adopt_or_create, scope.adoption, access=self._access)
         self.networks: list[pulumi.Input[pulumi.Resource]] = []
         self.before_services: list[pulumi.Input[pulumi.Resource]] = [*checks.resources]
         made = self._create(scope.name, spec)
@@ -85,27 +86,39 @@ class StackObjects:
             first=partial(succession.clear_for, network),
             # Swarm adds an option and a gateway, and reports no drivers until it has allocated the
             # network. The provider would plan to replace it. An edit changes the resource's name.
-            ignore_changes=["options", "ipamConfigs", "driver", "ipamDriver"],
+            # A network of an older release has no mark.
+            ignore_changes=["options", "ipamConfigs", "driver", "ipamDriver", "labels"],
         )
         # Not in the hook, which would keep one of Pulumi's workers from the steps that it awaits.
         allowed = pulumi.Output.from_input(succession.when_allowed(network, self._checks[-1]))
         opts.depends_on = [*self._checks[:-1], allowed]
-        made, docker_id = self._adopt_or_create(
+        wanted = Wanted.of_network(self._scope.spec.name, network)
+        made, docker_id = adopt_or_create(
+            self._scope.adoption.apply(partial(self._for_network, wanted, network)),
             lambda: self._new_network(name, network, opts),
-            kind="networks",
+            wanted=wanted,
             spec=network_spec(network, self._conceal),
+            access=self._access,
             options=opts,
             naming=partial(succession.network_name, network),
         )
         self.networks.append(made)
         return docker_id.apply(partial(succession.when_cleared, network)), network.name
 
+    def _for_network(self, wanted: Wanted, network: Network, decided: Adoption) -> Adoption:
+        """Returns the decision for a network. The state may have others with the same name, and
+        only the docker provider's resource has the hook that deletes a predecessor first."""
+        succession, key = self._scope.succession, (wanted.kind, wanted.name)
+        if current := succession.current_network(network):
+            return replace(decided, recorded={key: current.is_adopted})
+        if succession.has_predecessor(network) and not decided.verdict.adoptable(wanted):
+            return replace(decided, recorded={key: False})
+        return replace(decided, recorded={})
+
     def _new_network(
         self, stem: str, network: Network, opts: pulumi.ResourceOptions
     ) -> docker.Network:
-        suffix = network_suffix(network)
-        if opts.retain_on_delete:
-            self._use_kept(stem + suffix, network, opts)
+        suffix, labels = network_suffix(network), network_spec(network, self._conceal)["Labels"]
         full, aliases = self._scope.succession.network_name(network, stem, suffix)
         opts.aliases = [*aliases]
         return docker.Network(
@@ -115,8 +128,8 @@ class StackObjects:
             attachable=network.attachable,
             internal=network.internal,
             labels=[
-                docker.NetworkLabelArgs(label=label, value=self._conceal(value))
-                for label, value in sorted(network.labels.items())
+                docker.NetworkLabelArgs(label=label, value=labels[label])
+                for label in sorted(labels)
             ],
             options={key: self._conceal(value) for key, value in network.options.items()} or None,
             ipam_configs=[docker.NetworkIpamConfigArgs(subnet=subnet) for subnet in network.subnets]
@@ -124,24 +137,6 @@ class StackObjects:
             ipam_driver=network.ipam_driver,
             opts=opts,
         )
-
-    def _use_kept(self, name: str, network: Network, opts: pulumi.ResourceOptions) -> None:
-        """Makes Pulumi import the existing network if its stack was removed and added again while
-        other stacks kept using the network."""
-        before = [*cast("Sequence[pulumi.Resource]", opts.depends_on or [])]
-        kept = KeptNetwork(
-            f"{name}-kept",
-            stack=self._scope.spec.name,
-            network=network,
-            conceal=self._conceal,
-            access=self._access,
-            opts=pulumi.ResourceOptions(
-                parent=opts.parent, depends_on=before, deleted_with=opts.deleted_with
-            ),
-        )
-        opts.depends_on = [*before, kept]
-        if not is_mocked() and not self._scope.succession.has_predecessor(network):
-            opts.transforms = [kept.take_over()]
 
     def _content(
         self, name: str, kind: Kind, content: Content
@@ -175,7 +170,8 @@ class StackObjects:
         )
         spec: dict[str, Any] = {
             "Name": content_name(content),
-            "Labels": {key: self._conceal(value) for key, value in sorted(content.labels.items())},
+            "Labels": {key: self._conceal(value) for key, value in sorted(content.labels.items())}
+            | {MARK_LABEL: marks.of_content(content)},
             "Data": pulumi.Output.secret(base64.b64encode(content.data or b"").decode()),
             **({"Templating": {"Name": driver}} if driver else {}),
         }
@@ -195,6 +191,13 @@ class StackObjects:
                 opts=opts,
             )
 
-        made, docker_id = self._adopt_or_create(create, kind=kind, spec=spec, options=opts)
+        made, docker_id = adopt_or_create(
+            self._scope.adoption,
+            create,
+            wanted=Wanted.of_content(self._scope.spec.name, kind, content),
+            spec=spec,
+            access=self._access,
+            options=opts,
+        )
         docker_id = docker_id.apply(partial(succession.relabel, kind, spec["Name"]))
         return made, docker_id, content_name(content)

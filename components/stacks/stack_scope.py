@@ -10,8 +10,8 @@ import pulumi_docker as docker
 
 from components.compose import StackSpec
 from components.services.docker_spec import Conceal
-from components.services.leftovers import remove_leftover
 from components.swarm import Swarm
+from components.unrecorded.free_name import free_name
 
 from . import existing
 from .placeholders import Placeholders
@@ -47,7 +47,7 @@ class StackScope:
     @cached_property
     def is_taken_over(self) -> pulumi.Output[bool]:
         """Whether the stack ran before the Pulumi state had it."""
-        return self.adoption.apply(lambda adoption: adoption.adopts_others)
+        return self.adoption.apply(lambda adoption: adoption.is_taken_over)
 
     def text(self, written: str) -> pulumi.Input[str]:
         """Returns a text of the compose file as a resource's input."""
@@ -68,16 +68,10 @@ class StackScope:
         hooks = None
         # Pulumi's mocks cannot register a hook.
         if retries := self.swarm.retry_hooks:
-            leftover = remove_leftover(
-                kind,
-                docker_name,
-                self.spec.name,
-                self.swarm.access,
-                when_cleared,
-                component=self.name,
-                first=first,
+            freed = free_name(
+                kind, docker_name, self.swarm.access, when_cleared, component=self.name, first=first
             )
-            hooks = pulumi.ResourceHookBinding.merge(leftover, retries)
+            hooks = pulumi.ResourceHookBinding.merge(freed, retries)
         return pulumi.ResourceOptions(
             parent=self.parent,
             provider=self.provider,

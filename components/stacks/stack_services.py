@@ -30,6 +30,7 @@ from components.services.stack_order import in_dependency_order
 from components.services.start_order import when_started
 from components.services.startup_dependencies import later_names
 from components.storage.gates import Gate
+from components.unrecorded.objects import Wanted
 from components.updates.admission import Decision
 from components.volumes import downgrade_inputs
 
@@ -156,7 +157,7 @@ class StackServices:
         made, docker_id = adopt_or_create(
             scope.adoption,
             create,
-            kind="services",
+            wanted=Wanted.of_service(scope.spec.name, service),
             spec=idle_service(scope.spec.name, service),
             access=scope.swarm.access,
             options=opts,

@@ -24,6 +24,8 @@ from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import manager_of, update_spec
 from components.run import shared
 from components.swarm import Swarm
+from components.unrecorded.objects import Found
+from components.unrecorded.verdict import Verdict
 
 T = TypeVar("T")
 
@@ -36,6 +38,7 @@ class _Plans:
     specs: Mapping[str, StackSpec]
     services: service_plan.ServicePlan
     networks: network_plan.NetworkPlan
+    verdict: Verdict
     holders: Mapping[tuple[str, str], name_plan.Holder]
     forced: Collection[str]
     """The services that need a rollout even if their own definition is unchanged."""
@@ -107,7 +110,8 @@ class Succession:
 
     async def relabel(self, kind: str, docker_name: str, docker_id: str) -> str:
         """Gives a secret or config of a different stack this stack's label. Returns its id."""
-        holder = self._plans.holders.get((kind, docker_name))
+        plans, key = self._plans, (kind, docker_name)
+        holder = plans.holders.get(key) or plans.verdict.unrecorded.get(key)
         if holder and holder.stack != self._spec.name and not pulumi.runtime.is_dry_run():
             await in_thread(
                 _set_stack, await self._access(), f"/{kind}/{docker_id}", self._spec.name
@@ -117,6 +121,10 @@ class Succession:
     def network_name(self, network: Network, stem: str, suffix: str) -> tuple[str, list[str]]:
         """Returns the name of a network's resource, and its aliases."""
         return self._plans.networks.resource_name(network, stem, suffix)
+
+    def current_network(self, network: Network) -> network_plan.SavedNetwork | None:
+        """Returns the network's resource in the state, unless the network must be created."""
+        return self._plans.networks.current.get(network.name)
 
     def has_predecessor(self, network: Network) -> bool:
         return bool(self._plans.networks.predecessors(network))
@@ -198,6 +206,7 @@ class Succession:
     async def _compare(
         self, saved: Saved, specs: Mapping[str, StackSpec], earlier: Collection[Awaitable[_Plans]]
     ) -> _Plans:
+        verdict = await self._swarm.survey.verdict()
         gone = network_plan.endangered(saved)
         if gone and not pulumi.runtime.is_dry_run():
             # The memberships may first have to repair the swarm.
@@ -205,7 +214,7 @@ class Succession:
             gone -= await in_thread(_network_ids, await self._access())
         else:
             gone.clear()
-        plans = _plans_for(saved, specs, gone)
+        plans = _plans_for(saved, specs, gone, verdict)
         if self._swarm.stacks.may_lack_stacks:
             # After an error in the program, an absent stack is no removed one.
             return replace(plans, services=replace(plans.services, handovers=()))
@@ -223,13 +232,16 @@ class Succession:
         return True
 
 
-def _plans_for(saved: Saved, specs: Mapping[str, StackSpec], gone: Collection[str]) -> _Plans:
+def _plans_for(
+    saved: Saved, specs: Mapping[str, StackSpec], gone: Collection[str], verdict: Verdict
+) -> _Plans:
     declared = services_by_name(specs)
     wanted = {name: Claims.of_service(service, spec) for name, (spec, service) in declared.items()}
     is_compose = {name: service.as_compose for name, (_, service) in declared.items()}
     services = service_plan.plan(saved, wanted)
     converted = service_plan.converted(saved, is_compose)
-    of_networks = network_plan.plan(saved, specs.values(), gone)
+    strays = [_stray_network(stray) for stray in verdict.strays if stray.kind == "networks"]
+    of_networks = network_plan.plan(saved, specs.values(), gone, strays)
     every = (network for spec in specs.values() for network in spec.networks.values())
     made = [network for network in every if not network.external]
     deleted: dict[network_plan.SavedNetwork, list[str]] = {}
@@ -243,6 +255,7 @@ def _plans_for(saved: Saved, specs: Mapping[str, StackSpec], gone: Collection[st
         specs=specs,
         services=services,
         networks=of_networks,
+        verdict=verdict,
         holders=name_plan.holders(saved),
         forced={
             *services.may_be_stopped,
@@ -253,6 +266,14 @@ def _plans_for(saved: Saved, specs: Mapping[str, StackSpec], gone: Collection[st
         converted=converted,
         deleted={old.docker_id: names for old, names in deleted.items()},
         detached=network_plan.users(saved, deleted),
+    )
+
+
+def _stray_network(stray: Found) -> network_plan.SavedNetwork:
+    pools: list[dict[str, str]] = stray.spec.get("IPAM", {}).get("Config") or []
+    subnets = tuple(pool["Subnet"] for pool in pools if pool.get("Subnet"))
+    return network_plan.SavedNetwork(
+        name=stray.name, docker_id=stray.id, urn="", stack=stray.stack, subnets=subnets
     )
 
 

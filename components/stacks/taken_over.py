@@ -1,29 +1,27 @@
-"""A service, network, secret or config of a stack that ran before the Pulumi state had it.
+"""A service, network, secret or config that Docker had before the Pulumi state had it.
 
 The docker provider cannot import these; docs/internals/decisions/14-taking-over.md explains why. So
-in such a stack, this resource replaces that provider: it adopts the existing object, or creates it.
+this resource replaces that provider: it adopts the existing object, or creates it.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource
 from pulumi.output import UNKNOWN
 
-from components.compose.identifiers import NAMESPACE_LABEL
+from components.compose.identifiers import MARK_LABEL, NAMESPACE_LABEL
 from components.compose.units import whole_numbers
 from components.dynamic import echo
 from components.project.errors import CloudletError
-from components.project.polling import wait_until
 from components.pulumi_compat import without_source_positions
-from components.remote.engine_api import Engine
 from components.remote.swarm_api import Access, manager_of
 from components.services import leftovers
 from components.services.adoption import can_adopt
+from components.unrecorded.objects import Wanted
 
 from .lost_transforms import is_transformed
 from .templated_content import SpecProps, TemplatedContentProvider
@@ -49,7 +47,8 @@ class TakenOverProvider(TemplatedContentProvider):
 
     def diff(self, _id: str, _olds: SpecProps, _news: SpecProps) -> DiffResult:
         old, new = _olds["spec"], _news["spec"]
-        if _news["kind"] == "networks" and old != new:
+        # With a mark in the state, new settings get a new resource instead.
+        if _news["kind"] == "networks" and _unmarked(old) != _unmarked(new):
             raise CloudletError(
                 f"the network {_news['name']} has new settings, but Swarm cannot change a network; "
                 "write a different `name:` for it in the compose file"
@@ -71,7 +70,10 @@ class TakenOverProvider(TemplatedContentProvider):
 
     def delete(self, _id: str, _props: SpecProps) -> None:
         with manager_of(_props) as manager:
-            _delete(manager, _props["kind"], _id, _props["name"])
+            kind, name = _props["kind"], _props["name"]
+            if not leftovers.delete_if_unused(manager, kind, _id):
+                noun = kind.removesuffix("s")
+                echo(f"The {noun} {name} stays in the swarm, because a service uses it")
 
 
 class TakenOver(Resource, module="cloudlet", name="TakenOver"):
@@ -88,8 +90,9 @@ class TakenOver(Resource, module="cloudlet", name="TakenOver"):
         naming: Naming = _usual_name,
     ) -> None:
         inputs = {"kind": kind, "name": spec["Name"], "spec": pulumi.Output.secret(spec)}
+        inputs["mark"] = spec["Labels"][MARK_LABEL]
         if kind == "networks" and spec["Driver"] == "overlay":
-            # The program cannot read them from the encrypted spec.
+            # The program cannot read these from the encrypted spec.
             inputs["subnets"] = [pool["Subnet"] for pool in spec["IPAM"]["Config"]] or None
         # Named after the object in Docker, not after its key in the compose file. Otherwise a
         # renamed key would give two resources the same object.
@@ -112,7 +115,7 @@ def adopt_or_create(
     adoption: pulumi.Output[Adoption],
     provided: Callable[[], pulumi.CustomResource],
     *,
-    kind: str,
+    wanted: Wanted,
     spec: Mapping[str, Any],
     access: Access,
     options: pulumi.ResourceOptions,
@@ -126,10 +129,12 @@ def adopt_or_create(
         if decided.is_swarm_unknown and not is_transformed(options.parent):
             options.transformations = [*(options.transformations or ()), _with_unknown_defaults]
         with without_source_positions():
-            return (
-                TakenOver(kind=kind, spec=spec, access=access, options=options, naming=naming)
-                if decided.adopts(kind, spec["Name"])
-                else provided()
+            if not decided.adopts(wanted):
+                return provided()
+            if (found := decided.verdict.adoptable(wanted)) and not decided.is_taken_over:
+                pulumi.info(f"{wanted.stack}: adopting {found}, which Pulumi's state lacks")
+            return TakenOver(
+                kind=wanted.kind, spec=spec, access=access, options=options, naming=naming
             )
 
     made = adoption.apply(make)
@@ -152,9 +157,5 @@ def _id_of(item: Mapping[str, Any]) -> str:
     return item.get("ID") or item["Id"]
 
 
-def _delete(manager: Engine, kind: str, docker_id: str, name: str) -> None:
-    # A service outside of the lab config may use the object indefinitely, so do not wait then.
-    is_needed = kind != "networks" or leftovers.users_of(docker_id, manager)
-    try_delete = partial(leftovers.try_delete, manager, kind, {"Id": docker_id})
-    if not wait_until(try_delete, 0 if is_needed else leftovers.RELEASE_TIMEOUT_SECONDS):
-        echo(f"The {kind.removesuffix('s')} {name} stays in the swarm, because a service uses it")
+def _unmarked(spec: Mapping[str, Any]) -> dict[str, Any]:
+    return {**spec, "Labels": spec["Labels"] | {MARK_LABEL: ""}}

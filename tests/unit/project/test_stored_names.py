@@ -67,7 +67,7 @@ PROVIDERS = {
     ("wifi", "WifiProvider"): "WifiJoined",
 }
 
-NOT_MADE_ANY_MORE = ("Scale", "LostVolumes", "DeliveredImage", "PortHandover")
+NOT_MADE_ANY_MORE = ("Scale", "LostVolumes", "DeliveredImage", "PortHandover", "KeptNetwork")
 
 
 def stored(module: str, name: str) -> str:

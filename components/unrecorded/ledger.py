@@ -1,0 +1,84 @@
+"""Says which of the swarm's objects a Pulumi state answers for, even if it lacks them. No I/O.
+
+Pulumi records an object some seconds after Docker has made it, and a refresh drops one that it
+cannot read. A mark alone does not allow a removal: a different state may have deployed the object.
+So before a stack changes, its ``Compatibility`` saves the marks that the run may create, and the
+ids that it has. A lost or outdated state lacks those of later runs, and so removes nothing.
+"""
+
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass
+from typing import Self, TypedDict
+
+from components.project.identities import Saved
+from components.project.saved_state import of_type
+from components.services import marks
+
+from .objects import Found, Recorded, Wanted
+
+# The input of a ``Compatibility``.
+LEDGER = "ledger"
+
+
+class LedgerProps(TypedDict):
+    """The entries of one stack."""
+
+    marks: list[str]  # as KIND/MARK
+    ids: list[str]
+    strays: list[str]  # as KIND/ID/NAME: the objects to remove when their last user is deleted
+
+
+@dataclass(frozen=True, kw_only=True)
+class Ledger:
+    """The entries of all stacks of one swarm."""
+
+    marks: frozenset[str] = frozenset()
+    ids: frozenset[str] = frozenset()
+
+    @classmethod
+    def read(cls, saved: Saved) -> Self:
+        """Reads one swarm's ``saved`` resources. A stack that its user retains has no entries,
+        because its objects must stay after Pulumi has forgotten them."""
+        entries: list[LedgerProps] = [
+            check["inputs"][LEDGER]
+            for check in of_type(saved, "Compatibility")
+            if LEDGER in check["inputs"] and not check.get("retainOnDelete")
+        ]
+        return cls(
+            marks=frozenset(mark for entry in entries for mark in entry["marks"]),
+            ids=frozenset(docker_id for entry in entries for docker_id in entry["ids"]),
+        )
+
+    def owns(self, found: Found) -> bool:
+        is_announced = {f"{found.kind}/{mark}" for mark in (found.mark, marks.stem(found.mark))}
+        return found.id in self.ids or bool(found.mark and is_announced & self.marks)
+
+    def agrees_with(self, recorded: Sequence[Recorded], wanted: Collection[Wanted]) -> bool:
+        """Returns whether the state has all that earlier runs may have made, and this run makes
+        nothing new. The swarm then need not be asked."""
+        names = {(old.kind, old.name) for old in recorded}
+        return (
+            self.marks == {*marks_of(wanted)}
+            and self.ids <= {old.id for old in recorded}
+            and all(
+                (new.kind, new.name) in names or any(new.has_name(*name) for name in names)
+                for new in wanted
+            )
+        )
+
+    def ids_among(self, recorded: Iterable[Recorded], wanted: Collection[Wanted]) -> set[str]:
+        """Returns the ids to enter for a stack. Its user's program may add objects of its own."""
+        announced = {name for mark in self.marks for name in marks.names(mark.partition("/")[2])}
+        return {
+            old.id
+            for old in recorded
+            if old.id and not old.is_retained
+            if old.id in self.ids
+            or old.name in announced
+            or any(new.has_name(old.kind, old.name) for new in wanted)
+        }
+
+
+def marks_of(wanted: Iterable[Wanted]) -> list[str]:
+    """Returns the entries that announce these objects."""
+    return sorted({f"{new.kind}/{new.mark}" for new in wanted})

@@ -1,0 +1,182 @@
+"""The objects that the files want, that the state has, and that the swarm has. Does no I/O."""
+
+import re
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any, Self
+
+from components.compose import Content, Network, Service, StackSpec
+from components.compose.identifiers import NAMESPACE_LABEL
+from components.project.identities import Saved
+from components.project.saved_state import SavedResource
+from components.services import marks
+from components.services.adoption import is_same_network, network_spec
+from components.services.fingerprints import content_name
+
+# As in the paths of Docker's API. Services come first, because they use the others.
+KINDS = ("services", "networks", "secrets", "configs")
+_PROVIDED = {
+    "docker:index/service:Service": "services",
+    "docker:index/network:Network": "networks",
+    "docker:index/secret:Secret": "secrets",
+    "docker:index/serviceConfig:ServiceConfig": "configs",
+}
+
+
+@dataclass(frozen=True, kw_only=True)
+class Found:
+    """An object of the swarm. ``spec`` is what Docker's API reports of it."""
+
+    kind: str
+    id: str
+    spec: Mapping[str, Any]
+
+    @classmethod
+    def parse(cls, kind: str, item: Mapping[str, Any]) -> Self:
+        return cls(kind=kind, id=item.get("ID") or item["Id"], spec=item.get("Spec") or item)
+
+    @property
+    def name(self) -> str:
+        return self.spec["Name"]
+
+    @property
+    def labels(self) -> Mapping[str, str]:
+        return self.spec.get("Labels") or {}
+
+    @property
+    def stack(self) -> str:
+        return self.labels.get(NAMESPACE_LABEL, "")
+
+    @property
+    def mark(self) -> str:
+        return marks.read(self.spec)
+
+    def __str__(self) -> str:
+        return f"the {self.kind.removesuffix('s')} {self.name}"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Wanted:
+    """An object of the files.
+
+    A secret or config ``is_late`` if its content is an Output. Its ``name`` and its ``mark`` then
+    lack the content's hash. It ``is_fixed`` if the file sets its name, which then has no hash.
+    """
+
+    kind: str
+    name: str
+    stack: str
+    mark: str
+    network: Network | None = None
+    is_fixed: bool = False
+    is_late: bool = False
+
+    @classmethod
+    def of_service(cls, stack: str, service: Service) -> Self:
+        name = f"{stack}_{service.name}"
+        mark = marks.of_service(name, service.mode)
+        return cls(kind="services", name=name, stack=stack, mark=mark)
+
+    @classmethod
+    def of_network(cls, stack: str, network: Network) -> Self:
+        mark = marks.of_network(network)
+        return cls(kind="networks", name=network.name, stack=stack, mark=mark, network=network)
+
+    @classmethod
+    def of_content(cls, stack: str, kind: str, content: Content, *, is_late: bool = False) -> Self:
+        return cls(
+            kind=kind,
+            name=content.name if is_late else content_name(content),
+            stack=stack,
+            mark=content.name if is_late else marks.of_content(content),
+            is_fixed=content.pinned_name,
+            is_late=is_late,
+        )
+
+    def has_name(self, kind: str, name: str) -> bool:
+        is_hashed = self.is_late and re.fullmatch(rf"{re.escape(self.name)}-[0-9a-f]{{8}}", name)
+        return kind == self.kind and (name == self.name or bool(is_hashed))
+
+    def is_met_by(self, found: Found, *, is_own: bool) -> bool:
+        """Returns whether ``found`` can stay as this object. It ``is_own`` if the state had it."""
+        if not self.has_name(found.kind, found.name):
+            return False
+        if self.is_late:
+            return True
+        is_content = self.kind in ("secrets", "configs")
+        if found.mark:
+            # Swarm can change the stack's label of a secret or config, but not that of a network.
+            return found.mark == self.mark and (is_content or found.stack == self.stack)
+        if found.stack != self.stack:
+            return False
+        if self.network:
+            return is_same_network(found.spec, network_spec(self.network, str))
+        if is_content:
+            # Swarm never returns a secret's data, so only a hash in its name proves it.
+            return is_own or not self.is_fixed
+        return marks.of_service(found.name, next(iter(found.spec["Mode"]))) == self.mark
+
+
+def wanted_by(spec: StackSpec, late: Collection[Content] = ()) -> Iterator[Wanted]:
+    """Yields what a stack creates. The ``late`` secrets and configs have no data yet."""
+    for service in spec.services.values():
+        yield Wanted.of_service(spec.name, service)
+    for network in spec.networks.values():
+        if not network.external:
+            yield Wanted.of_network(spec.name, network)
+    for kind, contents in (("secrets", spec.secrets), ("configs", spec.configs)):
+        for content in contents.values():
+            if not content.external:
+                yield Wanted.of_content(spec.name, kind, content, is_late=content in late)
+
+
+def external_names(spec: StackSpec) -> set[tuple[str, str]]:
+    """Returns the kind and name of each object that a stack uses, but does not create."""
+    by_kind = {"networks": spec.networks, "secrets": spec.secrets, "configs": spec.configs}
+    return {
+        (kind, item.name)
+        for kind, items in by_kind.items()
+        for item in items.values()
+        if item.external
+    }
+
+
+@dataclass(frozen=True, kw_only=True)
+class Recorded:
+    """An object in the state. ``id`` is empty for a job whose first rollout has not succeeded.
+    Pulumi forgets an object that ``is_retained``, instead of deleting it."""
+
+    kind: str
+    name: str
+    id: str
+    is_job: bool = False
+    is_adopted: bool = False
+    is_retained: bool = False
+
+
+def recorded_in(saved: Saved) -> list[Recorded]:
+    """Returns the objects that the ``saved`` resources create and delete."""
+    return [found for resource in saved if (found := _recorded(resource))]
+
+
+def _recorded(resource: SavedResource) -> Recorded | None:
+    inputs: Mapping[str, Any] = resource.get("inputs", {})
+    noun, docker_id = resource["type"].partition("/cloudlet:")[2], resource.get("id", "")
+    if resource["type"] in _PROVIDED:
+        kind, name = _PROVIDED[resource["type"]], str(inputs.get("name"))
+    elif noun in ("TakenOver", "TemplatedContent"):
+        kind, name = inputs["kind"], inputs["name"]
+    elif noun in ("Drain", "Rollout") and not inputs.get("service_id"):
+        # A job has no resource of its own.
+        kind, name = "services", inputs["service"]
+        docker_id = resource.get("outputs", {}).get("docker_id", "")
+    else:
+        return None
+    return Recorded(
+        kind=kind,
+        name=name,
+        id=docker_id,
+        is_job=noun in ("Drain", "Rollout"),
+        is_adopted=noun == "TakenOver",
+        is_retained=bool(resource.get("retainOnDelete")),
+    )

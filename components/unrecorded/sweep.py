@@ -1,0 +1,81 @@
+"""Lists the swarm's objects, and removes the strays among them."""
+
+from collections.abc import Callable, Iterable
+from contextlib import AbstractContextManager
+
+from components.remote.engine_api import Engine
+from components.remote.parallel import map_all
+from components.run import shared
+from components.services import leftovers, stopping
+
+from .objects import KINDS, Found
+from .verdict import Verdict
+
+Echo = Callable[[str], None]
+Connect = Callable[[], AbstractContextManager[Engine]]
+
+
+class _Postponed(set[str]):
+    """In the providers' process, the strays that services still used when the run began."""
+
+
+def list_objects(manager: Engine) -> list[Found]:
+    """Returns all services, networks, secrets and configs of the swarm."""
+    return [
+        Found.parse(kind, item)
+        for kind in KINDS
+        for item in manager.get(f"/{kind}")
+        # The others are the phone's own networks.
+        if item.get("Scope", "swarm") == "swarm"
+    ]
+
+
+def begin(connect: Connect, verdict: Verdict, echo: Echo) -> Verdict:
+    """Stops the unfinished services, and removes the strays that no service uses. Returns what is
+    left. Raises PhoneError."""
+
+    def end_service(service: Found) -> None:
+        with connect() as manager:
+            if service in verdict.unfinished:
+                stopping.drain(manager, service.id)
+            else:
+                _remove(manager, entry(service), echo)
+
+    services = [stray for stray in verdict.strays if stray.kind == "services"]
+    map_all(end_service, [*services, *verdict.unfinished])
+    verdict = verdict.without([service.id for service in services])
+    with connect() as manager:
+        return verdict.without(remove_unused(manager, map(entry, verdict.strays), echo))
+
+
+def entry(stray: Found) -> str:
+    """Returns a stray as KIND/ID/NAME, which a resource's input can have."""
+    return f"{stray.kind}/{stray.id}/{stray.name}"
+
+
+def remove_unused(manager: Engine, entries: Iterable[str], echo: Echo) -> list[str]:
+    """Removes each of these strays that no service uses. Returns their ids."""
+    return [one.split("/")[1] for one in entries if _remove(manager, one, echo)]
+
+
+def postpone(entries: Iterable[str]) -> None:
+    """Hands strays to :func:`remove_postponed`. Pulumi deletes services after the program's end."""
+    shared(_Postponed).update(entries)
+
+
+def remove_postponed(manager: Engine, echo: Echo) -> None:
+    """Removes the postponed strays that have lost their last user."""
+    remove_unused(manager, sorted(shared(_Postponed)), echo)
+
+
+def _remove(manager: Engine, stray: str, echo: Echo) -> bool:
+    kind, docker_id, name = stray.split("/", 2)
+    listed = (Found.parse(kind, item) for item in manager.get(f"/{kind}"))
+    if all(found.id != docker_id for found in listed):
+        return True
+    if is_removed := leftovers.delete_if_unused(manager, kind, docker_id):
+        echo(
+            f"removed the {kind.removesuffix('s')} {name}: an earlier run made it, and neither the "
+            "files nor Pulumi's state have it"
+        )
+    return is_removed

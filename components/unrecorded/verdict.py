@@ -1,0 +1,87 @@
+"""Decides what becomes of each object of the swarm that Pulumi's state lacks. Does no I/O.
+
+- One that the files want is adopted.
+- One of this lab that the files do not want is a stray, and is removed.
+- Any other one is left alone.
+"""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Self
+
+from components.project.identities import Saved
+from components.project.saved_state import of_type
+from components.services.early_start import EARLY_LABEL
+
+from .ledger import Ledger
+from .objects import Found, Wanted, recorded_in
+
+
+@dataclass(frozen=True, kw_only=True)
+class Verdict:
+    """``unrecorded`` has the objects that the state lacks, by kind and name, and ``own`` the ids of
+    this lab's among them.
+
+    The ``unfinished`` services were started early by a run that did not reach their rollout. The
+    state does not say which ports and volumes they have, so no handover would stop them.
+    """
+
+    unrecorded: Mapping[tuple[str, str], Found] = field(
+        default_factory=dict[tuple[str, str], Found]
+    )
+    own: frozenset[str] = frozenset()
+    strays: Sequence[Found] = ()
+    unfinished: Sequence[Found] = ()
+
+    def adoptable(self, wanted: Wanted) -> Found | None:
+        found = self.unrecorded.get((wanted.kind, wanted.name))
+        return found if found and wanted.is_met_by(found, is_own=found.id in self.own) else None
+
+    def without(self, removed: Collection[str]) -> Self:
+        """Returns the verdict after the objects with these ids have been removed."""
+        return replace(
+            self,
+            unrecorded={key: old for key, old in self.unrecorded.items() if old.id not in removed},
+            own=self.own - {*removed},
+            strays=[old for old in self.strays if old.id not in removed],
+        )
+
+
+def judge(
+    swarm: Iterable[Found],
+    saved: Saved,
+    wanted: Collection[Wanted],
+    external: Collection[tuple[str, str]],
+) -> Verdict:
+    """Compares the objects of the ``swarm`` with its stacks' ``saved`` resources, and with what the
+    files have: the ``wanted`` objects, and the kinds and names of the ``external`` ones."""
+    ledger, recorded, swarm = Ledger.read(saved), recorded_in(saved), [*swarm]
+    ids = {old.id for old in recorded}
+    # The id of a job is known only after its rollout.
+    jobs = {(old.kind, old.name) for old in recorded if old.is_job}
+    unrecorded = [old for old in swarm if old.id not in ids and (old.kind, old.name) not in jobs]
+    own = [old for old in unrecorded if ledger.owns(old)]
+    strays = [
+        old
+        for old in own
+        if (old.kind, old.name) not in external
+        and not any(new.is_met_by(old, is_own=True) for new in wanted)
+    ]
+    rolled_out = rolled_out_ids(saved)
+    return Verdict(
+        unrecorded={(old.kind, old.name): old for old in unrecorded},
+        own=frozenset(old.id for old in own),
+        strays=strays,
+        unfinished=[
+            old
+            for old in swarm
+            if EARLY_LABEL in old.labels and old.id not in rolled_out and old not in strays
+            if old.id in ids or old in own
+        ],
+    )
+
+
+def rolled_out_ids(saved: Saved) -> set[str]:
+    """Returns the ids of the services whose rollout has at least begun."""
+    resources = (*of_type(saved, "Drain"), *of_type(saved, "Rollout"))
+    return {resource["inputs"].get("service_id", "") for resource in resources}
