@@ -58,7 +58,7 @@ class Ledger:
         nothing new. The swarm then need not be asked."""
         names = {(old.kind, old.name) for old in recorded}
         return (
-            self.marks == {*marks_of(wanted)}
+            sorted(self.marks) == marks_of(wanted)
             and self.ids <= {old.id for old in recorded}
             and all(
                 (new.kind, new.name) in names or any(new.has_name(*name) for name in names)
