@@ -131,7 +131,7 @@ class Stack(pulumi.ComponentResource):
         spec = args.spec
         swarm, conceal = args.swarm, partial(_conceal, args.secret_values)
         contents = (*spec.secrets.values(), *spec.configs.values())
-        swarm.survey.add(spec, [one for one in contents if args.placeholders.used_in(one)])
+        swarm.inventory.add(spec, [one for one in contents if args.placeholders.used_in(one)])
         scope = StackScope(
             name=name,
             parent=self,
@@ -160,7 +160,7 @@ class Stack(pulumi.ComponentResource):
         self.unblocked = pulumi.Output.all(self.urn, *args.placeholders.outputs)
         self.running_ids = {key: rollout.running_id for key, rollout in services.rollouts.items()}
         self.service_ids = pulumi.Output.from_input(dict[str, Any](self.running_ids))
-        swarm.survey.ends_after(self.service_ids)
+        swarm.inventory.ends_after(self.service_ids)
         self.ports = self.service_ids.apply(lambda _: _published_ports(spec))
         # The rollouts already have the ids and the ports.
         self.register_outputs({"source": args.source} if args.source else {})

@@ -36,7 +36,7 @@ from .storage.cluster import Cluster
 from .storage.declaration import DECLARATION, Declaration
 from .storage.declared_stacks import DeclaredStacks
 from .storage.swarm_storage import Storage, StorageArgs
-from .unrecorded.survey import Survey
+from .unrecorded.inventory import Inventory
 
 # The state records at most this many phones, managers first. Workers are included, because one may
 # be a manager after all recorded managers have been removed.
@@ -131,7 +131,7 @@ class Swarm(pulumi.ComponentResource):
     """The members' phones, by name."""
     stacks: DeclaredStacks
     """The stacks that the program has declared for this swarm."""
-    survey: Survey
+    inventory: Inventory
     """Adopts or removes the stacks' objects that Pulumi's state lacks."""
     retry_hooks: pulumi.ResourceHookBinding | None
     """Repeat the docker provider's steps for a stack's objects; ``None`` under Pulumi's mocks."""
@@ -193,7 +193,7 @@ class Swarm(pulumi.ComponentResource):
         self.stacks = DeclaredStacks(storage.plan.order if storage.plan else None)
         # As an Output, so that Pulumi waits for it, and reports its errors.
         pulumi.Output.from_input(self._serve_stacks())
-        self.survey = Survey(self.access, self.stacks, self.node_ids)
+        self.inventory = Inventory(self.access, self.stacks, self.node_ids)
 
         # The volumes' phones are chosen first, so that they can refuse a change of a member.
         self.storage = Storage(name, self._cluster(), storage, opts and opts.parent)

@@ -47,7 +47,7 @@ def adoption(spec: StackSpec, swarm: Swarm) -> pulumi.Output[Adoption]:
 
     async def decide() -> Adoption:
         saved, swarm_id = await state, await swarm.init.id.future()
-        verdict = await swarm.survey.verdict()
+        verdict = await swarm.inventory.verdict()
         if await is_taken_over.future():
             return Adoption(recorded={}, verdict=verdict, is_taken_over=True)
         if running := others_services(spec, verdict):

@@ -60,7 +60,7 @@ def _compatibility(scope: StackScope, images: Images) -> Compatibility:
         records={
             "contents": _defined_contents(spec) or None,
             ENDANGERED: scope.succession.endangered_networks(),
-            LEDGER: scope.swarm.survey.ledger(spec.name),
+            LEDGER: scope.swarm.inventory.ledger(spec.name),
         },
         nodes=scope.swarm.nodes,
         opts=pulumi.ResourceOptions(parent=scope.parent, depends_on=[scope.swarm]),

@@ -206,7 +206,7 @@ class Succession:
     async def _compare(
         self, saved: Saved, specs: Mapping[str, StackSpec], earlier: Collection[Awaitable[_Plans]]
     ) -> _Plans:
-        verdict = await self._swarm.survey.verdict()
+        verdict = await self._swarm.inventory.verdict()
         gone = network_plan.endangered(saved)
         if gone and not pulumi.runtime.is_dry_run():
             # The memberships may first have to repair the swarm.

@@ -1,6 +1,6 @@
 """Checks that a name is free, just before the docker provider creates an object with it.
 
-The survey has adopted or removed what it found. But a killed run's plugin may have made an object
+The inventory has adopted or removed what it found. But a killed run's plugin may have made an object
 since, and Pulumi deletes an object whose resource has a new name or type only after the creation.
 """
 

@@ -45,6 +45,11 @@ _SPELT_OUT = "Swarm's own default, spelt out: a policy that the file begins is s
 _POLICY = r"service\.Spec\.(Update|Rollback)Config"
 REASONS = (
     Reason(
+        path=r"(service\.Spec|network|secret|config)\.Labels\.cloudlet\.made",
+        docker=ABSENT,
+        why="the next `up` finds what a killed one has made",
+    ),
+    Reason(
         path=r"service\.Spec\.Labels\.cloudlet\.leaves-volume",
         docker=ABSENT,
         ours="yes",

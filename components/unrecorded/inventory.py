@@ -34,7 +34,7 @@ class _Stack:
     external: set[tuple[str, str]]
 
 
-class Survey:
+class Inventory:
     """The objects of one swarm that Pulumi's state lacks. A preview reaches no phone, and so finds
     none. ``node_ids`` are known when the memberships have repaired the swarm."""
 
