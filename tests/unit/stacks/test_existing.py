@@ -1,15 +1,14 @@
 """What the state and the swarm decide about a stack's Docker objects."""
 
-from types import SimpleNamespace
-
 import pytest
 
 from components.compose import load
 from components.project import identities
 from components.services.adoption import idle_service
 from components.services.early_start import EARLY_LABEL
-from components.services.leftovers import deployed_services
-from components.stacks.existing import from_state
+from components.stacks.existing import from_state, others_services
+from components.unrecorded.objects import Found
+from components.unrecorded.verdict import Verdict
 
 SWARM = {"type": "dynamic/cloudlet:SwarmInit", "id": "s1"}
 NETWORK = {
@@ -25,21 +24,25 @@ def shop(network="{}"):
     return load(text, source="shop.yml", stack="shop", variables={}, read=lambda _: b"")
 
 
-def adopted(swarm_id):
-    inputs = {"kind": "services", "name": "shop_web", "swarm_id": swarm_id}
-    return {"type": "dynamic/cloudlet:TakenOver", "inputs": inputs}
+def child(noun, **inputs):
+    return {"type": f"dynamic/cloudlet:{noun}", "parent": NETWORK["parent"], "inputs": inputs}
 
 
-def test_each_object_keeps_its_resource_and_a_killed_adoption_goes_on():
-    found = from_state(shop(), [SWARM, NETWORK, adopted("s1")], "s1")
-    assert found.adopts("services", "shop_web")
-    assert found.adopts("services", "shop_db")
-    assert not found.adopts("networks", "shop_default")
+def deployed(swarm_id):
+    adopted = child("TakenOver", kind="services", name="shop_web", swarm_id=swarm_id)
+    return [SWARM, child("Compatibility", stack="shop", swarm_id="s1"), NETWORK, adopted]
+
+
+def test_each_object_keeps_its_type_of_resource():
+    assert from_state(deployed("s1"), "s1") == {
+        ("services", "shop_web"): True,
+        ("networks", "shop_default"): False,
+    }
 
 
 def test_a_different_swarm_decides_nothing():
-    assert not from_state(shop(), [SWARM, adopted("s2")], "s1").adopts("services", "shop_web")
-    assert from_state(shop(), [SWARM], "s2") is None
+    assert ("services", "shop_web") not in from_state(deployed("s2"), "s1")
+    assert not from_state(deployed("s1"), "s3")
 
 
 @pytest.mark.parametrize(
@@ -55,7 +58,7 @@ def test_the_network_of_another_stack_or_swarm_is_not_the_stacks_own(stack, swar
     assert own.count(NETWORK) == count
 
 
-def test_what_a_killed_up_leaves_is_not_adopted():
+def test_only_a_service_that_somebody_else_has_deployed_makes_a_stack_taken_over():
     idle = idle_service("shop", shop().services["web"])
     running = idle | {"Mode": {"Replicated": {"Replicas": 1}}}
     specs = {
@@ -66,6 +69,11 @@ def test_what_a_killed_up_leaves_is_not_adopted():
         "running": running,
         "stopped": idle | {"TaskTemplate": {"Networks": [{"Target": "n1"}]}},
     }
-    listed = [{"Spec": spec | {"Name": name}} for name, spec in specs.items()]
-    manager = SimpleNamespace(get=lambda _: listed)
-    assert deployed_services(manager, "shop") == ["running", "stopped"]
+
+    def is_taken_over(spec, own=()):
+        found = Found(kind="services", id="id", spec=spec)
+        verdict = Verdict(unrecorded={("services", "shop_web"): found}, own=frozenset(own))
+        return others_services(shop(), verdict) == ["shop_web"]
+
+    assert [name for name, spec in specs.items() if is_taken_over(spec)] == ["running", "stopped"]
+    assert not is_taken_over(running, own=["id"])

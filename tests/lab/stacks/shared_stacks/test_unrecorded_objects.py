@@ -64,7 +64,9 @@ class Shop:
 
     def objects(self):
         """Returns the id of each object with the stack's label, by its name without the stack."""
-        wanted = f"--filter label={NAMESPACE_LABEL}={self.name} --format '{{{{.Name}}}} {{{{.ID}}}}'"
+        wanted = (
+            f"--filter label={NAMESPACE_LABEL}={self.name} --format '{{{{.Name}}}} {{{{.ID}}}}'"
+        )
         listed = self.lab.on(MANAGER, "; ".join(f"docker {kind} ls {wanted}" for kind in KINDS))
         return dict(line.removeprefix(f"{self.name}_").split() for line in listed.splitlines())
 

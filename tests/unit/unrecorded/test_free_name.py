@@ -1,4 +1,4 @@
-"""What an `up` that was killed left in the swarm: taken away, or named with what uses it."""
+"""An object that has the name of a new one: deleted if it is cloudlet's and unused, or refused."""
 
 from __future__ import annotations
 
@@ -9,12 +9,10 @@ from typing import Any
 import pytest
 from fake_manager import ACCESS
 
-from components.compose.identifiers import NAMESPACE_LABEL
+from components.compose.identifiers import MARK_LABEL, NAMESPACE_LABEL
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
-from components.services import leftovers
-from components.services.early_start import EARLY_LABEL
-from components.services.leftovers import _remove
+from components.unrecorded import free_name
 
 
 class Manager:
@@ -22,11 +20,11 @@ class Manager:
 
     phone = "phone-1"
 
-    def __init__(self, *, stack: str = "shop", users: tuple[str, ...] = ()) -> None:
+    def __init__(self, *, mark: str = "shop_x network", users: tuple[str, ...] = ()) -> None:
         self.there: dict[str, Any] = {
             "Id": "n1",
             "Name": "shop_x",
-            "Labels": {NAMESPACE_LABEL: stack},
+            "Labels": {NAMESPACE_LABEL: "shop", MARK_LABEL: mark},
         }
         self.users = users
         self.stopping = 0
@@ -41,7 +39,6 @@ class Manager:
                 "ID": name,
                 "Spec": {
                     "Name": name,
-                    "Labels": {EARLY_LABEL: "yes"} if name == "early" else {},
                     "TaskTemplate": {"Networks": networks},
                 },
             }
@@ -59,13 +56,13 @@ class Manager:
 
 @pytest.fixture
 def remove(monkeypatch: pytest.MonkeyPatch) -> Any:
-    def run(manager: Manager, kind: str = "networks") -> Manager:
+    def run(manager: Manager, kind: str = "networks", *, is_recorded: bool = False) -> Manager:
         @contextmanager
         def manager_of(_access: Any) -> Iterator[Manager]:
             yield manager
 
-        monkeypatch.setattr(leftovers, "manager_of", manager_of)
-        _remove(kind, "shop_x", "shop", ACCESS)
+        monkeypatch.setattr(free_name, "manager_of", manager_of)
+        free_name._free(kind, "shop_x", ACCESS, is_recorded=is_recorded)
         return manager
 
     return run
@@ -73,7 +70,14 @@ def remove(monkeypatch: pytest.MonkeyPatch) -> Any:
 
 def test_what_a_killed_up_left_goes_and_nobody_elses(remove: Any) -> None:
     assert remove(Manager()).deleted == ["/networks/n1"]
-    assert remove(Manager(stack="theirs")).deleted == []
+    theirs = Manager(mark="")
+    with pytest.raises(PhoneError, match="a network shop_x that cloudlet did not make"):
+        remove(theirs)
+    assert theirs.deleted == []
+
+
+def test_an_older_releases_object_that_the_state_has_needs_no_mark(remove: Any) -> None:
+    assert remove(Manager(mark=""), is_recorded=True).deleted == ["/networks/n1"]
 
 
 @pytest.mark.parametrize(
@@ -99,18 +103,6 @@ def test_a_secret_in_use_needs_another_name(remove: Any) -> None:
         PhoneError, match="Swarm cannot change a secret; write a different `name:` in"
     ):
         remove(Manager(users=("web",)), "secrets")
-
-
-def test_services_that_a_killed_up_started_early_stop_if_that_frees_the_network(
-    remove: Any, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    def drain(manager: Manager, service: str) -> None:
-        manager.users = tuple(name for name in manager.users if name != service)
-
-    monkeypatch.setattr(leftovers.stopping, "drain", drain)
-    assert remove(Manager(users=("early",))).deleted == ["/networks/n1"]
-    with pytest.raises(PhoneError, match="early, web use it"):
-        remove(Manager(users=("early", "web")))
 
 
 def test_a_network_is_made_again_only_when_the_phone_has_let_the_old_one_go(remove: Any) -> None:
