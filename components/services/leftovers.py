@@ -1,12 +1,13 @@
 """Deletes a service, network, secret or config that no Pulumi resource deletes."""
 
 from collections.abc import Mapping
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.project.hints import hint
-from components.project.polling import wait_until
+from components.project.polling import poll, wait_until
 from components.project.program_terms import setting_name
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
@@ -35,7 +36,7 @@ def name_taken(kind: str, name: str) -> str:
     noun = kind.removesuffix("s")
     advice = "give yours a different name" + ("" if kind == "services" else " or `external: true`")
     return (
-        f"the swarm has a {noun} {name} that cloudlet did not make, so `up` leaves it alone; "
+        f"the swarm has a {noun} {name} that this stack did not make, so `up` leaves it alone; "
         f"{advice} in the compose file, or run `docker {noun} rm {name}` on a manager"
     )
 
@@ -45,8 +46,31 @@ def clear(manager: Engine, kind: str, name: str, stack: str) -> None:
     for docker_object in manager.get(f"/{kind}", filters={"name": [name]}):
         if _name(docker_object) != name or _labels(docker_object).get(NAMESPACE_LABEL) != stack:
             continue
-        if not delete_if_unused(manager, kind, docker_object.get("ID") or docker_object["Id"]):
+        if not _delete_leftover(manager, kind, docker_object):
             raise PhoneError(_in_use_message(kind, name, docker_object, stack, manager))
+
+
+def _delete_leftover(manager: Engine, kind: str, docker_object: Mapping[str, Any]) -> bool:
+    for _ in poll(RELEASE_TIMEOUT_SECONDS):
+        # In each round, because an early start of this run may still attach a service.
+        is_released = kind == "networks" and _stop_network_users(docker_object["Id"], manager)
+        if try_delete(manager, kind, docker_object):
+            return True
+        if not is_released:
+            break
+    return False
+
+
+def _stop_network_users(network: str, manager: Engine) -> bool:
+    """Stops a network's services if all of them were started early; returns whether it did."""
+    users = _services_in(network, manager)
+    if not all(EARLY_LABEL in _labels(service) for service in users):
+        return False
+    for service in users:
+        # The service's own hook may delete it meanwhile.
+        with suppress(EngineError):
+            stopping.drain(manager, service["ID"])
+    return True
 
 
 def delete_if_unused(manager: Engine, kind: str, docker_id: str) -> bool:

@@ -46,8 +46,9 @@ def _without_tasks(spec: ServiceSpec) -> None:
 def _without_objects(spec: ServiceSpec) -> None:
     task = spec["TaskTemplate"]
     task.pop("Networks", None)
-    task["ContainerSpec"].pop("Secrets", None)
-    task["ContainerSpec"].pop("Configs", None)
+    if container := task.get("ContainerSpec"):
+        container.pop("Secrets", None)
+        container.pop("Configs", None)
 
 
 @contextmanager

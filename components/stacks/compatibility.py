@@ -53,7 +53,8 @@ class CompatibilityProvider(Provider):
     def check(self, _olds: dict[str, Any], news: _Props) -> CheckResult:
         orphans.set_defined(news["stack"], news.get("contents", ()))
         if isinstance(ledger := news.get("ledger"), dict):
-            sweep.postpone(ledger["strays"])
+            staying = (f"{news['stack']}_{key}" for key in _services(news))
+            sweep.postpone(ledger["strays"], staying)
         if lines := problems(news):
             # Pulumi would start a CheckFailure with the name of the resource that "has a problem".
             raise CloudletError("\n".join(lines))

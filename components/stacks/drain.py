@@ -48,7 +48,7 @@ class DrainProvider(Provider):
             # the mode first, because a service may have taken the job's name by now.
             elif stopping.is_job(service := inspect_service(manager, _id)):
                 stopping.remove(manager, service["ID"])
-            sweep.remove_postponed(manager, echo_once)
+            sweep.remove_postponed(manager, _id, echo_once)
 
 
 class Drain(Resource, module="cloudlet", name="Drain"):

@@ -238,6 +238,10 @@ class RolloutProvider(Provider):
         # The spec that was sent last; ``None`` if the first release created the service.
         sent: ServiceSpec | None = _olds.get("spec")
         with _deploying(_news) as (manager, handover, trial):
+            job_id = ""
+            if _news.get("job"):
+                # A run that was to make it a service may have deleted it.
+                job_id = _own_job(manager, whole_numbers(_news["spec"]), _news.get("login", ""))
             with handover.own_turn() as running:
                 rolls_back = rollout_changes.is_new_version(
                     _olds, _news
@@ -282,7 +286,7 @@ class RolloutProvider(Provider):
         outs = {key: value for key, value in _outputs_of(_news).items() if key != "spec"}
         if sent is not None:
             outs["spec"] = sent
-        return UpdateResult({**outs, "docker_id": _olds.get("docker_id", "")})
+        return UpdateResult({**outs, "docker_id": job_id})
 
     def delete(self, _id: str, _props: RolloutOutputs) -> None:
         # ``Drain`` does this too, but the states of older releases have no such resource.
@@ -356,8 +360,13 @@ def _own_job(manager: Engine, spec: ServiceSpec, login: str) -> str:
     """Returns the id of a job, and creates it if needed. Raises PhoneError if its name is taken."""
     if not (job_id := look_up(manager, "services", spec["Name"])):
         return create_service(manager, spec, login)
-    if NAMESPACE_LABEL not in (inspect_service(manager, job_id)["Spec"].get("Labels") or ()):
+    running = inspect_service(manager, job_id)
+    if NAMESPACE_LABEL not in (running["Spec"].get("Labels") or ()):
         raise PhoneError(leftovers.name_taken("services", spec["Name"]))
+    if not stopping.is_job(running):
+        raise PhoneError(
+            f"{spec['Name']} is a service, and Swarm cannot make it a job; rename the job"
+        )
     return job_id
 
 

@@ -110,7 +110,9 @@ class StackObjects:
         only the docker provider's resource has the hook that deletes a predecessor first."""
         succession, key = self._scope.succession, (wanted.kind, wanted.name)
         if current := succession.current_network(network):
-            return replace(decided, recorded={key: current.is_adopted})
+            # A network that was adopted in an earlier swarm is not among the recorded ones.
+            is_known = key in decided.recorded or decided.is_taken_over
+            return replace(decided, recorded={key: current.is_adopted and is_known})
         if succession.has_predecessor(network) and not decided.verdict.adoptable(wanted):
             return replace(decided, recorded={key: False})
         return replace(decided, recorded={})
@@ -158,6 +160,8 @@ class StackObjects:
     ) -> tuple[pulumi.Output[Any], pulumi.Output[str], str]:
         driver, succession = content.template_driver, self._scope.succession
         name = f"{name}-templated" if driver else name
+        wanted = Wanted.of_content(self._scope.spec.name, kind, content)
+        self._scope.swarm.inventory.resolve(wanted)
         opts = self._options(
             kind,
             content.name,
@@ -194,7 +198,7 @@ class StackObjects:
         made, docker_id = adopt_or_create(
             self._scope.adoption,
             create,
-            wanted=Wanted.of_content(self._scope.spec.name, kind, content),
+            wanted=wanted,
             spec=spec,
             access=self._access,
             options=opts,

@@ -69,7 +69,13 @@ class StackScope:
         # Pulumi's mocks cannot register a hook.
         if retries := self.swarm.retry_hooks:
             freed = free_name(
-                kind, docker_name, self.swarm.access, when_cleared, component=self.name, first=first
+                kind,
+                docker_name,
+                self.spec.name,
+                self.swarm.access,
+                when_cleared,
+                component=self.name,
+                first=first,
             )
             hooks = pulumi.ResourceHookBinding.merge(freed, retries)
         return pulumi.ResourceOptions(

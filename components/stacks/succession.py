@@ -260,6 +260,7 @@ def _plans_for(
         forced={
             *services.may_be_stopped,
             *converted,
+            *verdict.lost_jobs,
             *network_plan.users(saved, [*of_networks.removed, *emptied]),
             *network_plan.reattached(saved, specs),
         },

@@ -21,6 +21,7 @@ from components.pulumi_compat import without_source_positions
 from components.remote.swarm_api import Access, manager_of
 from components.services import leftovers
 from components.services.adoption import can_adopt
+from components.unrecorded import sweep
 from components.unrecorded.objects import Wanted
 
 from .lost_transforms import is_transformed
@@ -64,6 +65,7 @@ class TakenOverProvider(TemplatedContentProvider):
         with manager_of(props) as manager:
             for item in manager.get(f"/{kind}", filters={"name": [props["name"]]}):
                 if can_adopt(kind, item, spec):
+                    sweep.keep(_id_of(item))
                     return CreateResult(_id_of(item), dict(props))
             leftovers.clear(manager, kind, props["name"], spec["Labels"][NAMESPACE_LABEL])
             return CreateResult(_id_of(manager.post(f"/{kind}/create", spec)), dict(props))

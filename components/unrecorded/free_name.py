@@ -1,7 +1,7 @@
 """Checks that a name is free, just before the docker provider creates an object with it.
 
-The inventory has adopted or removed what it found. But a killed run's plugin may have made an object
-since, and Pulumi deletes an object whose resource has a new name or type only after the creation.
+The inventory has adopted or removed what it found. But a killed run's plugin may have made an
+object since. And if a resource gets a new name or type, Pulumi deletes the old one last.
 """
 
 from collections.abc import Awaitable, Callable
@@ -11,6 +11,7 @@ from typing import Any
 import pulumi
 
 from components.dynamic import program_state
+from components.project import identities
 from components.project.hints import hint
 from components.project.hook_threads import in_thread
 from components.remote.docker_ssh import start_control_master
@@ -24,15 +25,16 @@ from .objects import Found, recorded_in
 def free_name(
     kind: str,
     name: str,
+    stack: str,
     access: Access,
     then: Callable[[], None] | None = None,
     *,
     component: str,
     first: Callable[[], Awaitable[None]] | None = None,
 ) -> pulumi.ResourceHookBinding:
-    """Returns a ``before_create`` hook that deletes cloudlet's own object of this name, and refuses
-    any other, after ``first`` and before ``then``. ``kind`` is services, networks, secrets or
-    configs. The name of the ``component`` tells the hooks for two swarms apart."""
+    """Returns a ``before_create`` hook that deletes the stack's own object of this name, and
+    refuses any other, after ``first`` and before ``then``. ``kind`` is services, networks, secrets
+    or configs. The name of the ``component`` tells the hooks for two swarms apart."""
     read_state, is_preview = program_state.reader(), pulumi.runtime.is_dry_run()
 
     async def before_create(args: pulumi.ResourceHookArgs) -> None:
@@ -47,8 +49,9 @@ def free_name(
         if not is_preview:
             if first is not None:
                 await first()
-            is_recorded = any((one.kind, one.name) == (kind, name) for one in recorded_in(saved))
-            await in_thread(_free, kind, name, known, is_recorded=is_recorded)
+            recorded = recorded_in(identities.of_stacks(saved, known["swarm_id"]))
+            is_recorded = any((one.kind, one.name) == (kind, name) for one in recorded)
+            await in_thread(_free, kind, name, stack, known, is_recorded=is_recorded)
             await in_thread(start_control_master, known["swarm_id"], known["managers"])
             if then is not None:
                 then()
@@ -71,13 +74,13 @@ def _refuse_replacement(kind: str, name: str, docker_id: str, access: dict[str, 
         )
 
 
-def _free(kind: str, name: str, access: dict[str, Any], *, is_recorded: bool) -> None:
+def _free(kind: str, name: str, stack: str, access: dict[str, Any], *, is_recorded: bool) -> None:
     with manager_of(access) as manager:
         for item in manager.get(f"/{kind}", filters={"name": [name]}):
             found = Found.parse(kind, item)
             if found.name != name:
                 continue
-            if not found.mark and not (is_recorded and found.stack):
+            if found.stack != stack or not (found.mark or is_recorded):
                 raise PhoneError(leftovers.name_taken(kind, name))
             # The stack adopts such a service, unless the program cannot read its state.
             if kind == "services" and not is_recorded and leftovers.is_deployed(item["Spec"]):
@@ -85,4 +88,4 @@ def _free(kind: str, name: str, access: dict[str, Any], *, is_recorded: bool) ->
                     f"the service {name} runs already. To keep it, run `{hint('take-over')}`; or "
                     f"remove it with `docker service rm {name}`"
                 )
-            leftovers.clear(manager, kind, name, found.stack)
+            leftovers.clear(manager, kind, name, stack)

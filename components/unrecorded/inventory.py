@@ -17,6 +17,7 @@ from components.project.hook_threads import in_thread
 from components.project.identities import Saved
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
+from components.services import marks
 from components.storage.declared_stacks import DeclaredStacks
 from components.storage.in_program import logger
 
@@ -43,6 +44,8 @@ class Inventory:
     ) -> None:
         self._access, self._declared, self._node_ids = access, stacks, node_ids
         self._stacks: dict[str, _Stack] = {}
+        # By kind and name without the hash, the secrets and configs whose data is known by now.
+        self._resolved: dict[tuple[str, str], Wanted] = {}
         self._deployed: list[pulumi.Output[Any]] = []
         # By the number of stacks, because a program may declare one late.
         self._verdicts: dict[int, asyncio.Future[Verdict]] = {}
@@ -54,6 +57,10 @@ class Inventory:
         self._stacks[spec.name] = _Stack(
             wanted=[*wanted_by(spec, late)], external=external_names(spec)
         )
+
+    def resolve(self, content: Wanted) -> None:
+        """Records which version of a secret or config a stack wants."""
+        self._resolved[content.kind, marks.stem(content.mark)] = content
 
     def ends_after(self, deployed: pulumi.Output[Any]) -> None:
         """Keeps the strays that are in use until a stack is ``deployed``: it may roll back."""
@@ -113,18 +120,32 @@ class Inventory:
         return await self._in_swarm(run)
 
     async def _remove_released(self) -> None:
-        strays = [*map(sweep.entry, (await self.verdict()).strays)]
-        if not strays:
+        verdict = await self.verdict()
+        if not verdict.own:
             return
         ends = (deployed.is_known() for deployed in self._deployed)
         # A stack reports its own failure.
-        if all(end is True for end in await asyncio.gather(*ends, return_exceptions=True)):
-            echo = logger()
+        has_succeeded = all(
+            end is True for end in await asyncio.gather(*ends, return_exceptions=True)
+        )
+        if not has_succeeded or self._declared.may_lack_stacks:
+            return
+        stacks, echo = [*self._stacks.values()], logger()
+        wanted = [
+            self._resolved.get((new.kind, new.name), new) if new.is_late else new
+            for stack in stacks
+            for new in stack.wanted
+        ]
+        strays = verdict.unwanted(wanted, {name for stack in stacks for name in stack.external})
 
-            def run(connect: sweep.Connect) -> None:
-                with connect() as manager:
-                    sweep.remove_unused(manager, strays, echo)
+        def run(connect: sweep.Connect) -> None:
+            with connect() as manager:
+                removed = sweep.remove_unused(manager, map(sweep.entry, strays), echo)
+            for stray in strays:
+                if stray.id not in removed:
+                    echo(f"{stray} is in no file, but stays as long as something uses it")
 
+        if strays:
             await self._in_swarm(run)
 
     async def _in_swarm(self, run: Callable[[sweep.Connect], T]) -> T:

@@ -30,28 +30,39 @@ class LedgerProps(TypedDict):
 
 @dataclass(frozen=True, kw_only=True)
 class Ledger:
-    """The entries of all stacks of one swarm."""
+    """The entries of all stacks of one swarm.
+
+    A stack that an older release has deployed has none. Its secrets and configs with a ``fixed``
+    name, as KIND/NAME, are known all the same.
+    """
 
     marks: frozenset[str] = frozenset()
     ids: frozenset[str] = frozenset()
+    fixed: frozenset[str] = frozenset()
 
     @classmethod
     def read(cls, saved: Saved) -> Self:
         """Reads one swarm's ``saved`` resources. A stack that its user retains has no entries,
         because its objects must stay after Pulumi has forgotten them."""
+        checks = [one for one in of_type(saved, "Compatibility") if not one.get("retainOnDelete")]
         entries: list[LedgerProps] = [
-            check["inputs"][LEDGER]
-            for check in of_type(saved, "Compatibility")
-            if LEDGER in check["inputs"] and not check.get("retainOnDelete")
+            check["inputs"][LEDGER] for check in checks if LEDGER in check["inputs"]
         ]
+        older = {check["parent"] for check in checks if LEDGER not in check["inputs"]}
+        fixed = [names for names in of_type(saved, "FixedNames") if names["parent"] in older]
         return cls(
             marks=frozenset(mark for entry in entries for mark in entry["marks"]),
             ids=frozenset(docker_id for entry in entries for docker_id in entry["ids"]),
+            fixed=frozenset(name for names in fixed for name in names["inputs"]["contents"]),
         )
 
     def owns(self, found: Found) -> bool:
         is_announced = {f"{found.kind}/{mark}" for mark in (found.mark, marks.stem(found.mark))}
-        return found.id in self.ids or bool(found.mark and is_announced & self.marks)
+        return (
+            found.id in self.ids
+            or bool(found.mark and is_announced & self.marks)
+            or bool(found.stack and f"{found.kind}/{found.name}" in self.fixed)
+        )
 
     def agrees_with(self, recorded: Sequence[Recorded], wanted: Collection[Wanted]) -> bool:
         """Returns whether the state has all that earlier runs may have made, and this run makes
@@ -60,6 +71,7 @@ class Ledger:
         return (
             sorted(self.marks) == marks_of(wanted)
             and self.ids <= {old.id for old in recorded}
+            # The first test is only the quicker one.
             and all(
                 (new.kind, new.name) in names or any(new.has_name(*name) for name in names)
                 for new in wanted
@@ -72,10 +84,9 @@ class Ledger:
         return {
             old.id
             for old in recorded
-            if old.id and not old.is_retained
-            if old.id in self.ids
-            or old.name in announced
-            or any(new.has_name(old.kind, old.name) for new in wanted)
+            if old.id
+            if any(new.has_name(old.kind, old.name) for new in wanted)
+            or (not old.is_retained and (old.id in self.ids or old.name in announced))
         }
 
 

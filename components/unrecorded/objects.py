@@ -51,6 +51,10 @@ class Found:
     def mark(self) -> str:
         return marks.read(self.spec)
 
+    @property
+    def is_job(self) -> bool:
+        return any(mode.endswith("Job") for mode in self.spec.get("Mode", ()))
+
     def __str__(self) -> str:
         return f"the {self.kind.removesuffix('s')} {self.name}"
 
@@ -110,7 +114,10 @@ class Wanted:
         if found.stack != self.stack:
             return False
         if self.network:
-            return is_same_network(found.spec, network_spec(self.network, str))
+            has_old_labels = is_own and found.labels != self.network.labels
+            return not has_old_labels and is_same_network(
+                found.spec, network_spec(self.network, str)
+            )
         if is_content:
             # Swarm never returns a secret's data, so only a hash in its name proves it.
             return is_own or not self.is_fixed

@@ -15,8 +15,13 @@ Echo = Callable[[str], None]
 Connect = Callable[[], AbstractContextManager[Engine]]
 
 
-class _Postponed(set[str]):
-    """In the providers' process, the strays that services still used when the run began."""
+class _Postponed:
+    """In the providers' process, the ``strays`` that services still used when the run began, and
+    the services of the files."""
+
+    def __init__(self) -> None:
+        self.strays: set[str] = set()
+        self.services: set[str] = set()
 
 
 def list_objects(manager: Engine) -> list[Found]:
@@ -37,6 +42,7 @@ def begin(connect: Connect, verdict: Verdict, echo: Echo) -> Verdict:
     def end_service(service: Found) -> None:
         with connect() as manager:
             if service in verdict.unfinished:
+                echo(f"stopping {service}, which an interrupted run has started, until its rollout")
                 stopping.drain(manager, service.id)
             else:
                 _remove(manager, entry(service), echo)
@@ -58,14 +64,25 @@ def remove_unused(manager: Engine, entries: Iterable[str], echo: Echo) -> list[s
     return [one.split("/")[1] for one in entries if _remove(manager, one, echo)]
 
 
-def postpone(entries: Iterable[str]) -> None:
-    """Hands strays to :func:`remove_postponed`. Pulumi deletes services after the program's end."""
-    shared(_Postponed).update(entries)
+def postpone(entries: Iterable[str], services: Iterable[str]) -> None:
+    """Hands strays to :func:`remove_postponed`, because Pulumi deletes a removed service after the
+    program's end. ``services`` are those that stay."""
+    shared(_Postponed).strays.update(entries)
+    shared(_Postponed).services.update(services)
 
 
-def remove_postponed(manager: Engine, echo: Echo) -> None:
-    """Removes the postponed strays that have lost their last user."""
-    remove_unused(manager, sorted(shared(_Postponed)), echo)
+def keep(docker_id: str) -> None:
+    """Takes back a stray that a stack has adopted, which its program has declared late."""
+    strays = shared(_Postponed).strays
+    strays.difference_update([one for one in sorted(strays) if one.split("/")[1] == docker_id])
+
+
+def remove_postponed(manager: Engine, deleted: str, echo: Echo) -> None:
+    """Removes the postponed strays whose last user was the ``deleted`` service."""
+    postponed = shared(_Postponed)
+    # A service that stays is replaced in the middle of a run, while others may still roll back.
+    if deleted not in postponed.services:
+        remove_unused(manager, sorted(postponed.strays), echo)
 
 
 def _remove(manager: Engine, stray: str, echo: Echo) -> bool:

@@ -24,6 +24,8 @@ class Verdict:
 
     The ``unfinished`` services were started early by a run that did not reach their rollout. The
     state does not say which ports and volumes they have, so no handover would stop them.
+
+    The state has the ``lost_jobs``, but the swarm does not: a service was to take their name.
     """
 
     unrecorded: Mapping[tuple[str, str], Found] = field(
@@ -32,10 +34,22 @@ class Verdict:
     own: frozenset[str] = frozenset()
     strays: Sequence[Found] = ()
     unfinished: Sequence[Found] = ()
+    lost_jobs: frozenset[str] = frozenset()
 
     def adoptable(self, wanted: Wanted) -> Found | None:
         found = self.unrecorded.get((wanted.kind, wanted.name))
         return found if found and wanted.is_met_by(found, is_own=found.id in self.own) else None
+
+    def unwanted(
+        self, wanted: Collection[Wanted], external: Collection[tuple[str, str]]
+    ) -> list[Found]:
+        """Returns this lab's unrecorded objects that are neither ``wanted`` nor ``external``."""
+        return [
+            old
+            for key, old in self.unrecorded.items()
+            if old.id in self.own and key not in external
+            if not any(new.is_met_by(old, is_own=True) for new in wanted)
+        ]
 
     def without(self, removed: Collection[str]) -> Self:
         """Returns the verdict after the objects with these ids have been removed."""
@@ -58,26 +72,23 @@ def judge(
     ledger, recorded, swarm = Ledger.read(saved), recorded_in(saved), [*swarm]
     ids = {old.id for old in recorded}
     # The id of a job is known only after its rollout.
-    jobs = {(old.kind, old.name) for old in recorded if old.is_job}
-    unrecorded = [old for old in swarm if old.id not in ids and (old.kind, old.name) not in jobs]
-    own = [old for old in unrecorded if ledger.owns(old)]
-    strays = [
-        old
-        for old in own
-        if (old.kind, old.name) not in external
-        and not any(new.is_met_by(old, is_own=True) for new in wanted)
+    jobs = {old.name for old in recorded if old.is_job}
+    unrecorded = [
+        old for old in swarm if old.id not in ids and not (old.is_job and old.name in jobs)
     ]
-    rolled_out = rolled_out_ids(saved)
-    return Verdict(
-        unrecorded={(old.kind, old.name): old for old in unrecorded},
-        own=frozenset(old.id for old in own),
+    own = frozenset(old.id for old in unrecorded if ledger.owns(old))
+    verdict = Verdict(unrecorded={(old.kind, old.name): old for old in unrecorded}, own=own)
+    strays, rolled_out = verdict.unwanted(wanted, external), rolled_out_ids(saved)
+    return replace(
+        verdict,
         strays=strays,
         unfinished=[
             old
             for old in swarm
             if EARLY_LABEL in old.labels and old.id not in rolled_out and old not in strays
-            if old.id in ids or old in own
+            if old.id in ids or old.id in own
         ],
+        lost_jobs=frozenset(jobs - {old.name for old in swarm if old.is_job}),
     )
 
 

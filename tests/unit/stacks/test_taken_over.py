@@ -20,6 +20,7 @@ from components.stacks.taken_over import TakenOverProvider
 LABELS = {NAMESPACE_LABEL: "shop"}
 NETWORK = network_spec(Network(name="shop_default", labels=LABELS), str)
 RUNNING = NETWORK | {
+    "Labels": LABELS,
     "Id": "n1",
     "Options": {"com.docker.network.driver.overlay.vxlanid_list": "4097"},
     "IPAM": {"Config": [{"Subnet": "10.0.1.0/24"}]},
@@ -38,6 +39,10 @@ RUNNING = NETWORK | {
 def test_a_network_fits_only_with_the_stacks_name_and_settings(other: dict[str, Any]) -> None:
     assert can_adopt("networks", RUNNING, NETWORK)
     assert not can_adopt("networks", RUNNING | other, NETWORK)
+
+
+def test_a_marked_network_fits_before_swarm_has_allocated_it() -> None:
+    assert can_adopt("networks", NETWORK | {"Driver": "", "IPAM": {}}, NETWORK)
 
 
 def test_a_config_fits_only_with_the_same_content() -> None:

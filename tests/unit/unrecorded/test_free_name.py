@@ -12,6 +12,8 @@ from fake_manager import ACCESS
 from components.compose.identifiers import MARK_LABEL, NAMESPACE_LABEL
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
+from components.services import leftovers
+from components.services.early_start import EARLY_LABEL
 from components.unrecorded import free_name
 
 
@@ -39,6 +41,7 @@ class Manager:
                 "ID": name,
                 "Spec": {
                     "Name": name,
+                    "Labels": {EARLY_LABEL: "yes"} if name == "early" else {},
                     "TaskTemplate": {"Networks": networks},
                 },
             }
@@ -62,7 +65,7 @@ def remove(monkeypatch: pytest.MonkeyPatch) -> Any:
             yield manager
 
         monkeypatch.setattr(free_name, "manager_of", manager_of)
-        free_name._free(kind, "shop_x", ACCESS, is_recorded=is_recorded)
+        free_name._free(kind, "shop_x", "shop", ACCESS, is_recorded=is_recorded)
         return manager
 
     return run
@@ -71,7 +74,7 @@ def remove(monkeypatch: pytest.MonkeyPatch) -> Any:
 def test_what_a_killed_up_left_goes_and_nobody_elses(remove: Any) -> None:
     assert remove(Manager()).deleted == ["/networks/n1"]
     theirs = Manager(mark="")
-    with pytest.raises(PhoneError, match="a network shop_x that cloudlet did not make"):
+    with pytest.raises(PhoneError, match="a network shop_x that this stack did not make"):
         remove(theirs)
     assert theirs.deleted == []
 
@@ -103,6 +106,26 @@ def test_a_secret_in_use_needs_another_name(remove: Any) -> None:
         PhoneError, match="Swarm cannot change a secret; write a different `name:` in"
     ):
         remove(Manager(users=("web",)), "secrets")
+
+
+def test_services_that_were_started_early_stop_if_that_frees_the_network(
+    remove: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def drain(manager: Manager, service: str) -> None:
+        manager.users = tuple(name for name in manager.users if name != service)
+
+    monkeypatch.setattr(leftovers.stopping, "drain", drain)
+    assert remove(Manager(users=("early",))).deleted == ["/networks/n1"]
+    with pytest.raises(PhoneError, match="early, web use it"):
+        remove(Manager(users=("early", "web")))
+
+
+def test_the_object_of_a_different_stack_stays(remove: Any) -> None:
+    theirs = Manager()
+    theirs.there["Labels"][NAMESPACE_LABEL] = "blog"
+    with pytest.raises(PhoneError, match="leaves it alone"):
+        remove(theirs)
+    assert theirs.deleted == []
 
 
 def test_a_network_is_made_again_only_when_the_phone_has_let_the_old_one_go(remove: Any) -> None:

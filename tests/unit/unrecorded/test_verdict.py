@@ -14,7 +14,7 @@ from components.services.early_start import EARLY_LABEL
 from components.unrecorded import sweep
 from components.unrecorded.ledger import Ledger, marks_of
 from components.unrecorded.objects import KINDS, Found, external_names, recorded_in, wanted_by
-from components.unrecorded.verdict import judge
+from components.unrecorded.verdict import Verdict, judge
 
 SHOP = """
 services: {web: {image: a, secrets: [key], configs: [page], deploy: {mode: replicated}}}
@@ -119,10 +119,10 @@ class TestEachKind:
         foreign = made(kind, **{MARK_LABEL: None, NAMESPACE_LABEL: None})
         assert not verdict(foreign, [announced()], SHOP).adoptable(wanted(kind))
 
-    def test_what_the_user_retains_is_never_entered_or_removed(self, kind):
+    def test_what_the_user_retains_is_never_removed(self, kind):
         assert not verdict(made(kind), [announced(retainOnDelete=True)]).strays
         recorded = recorded_in([resource(made(kind), retainOnDelete=True)])
-        assert not Ledger.read([announced()]).ids_among(recorded, [wanted(kind)])
+        assert not Ledger.read([announced()]).ids_among(recorded, [])
 
     def test_the_swarm_is_asked_only_if_the_state_may_lack_an_object(self, kind):
         new = [*wanted_by(stack())]
@@ -146,13 +146,29 @@ def test_a_config_whose_content_is_an_output_is_known_by_its_name():
     spec = stack()
     late = [*wanted_by(spec, late=[spec.configs["page"]])]
     saved = [ledger(marks_of(late))]
-    assert not judge([made("configs")], saved, late, ()).strays
+    decided = judge([made("configs")], saved, late, ())
+    assert not decided.strays
+    assert decided.unwanted([wanted("configs", EDITED)], ()) == [made("configs")]
     assert judge([made("configs")], saved, [], ()).strays == [made("configs")]
 
 
 def test_a_job_belongs_to_the_state_as_soon_as_its_rollout_begins():
     drain = {"type": "dynamic/cloudlet:Drain", "inputs": {"service": "shop_web", "service_id": ""}}
-    assert not verdict(made("services"), [announced(), drain]).unrecorded
+    job = made("services")
+    job.spec["Mode"] = {"ReplicatedJob": {}}
+    assert verdict(job, [announced(), drain]) == Verdict(strays=[], unfinished=[])
+    successor = verdict(made("services"), [announced(), drain])
+    assert (successor.strays, successor.lost_jobs) == ([made("services")], {"shop_web"})
+
+
+def test_the_state_of_an_older_release_knows_its_secrets_with_a_fixed_name():
+    def child(noun, **inputs):
+        return {"type": f"dynamic/cloudlet:{noun}", "parent": "shop", "inputs": inputs}
+
+    fixed = child("FixedNames", contents={"secrets/fixed": {}})
+    older, newer = [fixed, child("Compatibility")], [fixed, announced(parent="shop")]
+    assert verdict(unmarked("secrets"), older, SHOP).adoptable(wanted("secrets"))
+    assert not verdict(unmarked("secrets"), newer, SHOP).adoptable(wanted("secrets"))
 
 
 def test_a_service_that_started_early_stops_unless_its_rollout_has_begun():
@@ -204,10 +220,11 @@ def test_strays_in_use_are_removed_when_pulumi_has_deleted_their_user(manager):
     decided = judge(sweep.list_objects(manager), saved, [], ())
     left = sweep.begin(lambda: nullcontext(manager), decided, pytest.fail)
     assert len(manager.objects) == 4
-    sweep.postpone(map(sweep.entry, left.strays))
+    sweep.postpone(map(sweep.entry, left.strays), ["shop_db"])
     assert leftovers.delete_if_unused(manager, "services", "id-services")
     lines = []
-    sweep.remove_postponed(manager, lines.append)
-    sweep.remove_postponed(manager, lines.append)
+    sweep.remove_postponed(manager, "shop_db", pytest.fail)
+    sweep.remove_postponed(manager, "shop_web", lines.append)
+    sweep.remove_postponed(manager, "shop_web", pytest.fail)
     assert not manager.objects
     assert len(lines) == 3

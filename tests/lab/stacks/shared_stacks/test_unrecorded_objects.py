@@ -192,7 +192,7 @@ class TestUnrecordedObjects:
         before = lab.on(MANAGER, inspect)
         run = shop.up(WITH_ADMIN)
         assert run.status
-        assert f"the swarm has a service {name} that cloudlet did not make" in run.output
+        assert f"the swarm has a service {name} that this stack did not make" in run.output
         assert lab.on(MANAGER, inspect) == before
         shop.up(STACK).ok()
         assert lab.on(MANAGER, inspect) == before
