@@ -27,9 +27,8 @@ secrets:
 configs:
   page: {content: one}
 """
-WITH_ADMIN = STACK.replace(
-    "services:\n", "services:\n  admin: {<<: *idle, networks: [back], ports: ['18134:80']}\n"
-)
+ADMIN = "admin: {<<: *idle, command: httpd -f, networks: [back], ports: ['18134:80']}"
+WITH_ADMIN = STACK.replace("services:\n", f"services:\n  {ADMIN}\n")
 
 
 class Shop:
