@@ -13,12 +13,13 @@ from pulumi.output import contains_unknowns
 
 from components.compose.units import SECOND
 from components.dial import ELECTION_SECONDS, QUORUM_NEXT_STEPS
-from components.dynamic import Provider, echo, plan_words, reporting_phone_errors
+from components.dynamic import Provider, echo, echo_once, plan_words, reporting_phone_errors
 from components.dynamic.props import ManagerProps
 from components.project import ranges
 from components.project.arguments import check_plain, check_range
 from components.project.hints import hint
-from components.project.polling import poll, wait_until
+from components.project.plan_data import EXPIRY_CHECK
+from components.project.polling import poll
 from components.remote.engine_api import Engine, engine
 from components.remote.manager_client import until_answered
 from components.remote.parallel import map_all
@@ -34,9 +35,8 @@ from components.remote.swarm_api import (
     update_spec,
 )
 
-from . import addresses, quorum, taking_over
+from . import addresses, node_certificates, quorum, taking_over
 
-RENEWAL_TIMEOUT_SECONDS = 60.0
 _HOUR = 3600 * SECOND
 # How many tasks Swarm keeps of each replica, with their containers and logs. A rollback needs
 # three: the task that failed, the one that was to replace it, and the one of the old version.
@@ -64,7 +64,7 @@ class SwarmSettings:
     address_pool_mask: int = 24
     """The prefix length of each overlay network."""
     certificate_expiry: int = 8760 * _HOUR
-    """How long a node's certificate is valid."""
+    """How long a node's certificate is valid. A change also rotates the join tokens."""
     heartbeat: int = 5 * SECOND
     """After three missing heartbeats, Swarm starts a phone's tasks on other phones."""
     data_path_port: int = 4789
@@ -123,6 +123,7 @@ class _Inputs(TypedDict):
 class _Outputs(_Inputs):
     reachability: NotRequired[dict[str, str]]  # of each manager, at the last refresh
     taken_over: NotRequired[list[str]]  # the stacks that ran before this resource
+    is_expiry_applied: NotRequired[bool]  # whether the nodes' certificates follow `settings`
 
 
 class SwarmInitProvider(Provider):
@@ -137,17 +138,26 @@ class SwarmInitProvider(Provider):
         existing_id = until_answered(lambda: _existing_swarm_id(_by_address(managers)))
         swarm_id = existing_id or _initialise(hosts[0], managers[0]["address"], props)
         with any_manager(hosts, swarm_id) as client:
-            if not existing_id:
-                _renew_certificate(client)
-            stacks = _take_over(client, props) if existing_id else []
-            return CreateResult(swarm_id, {**props, **_tokens(client), "taken_over": stacks})
+            if existing_id:
+                stacks = _take_over(client, props)
+                is_applied = node_certificates.apply_expiry(client, _by_address(props["managers"]))
+            else:
+                # Docker has issued the first certificate before it read the spec.
+                stacks, is_applied = [], node_certificates.rotate(client)
+            outputs = {"taken_over": stacks, "is_expiry_applied": is_applied}
+            return CreateResult(swarm_id, {**props, **outputs, **_tokens(client)})
 
     def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
         known = _olds if contains_unknowns(_news["managers"]) else _news
         set_known_managers(_id, known["managers"])
         _refuse_immutable_change(_olds["settings"], _news["settings"])
         _refuse_loss_of_quorum(_olds.get("reachability") or {}, _news["leaders"])
-        return super().diff(_id, _olds, _news)
+        result = super().diff(_id, _olds, _news)
+        if not _is_expiry_applied(_olds, _news):
+            result.changes = True
+            if not plan_words.is_for_plan():
+                echo_once(f"swarm: {EXPIRY_CHECK}")
+        return result
 
     def reasons(self, olds: _Outputs, news: _Inputs) -> Iterable[str]:
         for words in plan_words.swarm_changes(olds["settings"], news["settings"]):
@@ -156,9 +166,14 @@ class SwarmInitProvider(Provider):
             yield "swarm: tokenEpoch changed, so both join tokens are replaced"
 
     def read(self, id_: str, props: _Outputs) -> ReadResult:
-        seen = {}
+        seen: dict[str, Any] = {}
         with reporting_phone_errors(), any_manager(hosts_of(props), id_) as client:
+            swarm = client.get("/swarm")
             seen = {"reachability": manager_reachability(client), **_tokens(client)}
+            expiry = swarm["Spec"]["CAConfig"].get("NodeCertExpiry")
+            is_same = expiry == int(props["settings"]["certificate_expiry"])
+            if swarm.get("RootRotationInProgress") or not is_same:
+                seen["is_expiry_applied"] = False
         return ReadResult(id_, {**props, **seen})
 
     def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
@@ -168,8 +183,12 @@ class SwarmInitProvider(Provider):
         rotate = _news["token_epoch"] != _olds.get("token_epoch", _news["token_epoch"])
         with any_manager(hosts_of(_news), _id) as client:
             _update(client, _news, rotate=rotate)
+            is_applied = _is_expiry_applied(_olds, _news) or node_certificates.apply_expiry(
+                client, known
+            )
             kept = {key: _olds.get(key) for key in ("reachability", "taken_over")}
-            return UpdateResult({**_news, **kept, **_tokens(client)})
+            outputs = {**kept, "is_expiry_applied": is_applied}
+            return UpdateResult({**_news, **outputs, **_tokens(client)})
 
     def delete(self, _id: str, _props: _Outputs) -> None:
         unreachable: list[str] = []
@@ -231,6 +250,11 @@ class SwarmInit(Resource, module="cloudlet", name="SwarmInit"):
 
 def _by_address(managers: Iterable[ManagerProps]) -> dict[str, Host]:
     return {manager["address"]: Host.from_inputs(manager) for manager in managers}
+
+
+def _is_expiry_applied(olds: _Outputs, news: _Inputs) -> bool:
+    is_same = olds["settings"]["certificate_expiry"] == news["settings"]["certificate_expiry"]
+    return is_same and olds.get("is_expiry_applied", False)
 
 
 def _refuse_immutable_change(olds: Mapping[str, Any], news: Mapping[str, Any]) -> None:
@@ -387,24 +411,6 @@ def _initialise(host: Host, address: str, props: _Inputs) -> str:
             return client.get("/swarm")["ID"]
 
     return until_answered(attempt)
-
-
-def _renew_certificate(client: Engine) -> None:
-    """Renews the node certificate after ``swarm init``, to apply the setting ``certificateExpiry``.
-
-    Docker issues this certificate for 90 days, and those of all nodes that join, because its CA
-    reads the setting only when the root certificate changes. If most managers are off until theirs
-    expire, the swarm is lost. Rotating the root certificate also changes the join tokens, so it
-    must be done before any node joins.
-    """
-    update_spec(client, "/swarm", lambda spec: spec["CAConfig"].update(ForceRotate=1))
-    if not wait_until(
-        lambda: not client.get("/swarm").get("RootRotationInProgress"), RENEWAL_TIMEOUT_SECONDS
-    ):
-        echo(
-            f"{client.phone}: its certificate was not renewed within {RENEWAL_TIMEOUT_SECONDS:.0f} "
-            f"s; run `{hint('up')}` again"
-        )
 
 
 def _spec(settings: _SettingsProps, current: dict[str, Any]) -> dict[str, Any]:

@@ -47,10 +47,10 @@ def refuse_worker(phone: Engine) -> None:
 def _unconfigured_nodes(manager: Engine, members: Members) -> Iterator[str]:
     names = {member["address"]: name for name, member in members.items()}
     for node in nodes_by_id(manager).values():
-        name = names.get(_address(node))
+        name = names.get(address_of(node))
         labels: dict[str, str] = node["Spec"].get("Labels") or {}
         if name is None and node["Status"]["State"] == "ready":
-            yield f"- write its node at {_address(node)} into {setting_name('cloudlet:phones')}"
+            yield f"- write its node at {address_of(node)} into {setting_name('cloudlet:phones')}"
         elif name is not None:
             # Removing a label would stop the tasks whose constraints need it.
             for key in sorted(labels.keys() - members[name]["labels"].keys()):
@@ -65,9 +65,9 @@ def list_stacks(manager: Engine, members: Members, services: list[str] | None) -
     addresses = {member["address"] for member in members.values()}
     others = {
         "nodes": [
-            f"{name_of(node)} ({_address(node)})"
+            f"{name_of(node)} ({address_of(node)})"
             for node in nodes_by_id(manager).values()
-            if name_of(node) not in members and _address(node) not in addresses
+            if name_of(node) not in members and address_of(node) not in addresses
         ],
         "services": [
             spec["Name"]
@@ -93,7 +93,7 @@ def _spec(item: dict[str, Any]) -> dict[str, Any]:
     return item.get("Spec") or item
 
 
-def _address(node: NodeObject) -> str:
+def address_of(node: NodeObject) -> str:
     """Returns the node's address. For the leader, only ``ManagerStatus`` has a usable one."""
     managing = node.get("ManagerStatus") or {}
     return managing.get("Addr", "").rpartition(":")[0] or node["Status"].get("Addr", "")

@@ -8,6 +8,11 @@ from typing import Any, Final, TypedDict
 SERVICE_PLAN: Final = "plan"
 # In a preview without the passphrase, each secret is replaced by a text that begins with this.
 PLACEHOLDER: Final = "cloudlet-placeholder-"
+# What `up` does until the swarm's output ``is_expiry_applied`` is true. Only the phones know more.
+EXPIRY_CHECK: Final = (
+    "if the phones' certificates do not follow certificateExpiry, they are renewed, and both "
+    "join tokens change"
+)
 
 
 class ServicePlan(TypedDict):

@@ -324,6 +324,7 @@ class NodeDescription(TypedDict, total=False):
     Platform: PlatformSpec
     Resources: ResourceAmounts
     Engine: EngineDescription
+    TLSInfo: dict[str, str]
 
 
 class NodeStatus(TypedDict, total=False):

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Generator, Sequence
 from contextlib import contextmanager
+from copy import deepcopy
 from dataclasses import dataclass, field
+from datetime import timedelta
 from types import SimpleNamespace
 from typing import Any
 
@@ -15,6 +17,7 @@ from components.members import (
     joining,
     leaving,
     membership,
+    node_certificates,
     portainer_agents,
     reaching,
     swarm_end,
@@ -73,7 +76,7 @@ class Node:
         return {
             "ID": key,
             "Version": {"Index": 1},
-            "Description": {"Hostname": self.hostname},
+            "Description": {"Hostname": self.hostname, "TLSInfo": {"TrustRoot": "root"}},
             "Status": {
                 "State": self.listed_state if self.on and self.swarm == SWARM else "down",
                 "Addr": self.heard_at or "0.0.0.0",
@@ -104,6 +107,26 @@ class Swarm:
         self.running: dict[str, dict[str, int]] = {}
         # By container, the images of the service `s`, which each node seems to run.
         self.images: dict[str, str] = {}
+        # That of every node; without one, it follows the spec.
+        self.certificate: node_certificates.Certificate | None = None
+        # A rotation of the root certificate ends once all phones are on.
+        self.is_rotating = False
+        self.rotations = 0
+
+    @property
+    def tokens(self) -> dict[str, str]:
+        return {role: token + "'" * self.rotations for role, token in TOKENS.items()}
+
+    def go_on_rotating(self) -> None:
+        if self.is_rotating and all(node.on for node in self.nodes.values()):
+            self.is_rotating, self.certificate = False, None
+            self.rotations += 1
+
+    def read_certificate(self, host: Host) -> node_certificates.Certificate:
+        with self.engine(host) as client:
+            expiry = client.get("/swarm")["Spec"]["CAConfig"]["NodeCertExpiry"]
+        lifetime = timedelta(seconds=expiry / 10**9)
+        return self.certificate or node_certificates.Certificate(lifetime=lifetime)
 
     def id_of(self, name: str) -> str:
         return next(
@@ -134,6 +157,7 @@ class Swarm:
             monkeypatch.setattr(module, "any_manager", self.any_manager)
         for module in (membership, swarm_end):
             monkeypatch.setattr(module, "manager_of", self.manager_of)
+        monkeypatch.setattr(node_certificates, "read", self.read_certificate)
         monkeypatch.setattr(addresses, "survey", self.no_survey)
         monkeypatch.setattr(reaching, "connects", lambda _host, _target: True)
         monkeypatch.setattr(swarm_end.lab_lock, "acquire", lambda _hosts: [])
@@ -211,8 +235,14 @@ class Engine:
             case ["swarm"]:
                 cluster = self._state().get("Cluster", {"ID": SWARM, "Spec": {}})
                 spec = {"CAConfig": {"NodeCertExpiry": 1}, **cluster["Spec"], **self._swarm.spec}
-                fixed = {"JoinTokens": TOKENS, "DataPathPort": 4789, "Version": {"Index": 1}}
-                return {**cluster, **fixed, "Spec": spec}
+                fixed = {"DataPathPort": 4789, "Version": {"Index": 1}}
+                root = {
+                    "JoinTokens": self._swarm.tokens,
+                    "RootRotationInProgress": self._swarm.is_rotating,
+                    "TLSInfo": {"TrustRoot": "root"},
+                }
+                self._swarm.go_on_rotating()
+                return {**cluster, **fixed, **root, "Spec": deepcopy(spec)}
             case ["tasks"]:
                 states = [{"Status": {"State": state}} for state in self._swarm.tasks]
                 states += [
@@ -244,7 +274,8 @@ class Engine:
         swarm.queries.append(query)
         match path.strip("/").split("/"):
             case ["swarm", "join"]:
-                role = {token: name for name, token in TOKENS.items()}[body["JoinToken"]].lower()
+                roles = {token: name for name, token in swarm.tokens.items()}
+                role = roles[body["JoinToken"]].lower()
                 known = next(
                     (node for node in swarm.nodes.values() if node.name == self.phone), None
                 )
@@ -257,7 +288,7 @@ class Engine:
             case ["swarm", "init"]:
                 swarm.nodes["first"] = Node(hostname=self.phone, role="manager")
             case ["swarm", "update"]:
-                pass
+                swarm.is_rotating |= "ForceRotate" in body["CAConfig"]
             case ["containers", name, "stop"]:
                 swarm.images.pop(name, None)
             case ["swarm", "leave"]:

@@ -7,7 +7,7 @@ from typing import Any, Final
 from cloudlet.pulumi_run.events import section
 from components.compose.units import SECOND, format_exact_duration
 from components.project import typed_passwords
-from components.project.plan_data import task_history
+from components.project.plan_data import EXPIRY_CHECK, task_history
 from components.project.redaction import SECRET
 
 from . import resource_changes
@@ -70,6 +70,8 @@ def _setting(type_: str, resources: Sequence[PreviewStep], *, phones_change: boo
         if type_ == "Copies" and new:
             item = replace(item, remarks=_NEW_BACKUPS)
         return replace(item, summary=", ".join(f"{change.key} {change.new}" for change in changes))
+    if type_ == "SwarmInit" and not all(map(_is_expiry_applied, resources)):
+        return replace(item, remarks=(EXPIRY_CHECK,))
     losses = tuple(_fewer_copies(resources))
     program = _PROGRAMS.get(type_)
     if program and old.get(program) != new.get(program):
@@ -115,6 +117,11 @@ def _action(old: object, new: object) -> PlanAction:
 def _texts(values: Mapping[str, Any]) -> dict[str, str | None]:
     texts = {key: as_text(value) for key, value in values.items()}
     return {key: text and typed_passwords.masked(text) for key, text in texts.items()}
+
+
+def _is_expiry_applied(swarm: PreviewStep) -> bool:
+    old, new = (section(it, "settings").get("certificate_expiry") for it in (swarm.old, swarm.new))
+    return old == new and bool(swarm.outputs.get("is_expiry_applied"))
 
 
 def _swarm(props: Props) -> Props:

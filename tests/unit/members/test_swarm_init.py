@@ -38,6 +38,7 @@ def props(*leaders: str, **changes: Any) -> dict[str, Any]:
         "leaders": list(leaders or ("m1", "m2", "m3")),
         "settings": SETTINGS,
         "token_epoch": 0,
+        "is_expiry_applied": True,
         "members": {each["name"]: {"address": each["address"], "labels": {}} for each in managers},
         **changes,
     }
