@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from components.compose.identifiers import PHONE_LABEL
 from components.dial import ELECTION_SECONDS, LEADERLESS, no_answer
+from components.project.hints import hint
 from components.project.polling import Deadline, clock
 from components.project.retries import attempts
 from components.remote import pace
@@ -38,6 +39,7 @@ SILENT_POLL_SECONDS = 1.0
 AVOID_SECONDS = 30.0
 # Retries of an update that conflicts with a concurrent one.
 CONFLICT_PAUSES = (0, 0, 0, 0)
+_NOT_MANAGER = "is not a manager"
 
 # By the name of a phone: why it cannot serve as a manager, if that is known.
 _Failures = Mapping[str, PhoneError | None]
@@ -176,7 +178,7 @@ class _Search:
         reasons = [str(error) for error in failures.values() if error]
         leaderless = any(reason.endswith(LEADERLESS) for reason in reasons)
         if not (leaderless or self._is_last_used_silent(failures)):
-            raise NoManagerError(no_answer(reasons, leaderless=False))
+            raise NoManagerError(no_answer(reasons, leaderless=False) + _if_swarm_is_lost(reasons))
         if self._is_out_of_time():
             shared(_ManagerCache).lost_until[self._swarm_id] = clock.now() + AVOID_SECONDS
             raise NoManagerError(no_answer(reasons, leaderless=leaderless))
@@ -194,6 +196,23 @@ class _Search:
             self._deadline.restart()
         self._is_first_round = False
         return self._deadline.expired
+
+
+def _if_swarm_is_lost(reasons: Sequence[str]) -> str:
+    """Returns the next steps if each phone answers, but none is a manager. Workers alone show no
+    loss, because a caller may have left out the managers that are off."""
+    is_blank = any(reason.endswith(_not_manager_in("inactive")) for reason in reasons)
+    if not (is_blank and all(_NOT_MANAGER in reason for reason in reasons)):
+        return ""
+    return (
+        ". If the only manager was replaced or has left, the swarm is lost. If you have a backup, "
+        f"run `{hint('restore', file='<file>')}`. Otherwise `{hint('take-over')}` creates a new "
+        "swarm"
+    )
+
+
+def _not_manager_in(state: str) -> str:
+    return f"{_NOT_MANAGER} (its swarm state is {state})"
 
 
 def _avoid_if_unreachable(host: Host, error: PhoneError) -> None:
@@ -216,7 +235,7 @@ def _not_manager(client: Engine, swarm_id: str) -> str | None:
     try:
         state = swarm_state(client)
         if not state["ControlAvailable"]:
-            return f"is not a manager (its swarm state is {state['LocalNodeState']})"
+            return _not_manager_in(state["LocalNodeState"])
         if not cluster_id(state):
             return LEADERLESS
         if cluster_id(state) != swarm_id:

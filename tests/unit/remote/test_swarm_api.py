@@ -25,7 +25,7 @@ pytestmark = pytest.mark.usefixtures("clock")
 
 
 class Phones:
-    """What each phone is: ``off``, ``worker``, ``leaderless``, or the swarm that it manages."""
+    """What each phone is: ``off``, ``blank``, ``worker``, ``leaderless``, or its swarm."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, **states: str) -> None:
         self.states = states
@@ -60,8 +60,8 @@ class Engine:
         cluster = {"leaderless": "", "no answer to orders": OURS}.get(state, state)
         return {
             "Swarm": {
-                "ControlAvailable": state != "worker",
-                "LocalNodeState": "active",
+                "ControlAvailable": state not in ("worker", "blank"),
+                "LocalNodeState": "inactive" if state == "blank" else "active",
                 "Cluster": {"ID": cluster},
             }
         }
@@ -70,6 +70,20 @@ class Engine:
 def test_the_first_phone_that_manages_the_swarm_is_chosen(monkeypatch: pytest.MonkeyPatch) -> None:
     phones = Phones(monkeypatch, a="worker", b=THEIRS, c=OURS)
     assert phones.found() == "c"
+
+
+@pytest.mark.parametrize(
+    ("states", "is_lost"),
+    [("blank worker worker", True), ("blank off worker", False), ("worker worker worker", False)],
+)
+def test_take_over_is_named_only_if_the_swarm_may_have_no_manager_left(
+    monkeypatch: pytest.MonkeyPatch, states: str, *, is_lost: bool
+) -> None:
+    phones = Phones(monkeypatch, **dict(zip("abc", states.split(), strict=True)))
+    with pytest.raises(PhoneError, match="no manager of the swarm answers") as raised:
+        phones.found()
+    assert ("`make take-over` creates a new swarm" in str(raised.value)) == is_lost
+    assert ("`make restore FILE=" in str(raised.value)) == is_lost
 
 
 def test_the_manager_that_answered_last_is_asked_first(monkeypatch: pytest.MonkeyPatch) -> None:
