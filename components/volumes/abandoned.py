@@ -11,7 +11,14 @@ from .image_history import (
     History,
     ImageRecord,
 )
-from .version_model import Abandoned, DeployedService, Displaced, PlannedService, VolumeState
+from .version_model import (
+    Abandoned,
+    DeployedService,
+    Displaced,
+    PlannedService,
+    RetiredTwin,
+    VolumeState,
+)
 
 
 def find(
@@ -25,6 +32,24 @@ def find(
         before = _last_mounts(service, planned, deployed, volumes, declared)
         yield from _abandoned(service, before, volumes)
         yield from _returned(service, deployed, volumes, declared)
+
+
+def retired_twins(
+    planned: Sequence[PlannedService],
+    deployed: Sequence[DeployedService],
+    volumes: Mapping[str, VolumeState],
+    declared: Collection[str],
+) -> Iterator[RetiredTwin]:
+    """Yields a finding for each volume that :func:`find` leaves out only because the user has
+    removed its stack in an earlier step."""
+    for service in planned:
+        certain = _last_mounts(service, planned, deployed, volumes, declared)
+        before = _last_mounts(service, planned, deployed, volumes, declared, with_retired=True)
+        for one in _abandoned(service, before, volumes):
+            if one.old not in certain:
+                yield RetiredTwin(
+                    service=one.service, volume=one.volume, target=one.target, old=one.old
+                )
 
 
 def displaced(
@@ -51,6 +76,8 @@ def _last_mounts(
     deployed: Sequence[DeployedService],
     volumes: Mapping[str, VolumeState],
     declared: Collection[str],
+    *,
+    with_retired: bool = False,
 ) -> Mapping[str, str]:
     for candidate in deployed:
         if candidate.service == service.service:
@@ -62,8 +89,7 @@ def _last_mounts(
         if key == service.service
         or (
             key not in declared
-            # The user has removed that stack by itself, so the new one is no rename of it.
-            and not volume.is_retired
+            and (with_retired or not (volume.is_retired or history.is_retired))
             and _has_run(history, service)
             and _is_renamed(key, volume.record, planned)
         )

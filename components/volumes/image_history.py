@@ -43,11 +43,13 @@ class ImageRun:
 class History:
     """The images that one service has run on a volume, oldest first. ``target`` is the mount path;
     it is empty if the service reaches the data only through another service, such as a database.
-    ``beside`` has other services' newer images beside which the service may already run."""
+    ``beside`` has other services' newer images beside which the service may already run. It
+    ``is_retired`` if the service was removed before its swarm ended."""
 
     runs: tuple[ImageRun, ...] = ()
     target: str = ""
     beside: tuple[str, ...] = ()
+    is_retired: bool = False
 
     def ends_with(self, image: str) -> bool:
         return bool(self.runs) and is_same_image(self.runs[-1].image, image)
@@ -124,6 +126,11 @@ def with_facts(record: ImageRecord, facts: Mapping[str, ImageFacts]) -> ImageRec
     }
 
 
+def as_retired(record: ImageRecord) -> ImageRecord:
+    """Returns the image history with each service marked as removed."""
+    return {name: replace(history, is_retired=True) for name, history in record.items()}
+
+
 def dump(record: ImageRecord) -> str:
     """Serializes a volume's image history as one line of ASCII JSON."""
     services = {name: _document(history) for name, history in sorted(record.items())}
@@ -145,12 +152,18 @@ def _document(history: History) -> dict[str, Any]:
         for run in history.runs
     ]
     beside = {"beside": history.beside} if history.beside else {}
-    return {"runs": runs, "target": history.target, **beside}
+    retired = {"retired": True} if history.is_retired else {}
+    return {"runs": runs, "target": history.target, **beside, **retired}
 
 
 def _history(written: Mapping[str, Any]) -> History:
     runs, beside = map(_run, written["runs"]), map(str, written.get("beside", ()))
-    return History(runs=tuple(runs), target=str(written["target"]), beside=tuple(beside))
+    return History(
+        runs=tuple(runs),
+        target=str(written["target"]),
+        beside=tuple(beside),
+        is_retired=bool(written.get("retired")),
+    )
 
 
 def _run(written: Mapping[str, Any]) -> ImageRun:

@@ -141,17 +141,24 @@ class LabRecords:
 
 
 def record_deployed(manager: Engine, hosts: Mapping[str, Host]) -> None:
-    """Adds the currently deployed images to the volumes' image histories. Call it before services
-    are removed or their volumes are backed up. Raises PhoneError."""
+    """Adds the currently deployed images to the volumes' image histories, and marks those of
+    retired volumes. Call it before services are removed or their volumes are backed up. Raises
+    PhoneError."""
     view = view_of(manager)
     records = LabRecords(hosts, view)
     names = {*view.homes, *(OTHER_DATA + service.stack for service in view.deployed)}
-    volumes = records.volumes([name for name in names if _has_users(name, view)])
+    volumes = records.volumes(names)
     observed = {
         name: version_check.observe(name, volume.record, view.deployed)
         for name, volume in volumes.items()
         # Only `up` knows which stacks have unpinned data.
-        if volume.record or name in view.homes
+        if _has_users(name, view) and (volume.record or name in view.homes)
+    }
+    # Their node labels, which show this, end with the swarm.
+    retired = {
+        name: image_history.as_retired(volume.record)
+        for name, volume in volumes.items()
+        if volume.is_retired
     }
     # When the data is used again, neither a phone nor a registry may still have these images.
     images = {
@@ -160,7 +167,8 @@ def record_deployed(manager: Engine, hosts: Mapping[str, Host]) -> None:
     alive = {name: host for name, host in hosts.items() if name not in view.down}
     facts = image_facts.look_up(images - image_history.facts_in(observed.values()).keys(), alive)
     records.store(
-        {name: image_history.with_facts(record, facts) for name, record in observed.items()}
+        retired
+        | {name: image_history.with_facts(record, facts) for name, record in observed.items()}
     )
 
 

@@ -102,6 +102,7 @@ def check(
         else:
             findings += _unverified(name, starting, record)
     findings += abandoned.find(starting, deployed, volumes, declared)
+    findings += abandoned.retired_twins(starting, deployed, volumes, declared)
     findings += abandoned.displaced(starting, deployed, volumes)
     return VersionVerdict(
         findings=findings, observed=observed, admitted=admitted, new_images=new_images
@@ -221,6 +222,8 @@ def observe(volume: str, record: ImageRecord, deployed: Sequence[DeployedService
     observed = dict(record)
     for service in users(volume, deployed):
         history = observed.get(service.service, History(target=service.mounts.get(volume, "")))
+        if history.is_retired:
+            history = observed[service.service] = replace(history, is_retired=False)
         if service.is_stopped and any(known.runs for known in record.values()):
             continue
         # An older image that is scaled to zero has not touched the data.

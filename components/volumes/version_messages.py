@@ -13,6 +13,7 @@ from .version_model import (
     Downgrade,
     Finding,
     Overtaken,
+    RetiredTwin,
     Risk,
     Unordered,
     Unverified,
@@ -53,6 +54,11 @@ def describe(findings: Sequence[Finding]) -> list[str]:
                     if (one.service, one.volume) == (finding.service, finding.volume)
                 )
                 lines.append(_abandoned([one for one in same if isinstance(one, Abandoned)]))
+            case RetiredTwin():
+                twins = (one for one in findings if isinstance(one, RetiredTwin))
+                place = (finding.service, finding.volume)
+                olds = [one.old for one in twins if (one.service, one.volume) == place]
+                lines.append(_retired_twins(finding, olds))
             case Displaced():
                 lines.append(
                     f"{finding.service} gets {finding.volume} at {finding.target}, and no longer "
@@ -114,6 +120,15 @@ def _abandoned(candidates: Sequence[Abandoned]) -> str:
     return (
         f"{first.service} leaves its data in {olds}, and starts on {start}. "
         f"{keep_volume(*candidates)}"
+    )
+
+
+def _retired_twins(finding: RetiredTwin, olds: Sequence[str]) -> str:
+    names = " or ".join(f"`name: {old}`" for old in olds)
+    return (
+        f"{finding.service} starts on the empty volume {finding.volume}. A removed stack with the "
+        f"same images has left its data in {' and '.join(olds)}. Only if you have renamed that "
+        f"stack, mount a volume with {names} at {finding.target}"
     )
 
 

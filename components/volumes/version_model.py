@@ -121,6 +121,18 @@ class Abandoned:
 
 
 @dataclass(frozen=True, kw_only=True)
+class RetiredTwin:
+    """A finding: a new service would mount the empty ``volume``, and ``old`` has data of the same
+    application, whose stack the user has removed earlier. That may be the second step of a rename,
+    or an unrelated stack."""
+
+    service: str
+    volume: str
+    target: str
+    old: str
+
+
+@dataclass(frozen=True, kw_only=True)
 class Displaced:
     """A finding: a service would get ``volume``, which has its data, at ``target`` instead of at
     the path ``old``. After a typo, the application would find nothing there."""
@@ -152,7 +164,7 @@ class NewImage:
 
 # The findings that hold a stack back, unless the user accepts them.
 Risk = Downgrade | Abandoned | Displaced | Unverified
-Finding = Risk | Unordered | Overtaken
+Finding = Risk | Unordered | Overtaken | RetiredTwin
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -12,6 +12,7 @@ from components.images.update_record import Stage
 from components.images.upstream import NoResponseError, NotFoundError, RefusedError
 from components.project.run_options import RunOptions
 from components.remote.ssh import PhoneError
+from components.volumes import image_records
 from tests.unit.imitated_lab import ImitatedLab, Machine
 
 STACKS = ("base", "shop", "wiki")
@@ -360,3 +361,47 @@ def test_a_release_is_skipped_with_its_reason(tmp_path, monkeypatch, made, setti
     site.settings["wiki"] = {"auto_update": True, **settings}
     site.release("wiki")
     assert (site.night(), site.starts, reason in site.text) == ([], [], True)
+
+
+@pytest.mark.parametrize("in_new_swarm", [False, True])
+def test_a_stack_with_the_images_of_a_removed_one_starts_and_names_that_data(site, in_new_swarm):
+    wiki = site.stacks.pop("wiki")
+    assert site.deploy() == ([], 0)
+    if in_new_swarm:
+        down(site)
+        assert site.up() == 0
+    site.stacks["blog"] = wiki
+    assert site.deploy() == ([], 0)
+    assert site.tasks["blog_web"][1] == "blog_data"
+    # It may be the second step of a rename.
+    assert "blog_web starts on the empty volume blog_data" in site.text
+    assert "mount a volume with `name: wiki_data` at /data" in site.text
+    assert (site.deploy(), site.text) == (([], 0), "")
+
+
+@pytest.mark.parametrize("before", ["nothing", "down", "removal and return", "kill"])
+def test_a_renamed_stack_is_held_back_in_each_run(site, before):
+    if before == "removal and return":
+        wiki = site.stacks.pop("wiki")
+        site.deploy()
+        down(site)
+        site.stacks["wiki"] = wiki
+        site.up()
+        site.end_swarm()
+        site.lose_state()
+    elif before == "down":
+        down(site)
+    site.stacks["blog"] = site.stacks.pop("wiki")
+    if before == "kill":
+        site.write("base", site.release("base"))
+        assert site.kill(site.up, lambda: True)
+    for _ in range(2):
+        site.said = []
+        assert (site.up(), "blog_web" in site.tasks) == (1, False)
+        assert "blog_web leaves its data in wiki_data" in site.text
+
+
+def down(site):
+    image_records.record_deployed(site.machines["a"], site.hosts)
+    site.end_swarm()
+    site.lose_state()
