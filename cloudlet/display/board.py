@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Final
 
+from cloudlet.pulumi_run import provider_errors
 from cloudlet.pulumi_run.events import (
     Diagnostic,
     EngineStep,
@@ -74,6 +75,8 @@ class Board:
         self._printed: set[str] = set()
         # For each error, the affected rows that its text does not already name.
         self._errors: dict[str, dict[str, None]] = {}
+        # The first reason why the docker provider has reached no manager.
+        self._no_manager = ""
 
     @property
     def errors(self) -> list[str]:
@@ -209,6 +212,8 @@ class Board:
             return None
         is_warning = severity == "warning" or text.startswith("warning: ")
         text = _SEVERITY.sub("", text)
+        if cause := provider_errors.no_manager(text):
+            text = self._no_manager = self._no_manager or cause
         row = self._owners.get(urn)
         about = [row.name] if row and row.part is not RowKind.LAB and row.name not in text else []
         if severity == "error":

@@ -6,7 +6,7 @@ in a status row and under *Diagnostics*. It has no option to omit those rows or 
 
 Warnings, errors, and the messages of a preview or refresh are printed only under *Diagnostics*.
 During `up` and `destroy`, other messages report progress, so they are printed immediately, and not
-repeated.
+repeated. If the docker provider reaches no manager, only the cause is printed, and only once.
 """
 
 import os
@@ -15,6 +15,7 @@ import sys
 from pathlib import Path
 from typing import Final
 
+from . import provider_errors
 from .process import WITH_EVENTS
 from .watcher import Watcher
 
@@ -42,6 +43,10 @@ _WITH_MESSAGE: Final = re.compile(
     % {b"type": _TYPE, b"status": _STATUS}
 )
 _RESOURCE: Final = re.compile(rb"  %(type)s \(.+\):\n" % {b"type": _TYPE})
+# A line that begins a further message or cause, except the headline above a provider's error.
+_NEXT_MESSAGE: Final = re.compile(
+    rb"    (?!error: \w+ urn:.*: 1 error occurred:$)(?:error: |warning: |\t\* )"
+)
 # Pulumi ends a `destroy` with the advice to run `pulumi stack rm`, which deletes the lab's file.
 _REMOVAL_ADVICE: Final = (
     b"The resources in the stack have been deleted, but the history",
@@ -64,6 +69,9 @@ class OutputFilter(Watcher):
         # of those messages is printed.
         self._above: dict[str, bytes] = {}
         self._in_diagnostics = False
+        self._has_said_no_manager = False
+        # Whether the last lines were such an error, which goes on with lines of ssh.
+        self._in_no_manager = False
 
     def stdout(self, line: bytes) -> None:
         if line.startswith(_REMOVAL_ADVICE):
@@ -100,19 +108,29 @@ class OutputFilter(Watcher):
             return False
         elif _RESOURCE.fullmatch(line):
             self._above["resource"] = line
+            self._in_no_manager = False
         elif line == b"\n":
             # An empty line ends a resource's messages. Leave it out if none of them was printed.
             if "resource" not in self._above:
                 _write(line)
         elif line.startswith(b"    "):
-            if line.strip() not in self._printed:
-                _write(b"".join(self._above.values()) + line)
+            if (shown := self._shortened(line)) and line.strip() not in self._printed:
+                _write(b"".join(self._above.values()) + shown)
                 self._above = {}
             self._held.pop(line.strip(), None)
         else:
             self._in_diagnostics = False
             return False
         return True
+
+    def _shortened(self, line: bytes) -> bytes:
+        """Returns a line of a message as it is to be printed; empty to leave it out."""
+        if cause := provider_errors.no_manager(line.decode(errors="replace")):
+            is_first = not self._has_said_no_manager
+            self._has_said_no_manager = self._in_no_manager = True
+            return f"    error: {cause}\n".encode() if is_first else b""
+        self._in_no_manager = self._in_no_manager and not _NEXT_MESSAGE.match(line)
+        return b"" if self._in_no_manager else line
 
 
 def _write(line: bytes) -> None:

@@ -9,6 +9,8 @@ import sys
 import pytest
 import scripted_pulumi
 
+from cloudlet.display.board import Board
+from cloudlet.pulumi_run.events import Diagnostic
 from cloudlet.pulumi_run.output_filter import OutputFilter
 
 pytestmark = pytest.mark.integration
@@ -179,3 +181,47 @@ def test_down_does_not_advise_a_command_that_deletes_the_labs_file(capsys):
     ):
         OutputFilter("destroy").stdout(line)
     assert capsys.readouterr().out == "Duration: 2s\n"
+
+
+def test_a_swarm_without_a_manager_is_reported_once_and_without_sshs_options(capfd):
+    def failure(name, reason, more=""):
+        first, second = no_manager_errors(name, reason)
+        lines = f"error: {first}\nerror: {second}{more}".splitlines()
+        return f"  docker:index:Service ({name}):\n" + "".join(f"    {it}\n" for it in lines) + "\n"
+
+    printed = "Diagnostics:\n" + failure("a", "refused") + failure("b", "reset")
+    printed += failure("c", "reset", "\nerror: a hook has failed") + "Resources:\n"
+    watcher = OutputFilter("refresh")
+    for line in printed.encode().splitlines(keepends=True):
+        watcher.stdout(line)
+    watcher.close()
+    assert capfd.readouterr().out == (
+        "Diagnostics:\n  docker:index:Service (a):\n"
+        "    error: no manager of the swarm answers: 127.0.0.1:22: refused\n\n"
+        "  docker:index:Service (c):\n    error: a hook has failed\n\nResources:\n"
+    )
+
+
+def test_the_live_display_reports_it_once_too():
+    board = Board("refresh")
+    for error in (*no_manager_errors("a", "refused"), *no_manager_errors("b", "reset")):
+        board.take(Diagnostic(text=error, severity="error"), 0.0)
+    assert board.errors == ["no manager of the swarm answers: 127.0.0.1:22: refused"]
+
+
+def no_manager_errors(name, reason):
+    """As pulumi-docker 5.1.0 words them, with fewer options."""
+    text = (
+        "failed to create Docker client: Error pinging Docker server, please make sure that "
+        "ssh://u@127.0.0.1:22 is reachable and has a  '_ping' endpoint. Error: error during "
+        'connect: Head "http://docker.example.com/_ping": command [ssh -o BatchMode=yes -T -- '
+        "127.0.0.1 docker system dial-stdio] has exited with exit status 255, make sure the URL is "
+        "valid, and Docker 18.09 or later is installed on the remote host: stderr=no manager of "
+        f"the swarm answers: 127.0.0.1:22: {reason}\n"
+        "kex_exchange_identification: Connection closed by remote host\r\n"
+        "Connection closed by UNKNOWN port 65535"
+    )
+    return (
+        f"  sdk-v2/provider2.go:572: sdk.helper_schema: {text}\n: provider=docker@5.1.0",
+        f"refreshing urn:pulumi:dev::cloudlet::x::{name}: 1 error occurred:\n\t* {text}",
+    )
