@@ -4,7 +4,7 @@ from itertools import count
 
 import pytest
 
-from components.members import swarm_init
+from components.members import node_certificates, swarm_init
 from components.remote import host_cache
 from components.remote.engine_api import EngineError, NoLeaderError
 from components.remote.manager_client import OUTAGE_TIMEOUT_SECONDS
@@ -101,7 +101,7 @@ def rotates_tokens(_swarm, manager):
 
 
 def renews_certificate(_swarm, manager):
-    swarm_init._renew_certificate(manager)
+    assert node_certificates.rotate(manager)
     return ["/swarm/update"]
 
 
