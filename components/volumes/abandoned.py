@@ -43,12 +43,18 @@ def retired_twins(
     """Yields a finding for each volume that :func:`find` leaves out only because the user has
     removed its stack in an earlier step."""
     for service in planned:
-        certain = _last_mounts(service, planned, deployed, volumes, declared)
+        recent = _last_mounts(service, planned, deployed, volumes, declared)
+        # A more recent predecessor is the one whose data the service should have.
+        explained = {one.volume for one in _abandoned(service, recent, volumes)}
         before = _last_mounts(service, planned, deployed, volumes, declared, with_retired=True)
         for one in _abandoned(service, before, volumes):
-            if one.old not in certain:
+            if one.volume not in explained:
                 yield RetiredTwin(
-                    service=one.service, volume=one.volume, target=one.target, old=one.old
+                    service=one.service,
+                    volume=one.volume,
+                    target=one.target,
+                    old=one.old,
+                    folder=one.folder,
                 )
 
 

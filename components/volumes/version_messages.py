@@ -125,10 +125,11 @@ def _abandoned(candidates: Sequence[Abandoned]) -> str:
 
 def _retired_twins(finding: RetiredTwin, olds: Sequence[str]) -> str:
     names = " or ".join(f"`name: {old}`" for old in olds)
+    start = f"a copy of {finding.folder} in" if finding.folder else "the empty volume"
     return (
-        f"{finding.service} starts on the empty volume {finding.volume}. A removed stack with the "
-        f"same images has left its data in {' and '.join(olds)}. Only if you have renamed that "
-        f"stack, mount a volume with {names} at {finding.target}"
+        f"{finding.service} starts on {start} {finding.volume}. A removed stack with the same "
+        f"images has left its data in {' and '.join(olds)}. Only if you have renamed that stack, "
+        f"mount a volume with {names} at {finding.target}"
     )
 
 

@@ -124,12 +124,13 @@ class Abandoned:
 class RetiredTwin:
     """A finding: a new service would mount the empty ``volume``, and ``old`` has data of the same
     application, whose stack the user has removed earlier. That may be the second step of a rename,
-    or an unrelated stack."""
+    or an unrelated stack. ``folder`` is as in :class:`Abandoned`."""
 
     service: str
     volume: str
     target: str
     old: str
+    folder: str = ""
 
 
 @dataclass(frozen=True, kw_only=True)
