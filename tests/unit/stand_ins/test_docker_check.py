@@ -102,6 +102,41 @@ def test_a_mistake_is_named_with_its_path(
     assert any(where == path and text.startswith(reason) for where, text in failures), failures
 
 
+@pytest.mark.parametrize(
+    ("olds", "driver"),
+    [
+        ({"ipamDriver": "own"}, "own"),
+        ({"ipamDriver": "own", "__defaults": ["ipamDriver"]}, "own"),
+        ({"ipamDriver": "own", "__defaults": []}, "default"),
+        ({"ipamDriver": None}, None),
+    ],
+)
+def test_an_omitted_property_keeps_an_old_value_that_may_have_been_a_default(olds, driver) -> None:
+    assert check(NETWORK, {"name": "n"}, olds, NAMING).inputs.get("ipamDriver") == driver
+
+
+def test_an_omitted_login_keeps_its_refreshed_value() -> None:
+    news = _service() | {"auth": {"serverAddress": "r"}}
+    olds = {"auth": {"serverAddress": "r", "username": "u", "password": "p"}}
+    auth = check(SERVICE, news, olds, NAMING).inputs["auth"]
+    assert (auth.get("username"), auth.get("password")) == ("u", Secret("p"))
+
+
+def test_an_element_of_a_set_keeps_the_old_values_of_the_most_similar_one() -> None:
+    a, b, c = ({"secretId": name, "fileName": name} for name in "abc")
+    olds = _service(secrets=[a | {"fileMode": 0o400}, b | {"fileMode": 0o440}])
+    inputs = check(SERVICE, _service(secrets=[c, b, a]), olds, NAMING).inputs
+    secrets = inputs["taskSpec"]["containerSpec"]["secrets"]
+    assert [secret["fileMode"] for secret in secrets] == [0o444, 0o440, 0o400]
+
+
+def test_an_element_of_a_list_keeps_the_old_values_of_its_position() -> None:
+    olds = {"endpointSpec": {"ports": [{"targetPort": 53, "protocol": "udp"}]}}
+    news = _service() | {"endpointSpec": {"ports": [{"targetPort": 80}, {"targetPort": 53}]}}
+    ports = check(SERVICE, news, olds, NAMING).inputs["endpointSpec"]["ports"]
+    assert [port["protocol"] for port in ports] == ["udp", "tcp"]
+
+
 def test_numbers_and_booleans_become_what_the_property_is() -> None:
     news = _service(env={"PORT": 80, "DEBUG": True}, readOnly="true", secrets=[])
     container = check(SERVICE, news, {}, NAMING).inputs["taskSpec"]["containerSpec"]

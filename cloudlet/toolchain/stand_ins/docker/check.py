@@ -1,6 +1,7 @@
 """Checks a resource's inputs as the official pulumi-docker plugin does, with the same defaults."""
 
 import hashlib
+import itertools
 import os
 from dataclasses import dataclass, field
 from typing import Any, Final, cast
@@ -75,19 +76,39 @@ def _keep_old_defaults(block: Block, inputs: Any, news: Any, olds: Any) -> None:
     for a default: ``applyDefaults`` in
     https://github.com/pulumi/pulumi-terraform-bridge/blob/master/pkg/tfbridge/schema.go
     """
-    if all(isinstance(value, list) for value in (inputs, news, olds)):
-        for item, new, old in zip(inputs, news, olds, strict=False):
-            _keep_old_defaults(block, item, new, old)
     if not all(isinstance(value, dict) for value in (inputs, news, olds)):
         return
     for key, attr in block.items():
         if key in news:
-            _keep_old_defaults(attr.block or {}, inputs.get(key), news[key], olds.get(key))
-            continue
-        was_default = olds.get(key) is not None and key in olds.get(DEFAULTS, [key])
-        if attr.default is not None and was_default:
-            inputs[key] = olds[key]
-            inputs[DEFAULTS] = sorted({*inputs[DEFAULTS], key})
+            for item, new, old in _counterparts(attr, inputs.get(key), news[key], olds.get(key)):
+                _keep_old_defaults(attr.block or {}, item, new, old)
+        elif attr.default is not None and key in olds and key in olds.get(DEFAULTS, [key]):
+            # An old null is kept, too: the property then has no value.
+            if olds[key] is None:
+                inputs.pop(key, None)
+                inputs[DEFAULTS] = sorted({*inputs[DEFAULTS]} - {key})
+            else:
+                inputs[key] = olds[key]
+                inputs[DEFAULTS] = sorted({*inputs[DEFAULTS], key})
+
+
+def _counterparts(attr: Attr, inputs: Any, news: Any, olds: Any) -> list[tuple[Any, Any, Any]]:
+    """Returns each object of a property as checked, as given, and as it was. The elements of a list
+    correspond by position. In a set, the most similar ones do, even if they have no equal value."""
+    if not all(isinstance(value, list) for value in (inputs, news, olds)):
+        return [(inputs, news, olds)]
+    if attr.kind != "set" or not all(isinstance(item, dict) for item in (*news, *olds)):
+        return list(zip(inputs, news, olds, strict=False))
+    pairs = itertools.product(range(len(news)), range(len(olds)))
+    matched: dict[int, int] = {}
+    for new, old in sorted(pairs, key=lambda pair: -_similarity(news[pair[0]], olds[pair[1]])):
+        if new not in matched and old not in matched.values():
+            matched[new] = old
+    return [(inputs[new], news[new], olds[old]) for new, old in matched.items()]
+
+
+def _similarity(new: dict[str, Any], old: dict[str, Any]) -> int:
+    return sum(3 if new[key] == old[key] else 1 for key in new.keys() & old.keys())
 
 
 def _name(result: Checked, olds: dict[str, Any], naming: Naming) -> None:

@@ -217,9 +217,9 @@ _MODE: Final[Block] = {
 }
 
 _AUTH: Final[Block] = {
-    "password": _text(force_new=True, sensitive=True),
+    "password": _text(default="", force_new=True, sensitive=True),
     "serverAddress": _text(required=True, force_new=True),
-    "username": _text(force_new=True),
+    "username": _text(default="", force_new=True),
 }
 
 SERVICE: Final = Resource(
