@@ -8,20 +8,48 @@ import threading
 from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from pulumi.runtime.proto import provider_pb2
 
 from cloudlet.toolchain.stand_ins.docker.client import Client, filters
 from cloudlet.toolchain.stand_ins.docker.errors import ApiError, PluginError
 from cloudlet.toolchain.stand_ins.docker.objects import Configs, Manager, Networks, Secrets
+from cloudlet.toolchain.stand_ins.docker.server import Server
 from cloudlet.toolchain.stand_ins.docker.services import ServiceManager
 from cloudlet.toolchain.stand_ins.docker.transport import Address, EngineConnection, parse_address
+from cloudlet.toolchain.stand_ins.plugin.engine_log import EngineLog
+from cloudlet.toolchain.stand_ins.plugin.properties import encode
 from components.remote import docker_ssh
+
+TYPES = {
+    "network": "docker:index/network:Network",
+    "secret": "docker:index/secret:Secret",
+    "config": "docker:index/serviceConfig:ServiceConfig",
+    "service": "docker:index/service:Service",
+}
+DROPPED = ("network", "secret", "config")
+# Enough of each type, as Docker's answer and as Pulumi's inputs.
+OBJECT = {
+    "Id": "x",
+    "ID": "x",
+    "Name": "n",
+    "Driver": "overlay",
+    "Spec": {
+        "Name": "n",
+        "EndpointSpec": {"Mode": "vip"},
+        "TaskTemplate": {"ContainerSpec": {"Image": "web"}},
+    },
+    "Version": {"Index": 1},
+}
+INPUTS = {"name": "n", "data": "aGFsbG8=", "taskSpec": {"containerSpec": {"image": "web"}}}
+NO_LEADER = (503, {"message": "The swarm does not have a leader"})
 
 
 class _Engine(socketserver.ThreadingUnixStreamServer):
-    """Answers by path, and counts what it was asked."""
+    """Answers by method and path, or by path alone, and counts what it was asked."""
 
     daemon_threads = True
 
@@ -45,7 +73,8 @@ class _Handler(BaseHTTPRequestHandler):
         self.rfile.read(length)
         self.server.asked.append(f"{self.command} {self.path}")
         path = self.path.partition("?")[0].removeprefix("/v1.45")
-        status, body = self.server.answers.get(path, (200, None))
+        answers = self.server.answers
+        status, body = answers.get(f"{self.command} {path}", answers.get(path, (200, None)))
         data = json.dumps(body).encode() if body is not None else b""
         self.send_response(status)
         self.send_header("Api-Version", "1.45")
@@ -79,6 +108,49 @@ def client(engine: _Engine, tmp_path: Path) -> Iterator[Client]:
     client.close()
 
 
+class _Plugin:
+    """Calls the plugin as Pulumi does, for the object `x`. A failed call raises PluginError."""
+
+    def __init__(self, path: Path, **config: Any) -> None:
+        self.is_awaited = True
+        self.server = Server(version="5.1.0", log=EngineLog(None))
+        args = encode({"host": f"unix://{path}", "context": "", **config})
+        self._call("Configure", args=args)
+
+    def create(self, kind: str) -> str:
+        return self._call("Create", urn=self._urn(kind), properties=encode(INPUTS)).id
+
+    def read(self, kind: str) -> str:
+        return self._call("Read", urn=self._urn(kind), id="x").id
+
+    def update(self, kind: str) -> None:
+        self._call("Update", urn=self._urn(kind), id="x", news=encode(INPUTS))
+
+    def delete(self, kind: str) -> None:
+        self._call("Delete", urn=self._urn(kind), id="x")
+
+    def _urn(self, kind: str) -> str:
+        return f"urn:pulumi:s::p::{TYPES[kind]}::n"
+
+    def _call(self, method: str, **fields: Any) -> Any:
+        def abort(_code: Any, message: str) -> None:
+            raise PluginError(message)
+
+        context = SimpleNamespace(abort=abort, is_active=lambda: self.is_awaited)
+        request = getattr(provider_pb2, f"{method}Request")(**fields)
+        return getattr(self.server, method)(request, context)
+
+
+@pytest.fixture
+def plugin(engine: _Engine, tmp_path: Path, clock) -> Iterator[_Plugin]:
+    for kind in TYPES:
+        engine.answers[f"/{kind}s/create"] = engine.answers[f"/{kind}s/x"] = (200, OBJECT)
+    engine.answers["/distribution/web/json"] = (404, {"message": "no such image"})
+    plugin = _Plugin(tmp_path / "docker.sock")
+    yield plugin
+    plugin.server.close()
+
+
 def test_requests_share_a_connection_and_speak_the_engine_s_version(
     engine: _Engine, client: Client
 ) -> None:
@@ -106,13 +178,14 @@ def test_as_with_the_official_plugin_only_a_network_may_be_missing_at_its_remova
     with pytest.raises(ApiError, match="secret x not found"):
         Secrets().delete(client, "x", {})
     Networks().delete(client, "x", {})
-    assert "DELETE /v1.45/networks/x" in engine.asked
+    assert "GET /v1.45/networks/x" in engine.asked
 
 
 def test_as_with_the_official_plugin_a_network_in_use_is_awaited_for_two_seconds(
     engine: _Engine, client: Client, clock
 ) -> None:
-    engine.answers["/networks/x"] = (400, {"message": "network x is in use by service y"})
+    engine.answers["GET /networks/x"] = (200, OBJECT)
+    engine.answers["DELETE /networks/x"] = (400, {"message": "network x is in use by service y"})
     with pytest.raises(ApiError, match="in use by"):
         Networks().delete(client, "x", {})
     assert clock.now == 2
@@ -216,3 +289,80 @@ def test_a_request_after_one_without_an_answer_works(
         client.post("/services/create", None, limit=0.05)
     assert client.get("/tasks") == [1]
     over.set()
+
+
+@pytest.mark.parametrize("kind", DROPPED)
+def test_as_with_the_official_plugin_a_refused_read_is_a_deletion(engine, plugin, kind) -> None:
+    assert plugin.read(kind) == "x"
+    engine.answers[f"/{kind}s/x"] = NO_LEADER
+    assert plugin.read(kind) == ""
+
+
+@pytest.mark.parametrize("kind", DROPPED)
+def test_as_with_the_official_plugin_a_lost_connection_in_a_read_is_a_deletion(
+    plugin, monkeypatch, kind
+) -> None:
+    assert plugin.read(kind) == "x"
+    monkeypatch.setattr(_Handler, "do_GET", lambda self: setattr(self, "close_connection", True))
+    # The second read fails already when it connects again.
+    assert [plugin.read(kind), plugin.read(kind)] == ["", ""]
+
+
+def test_a_service_that_cannot_be_read_stays_in_the_state(engine, plugin) -> None:
+    engine.answers["/services/x"] = engine.answers["/services"] = NO_LEADER
+    with pytest.raises(PluginError, match="does not have a leader"):
+        plugin.read("service")
+
+
+@pytest.mark.parametrize("kind", TYPES)
+def test_an_engine_that_has_never_answered_deletes_nothing(tmp_path, clock, kind) -> None:
+    plugin = _Plugin(tmp_path / "none.sock")
+    for call in (plugin.read, plugin.delete):
+        with pytest.raises(PluginError, match="cannot reach the Docker Engine"):
+            call(kind)
+
+
+def test_a_read_for_which_the_official_plugin_would_still_wait_is_no_deletion(
+    plugin, monkeypatch
+) -> None:
+    def time_out(*_arguments: Any) -> None:
+        raise TimeoutError
+
+    assert plugin.read("secret") == "x"
+    monkeypatch.setattr(EngineConnection, "getresponse", time_out)
+    with pytest.raises(PluginError, match="no answer within"):
+        plugin.read("secret")
+
+
+def test_as_with_the_official_plugin_a_network_that_cannot_be_read_is_not_removed(
+    engine, plugin
+) -> None:
+    engine.answers["GET /networks/x"] = NO_LEADER
+    plugin.delete("network")
+    assert "DELETE /v1.45/networks/x" not in engine.asked
+
+
+@pytest.mark.parametrize(
+    ("kind", "pause"), [("network", [2]), ("service", [2]), ("secret", []), ("config", [])]
+)
+def test_as_with_the_official_plugin_pulumi_learns_late_of_a_new_network_or_service(
+    engine, plugin, clock, kind, pause
+) -> None:
+    before_pause = []
+    clock.on_sleep = lambda: before_pause.append(engine.asked[-1])
+    assert plugin.create(kind) == "x"
+    assert (clock.sleeps, before_pause) == (pause, [f"POST /v1.45/{kind}s/create"] * len(pause))
+
+
+def test_as_with_the_official_plugin_pulumi_learns_late_of_an_update(engine, plugin, clock) -> None:
+    before_pause = []
+    clock.on_sleep = lambda: before_pause.append(engine.asked[-1])
+    plugin.update("service")
+    assert (clock.sleeps, before_pause) == ([2], ["POST /v1.45/services/x/update?version=1"])
+
+
+def test_docker_gets_no_further_request_of_a_killed_run(engine, plugin, clock) -> None:
+    engine.answers["DELETE /networks/x"] = (400, {"message": "x has active endpoints"})
+    clock.on_sleep = lambda: setattr(plugin, "is_awaited", False)
+    plugin.delete("network")
+    assert engine.asked.count("DELETE /v1.45/networks/x") == 1

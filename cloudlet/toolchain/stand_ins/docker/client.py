@@ -2,11 +2,13 @@
 
 import json
 import urllib.parse
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Generator, Mapping, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from queue import LifoQueue
 from typing import Any, Final, cast
 
-from .errors import ApiError
+from .errors import ApiError, NoAnswerError, PluginError
 from .transport import Address, EngineConnection
 
 # The first request waits for ssh as well, which may search for a manager for 60 s (docker_ssh.py).
@@ -15,6 +17,18 @@ _CONNECT_TIMEOUT_SECONDS: Final = 120.0
 _REQUEST_TIMEOUT_SECONDS: Final = 60.0
 _POOL: Final = 4
 _NEWEST_API: Final = (1, 51)
+_is_awaited: Final[ContextVar[Callable[[], bool]]] = ContextVar("is_awaited", default=lambda: True)
+
+
+@contextmanager
+def only_while(is_awaited: Callable[[], bool]) -> Generator[None]:
+    """In the block, this thread's requests raise PluginError once `is_awaited` returns False. The
+    official plugin, too, sends nothing more for a call whose engine was killed."""
+    token = _is_awaited.set(is_awaited)
+    try:
+        yield
+    finally:
+        _is_awaited.reset(token)
 
 
 class Client:
@@ -39,6 +53,19 @@ class Client:
             if error.status == 404:
                 return None
             raise
+
+    def inspect_or_forget(self, path: str) -> Any:
+        """Returns the object at `path`, or None after any error, even though the object may exist.
+
+        The official plugin reads networks, secrets and configs so, and cloudlet must cope with it.
+        That plugin fails only if the Engine has not yet answered its first ping.
+        """
+        try:
+            return self.get(path)
+        except PluginError as error:
+            if isinstance(error, NoAnswerError) or not self._version:
+                raise
+            return None
 
     def post(
         self, path: str, body: Any, query: Mapping[str, Any] | None = None, **options: Any
@@ -66,6 +93,8 @@ class Client:
         try:
             if not connection.usable():
                 self._open(connection)
+            if not _is_awaited.get()():
+                raise PluginError("context canceled")
             target = f"/v{self._version}{path}{_query_string(query)}"
             response, answer = connection.exchange(method, target, data, sent, limit)
         finally:

@@ -5,6 +5,10 @@ class PluginError(Exception):
     """An error whose message is one readable sentence, without secrets."""
 
 
+class NoAnswerError(PluginError):
+    """A request has timed out. The official plugin has no such limit, and would still wait."""
+
+
 class ApiError(PluginError):
     """The Docker Engine returned an error, with the HTTP `status`."""
 

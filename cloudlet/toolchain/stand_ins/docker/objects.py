@@ -3,7 +3,7 @@
 import base64
 from typing import Final, Protocol
 
-from components.project.polling import Deadline, clock, poll, wait_until
+from components.project.polling import Deadline, clock, wait_until
 
 from .client import Client
 from .conversions import LABELS
@@ -17,8 +17,9 @@ _RELEASE_TIMEOUT_SECONDS: Final = 30.0
 # It tries only after this time, in which a service that uses the network may be deleted.
 _DELETE_DELAY_SECONDS: Final = 2.0
 _RELEASE_POLL_SECONDS: Final = 0.5
-# The official plugin reads a network after this time, even if Swarm has not allocated it.
-_ALLOCATION_TIMEOUT_SECONDS: Final = 2.0
+# The official plugin waits so long before each read of a network or service. So a `pulumi` that is
+# killed in this time after a change has not recorded it.
+READ_DELAY_SECONDS: Final = 2.0
 
 
 class Manager(Protocol):
@@ -31,7 +32,7 @@ class Manager(Protocol):
         ...
 
     def read(self, client: Client, resource_id: str, values: Values, /) -> Values | None:
-        """Returns the Docker object's current properties; None only if it does not exist."""
+        """Returns the Docker object's current properties; None makes Pulumi forget the object."""
         ...
 
     def update(self, _client: Client, _resource_id: str, _values: Values, /) -> None:
@@ -51,25 +52,19 @@ class Networks(Manager):
         return client.post("/networks/create", network_request(values))["Id"]
 
     def read(self, client: Client, resource_id: str, _values: Values) -> Values | None:
-        network = None
-        for _ in poll(_ALLOCATION_TIMEOUT_SECONDS, every=0.1):
-            network = client.inspect(f"/networks/{resource_id}")
-            # Swarm assigns a new network's driver and addresses shortly after its creation.
-            if network is None or network.get("Driver"):
-                break
+        clock.sleep(READ_DELAY_SECONDS)
+        network = client.inspect_or_forget(f"/networks/{resource_id}")
         return None if network is None else network_state(network)
 
     def delete(self, client: Client, resource_id: str, _values: Values) -> None:
         path = f"/networks/{resource_id}"
         deadline = Deadline(_RELEASE_TIMEOUT_SECONDS)
-        while True:
+        # The official plugin accepts a missing or unreadable network, but no other such object.
+        while client.inspect_or_forget(path):
             try:
                 client.delete(path)
                 break
             except ApiError as error:
-                # The official plugin accepts a missing network, but no other missing object.
-                if error.status == 404:
-                    break
                 is_early = "in use by" in str(error) and deadline.elapsed < _DELETE_DELAY_SECONDS
                 waiting = "active endpoints" in str(error) or is_early
                 if not waiting or deadline.expired:
@@ -77,7 +72,9 @@ class Networks(Manager):
             clock.sleep(_RELEASE_POLL_SECONDS)
         # Swarm removes the network immediately, but its name is free only after this node has, too.
         wait_until(
-            lambda: not client.inspect(path), deadline.remaining, every=_RELEASE_POLL_SECONDS
+            lambda: not client.inspect_or_forget(path),
+            deadline.remaining,
+            every=_RELEASE_POLL_SECONDS,
         )
 
 
@@ -99,7 +96,7 @@ class Secrets(_DataManager):
     resource = SECRET
 
     def read(self, client: Client, resource_id: str, values: Values) -> Values | None:
-        secret = client.inspect(f"/secrets/{resource_id}")
+        secret = client.inspect_or_forget(f"/secrets/{resource_id}")
         if secret is None:
             return None
         # Docker never shows a secret's data, and the official plugin does not read its labels. So
@@ -114,7 +111,7 @@ class Configs(_DataManager):
     resource = CONFIG
 
     def read(self, client: Client, resource_id: str, values: Values) -> Values | None:
-        config = client.inspect(f"/configs/{resource_id}")
+        config = client.inspect_or_forget(f"/configs/{resource_id}")
         if config is None:
             return None
         spec = config["Spec"]

@@ -23,7 +23,7 @@ from cloudlet.toolchain.stand_ins.plugin.properties import (
 )
 
 from .check import Naming, check, mark_secrets
-from .client import Client
+from .client import Client, only_while
 from .diff import diff
 from .errors import PluginError
 from .objects import Configs, Manager, Networks, Secrets, network_by_name
@@ -41,12 +41,14 @@ _Method = TypeVar("_Method", bound=Callable[..., Any])
 
 
 def _reporting_errors(method: _Method) -> _Method:
-    """Decorates a gRPC method, so that its exceptions reach Pulumi as one readable sentence."""
+    """Decorates a gRPC method, so that its exceptions reach Pulumi as one readable sentence, and
+    its requests to Docker end with the call."""
 
     @functools.wraps(method)
     def answer(self: Server, request: Any, context: grpc.ServicerContext) -> Any:
         try:
-            return method(self, request, context)
+            with only_while(context.is_active):
+                return method(self, request, context)
         except PluginError as error:
             answers.abort(context, str(error))
         except (KeyError, TypeError, ValueError, AttributeError) as error:

@@ -4,13 +4,14 @@ import contextlib
 from collections.abc import Mapping
 from typing import Final
 
-from components.project.polling import poll
+from components.project.polling import clock, poll
 
 from .client import Client, filters
 from .conversions import DURATION
 from .engine_form import service_spec, service_state
 from .errors import PluginError
 from .images import pin, registry_auth
+from .objects import READ_DELAY_SECONDS
 from .schema import Values
 from .schema_service import SERVICE
 
@@ -35,6 +36,7 @@ class ServiceManager:
         return client.post("/services/create", spec, headers={"X-Registry-Auth": auth})["ID"]
 
     def read(self, client: Client, resource_id: str, values: Values) -> Values | None:
+        clock.sleep(READ_DELAY_SECONDS)
         service = self._find(client, resource_id, values.get("name", ""))
         if service is None:
             return None

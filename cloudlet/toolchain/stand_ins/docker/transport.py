@@ -20,7 +20,7 @@ from typing import IO, Final
 
 from components.project.polling import Deadline
 
-from .errors import PluginError
+from .errors import NoAnswerError, PluginError
 
 # A bad link can end an idle connection, and ssh does not report that. A new connection is cheap.
 _IDLE_TIMEOUT_SECONDS: Final = 30.0
@@ -88,8 +88,8 @@ class EngineConnection(http.client.HTTPConnection):
         # A file, because ssh would block on a pipe that nobody reads.
         self._stderr = tempfile.TemporaryFile()  # noqa: SIM115  (`end` closes it)
         try:
-            # ssh stays in the plugin's process group, which Pulumi kills as a whole. If Pulumi
-            # itself is killed, ssh ends when its socket closes.
+            # ssh stays in the plugin's process group, which Pulumi kills as a whole. If only
+            # the plugin is killed, ssh ends when its socket closes.
             self._process = subprocess.Popen(
                 self._address.command,
                 stdin=theirs.fileno(),
@@ -116,7 +116,8 @@ class EngineConnection(http.client.HTTPConnection):
         except (OSError, http.client.HTTPException) as error:
             message = self._failure(error)
             self.end()
-            raise PluginError(message) from None
+            kind = NoAnswerError if isinstance(error, TimeoutError) else PluginError
+            raise kind(message) from None
         self._idle = Deadline(_IDLE_TIMEOUT_SECONDS)
         return response, body
 
