@@ -9,7 +9,7 @@ from collections.abc import Generator, Iterator
 
 import pytest
 
-from tests.lab.support import shared_lab
+from tests.lab.support import plugins, shared_lab
 from tests.lab.support.harness import Lab
 from tests.lab.support.monitoring import owner  # noqa: F401  (a fixture)
 from tests.lab.support.phones import docker_inventory, snapshot
@@ -62,6 +62,13 @@ def docker_with_sudo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]
         if os.geteuid():
             patch.setenv("PATH", str(folder), prepend=os.pathsep)
         yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def no_plugin_left(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Plugins outlive a killed `pulumi`, and only the next run of the same lab would end them."""
+    yield
+    plugins.end_those_of(tmp_path_factory.getbasetemp())
 
 
 @pytest.fixture(scope="session")

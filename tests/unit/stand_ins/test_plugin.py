@@ -6,7 +6,6 @@ import json
 import signal
 import subprocess
 import sys
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -31,8 +30,7 @@ OUTPUT = {"4dabf18193072939515e22adb298388d": "d0e6a833031e9bbcd3f4e8bde6ca49a4"
 PLUGIN = """
 import os, time
 from cloudlet.toolchain.stand_ins.plugin import lifetime
-lifetime._LOOK_SECONDS = 0.05
-lifetime.end_with_engine(lambda: print("last", flush=True))
+lifetime.end_on_signal(lambda: print("last", flush=True))
 # The signal may come during this write, and a handler cannot print into a buffer that is in use.
 os.write(1, b"up\\n")
 # As gRPC's server waits: Python misses a signal that comes just before an endless wait.
@@ -112,11 +110,11 @@ def test_a_stand_in_says_once_that_it_is_one_where_somebody_watches(
 
 
 @contextmanager
-def _plugin(*parent: str) -> Iterator[subprocess.Popen[str]]:
-    """A plugin that only waits, started by `parent` if that is given."""
+def _plugin() -> Iterator[subprocess.Popen[str]]:
+    """A plugin that only waits."""
     root = str(Path(__file__).parents[3])
     process = subprocess.Popen(
-        [*parent, sys.executable, "-c", PLUGIN], cwd=root, stdout=subprocess.PIPE, text=True
+        [sys.executable, "-c", PLUGIN], cwd=root, stdout=subprocess.PIPE, text=True
     )
     assert process.stdout is not None
     with process, process.stdout:
@@ -138,21 +136,10 @@ def test_a_plugin_that_is_asked_to_end_does_what_remains_and_ends_quietly(
         assert process.returncode == 0
 
 
-@pytest.mark.integration
-def test_a_plugin_whose_engine_was_killed_ends_by_itself() -> None:
-    # The shell stands for the engine; `; :` keeps it from becoming the plugin.
-    with _plugin("sh", "-c", '"$@"; :', "engine") as engine:
-        assert engine.stdout is not None
-        engine.kill()
-        started = time.monotonic()
-        assert engine.stdout.read() == "last\n"
-        assert time.monotonic() - started < 10
-
-
 UNWINDS = """
 import signal
 from cloudlet.toolchain.stand_ins.plugin import lifetime
-lifetime.end_with_engine(lambda: print("last"))
+lifetime.end_on_signal(lambda: print("last"))
 with lifetime.unwinding_first():
     try:
         {}

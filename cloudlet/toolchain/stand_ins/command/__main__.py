@@ -18,7 +18,9 @@ _WORKERS: Final = 256
 
 def main(arguments: Sequence[str]) -> None:
     """Serves requests until Pulumi's engine stops this process."""
-    lifetime.end_with_engine()
+    lifetime.take_name("resource")
+    # pulumi-command 1.2.1 checks its engine, but a failed check does not stop its server.
+    lifetime.end_on_signal()
     # paramiko logs a traceback for every dropped connection; the plugin's error already reports it.
     logging.getLogger("paramiko").setLevel(logging.CRITICAL)
     log = EngineLog(serving.engine_address(arguments))

@@ -40,13 +40,15 @@ class FinalDialError(DialError):
 
 @dataclass(frozen=True, kw_only=True)
 class Cancellation:
-    """Stops retries when the request's `deadline` expires, or when Pulumi's engine cancels it."""
+    """Stops retries when the request's `deadline` expires, or when Pulumi's engine has cancelled
+    all requests or no longer awaits this one."""
 
     deadline: Deadline | None
     cancelled: threading.Event
+    is_awaited: Callable[[], bool] = lambda: True
 
     def check(self) -> None:
-        if self.cancelled.is_set():
+        if self.cancelled.is_set() or not self.is_awaited():
             raise FinalDialError("context canceled")
         if self.deadline is not None and self.deadline.expired:
             raise FinalDialError("context deadline exceeded")

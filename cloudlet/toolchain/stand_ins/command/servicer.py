@@ -14,7 +14,7 @@ from cloudlet.toolchain.stand_ins.command import inputs as checking
 from cloudlet.toolchain.stand_ins.command import plan
 from cloudlet.toolchain.stand_ins.command.connection import SshConnection
 from cloudlet.toolchain.stand_ins.command.redaction import Redaction
-from cloudlet.toolchain.stand_ins.plugin import answers
+from cloudlet.toolchain.stand_ins.plugin import answers, lifetime
 from cloudlet.toolchain.stand_ins.plugin.engine_log import EngineLog
 from cloudlet.toolchain.stand_ins.plugin.properties import decode, encode, public
 from components.project.polling import Deadline
@@ -133,6 +133,7 @@ class CommandProvider(provider_pb2_grpc.ResourceProviderServicer):
         )
 
         def echo(line: str) -> None:
+            lifetime.end_if_orphan()
             self._log.status(redact(line), urn=request.urn)
 
         logging = "none" if redact.all_hidden else plain.get("logging", "stdoutAndStderr")
@@ -141,7 +142,9 @@ class CommandProvider(provider_pb2_grpc.ResourceProviderServicer):
             stderr=echo if logging in ("stderr", "stdoutAndStderr") else None,
             warning=lambda line: self._log.warning(line, urn=request.urn),
         )
-        cancellation = Cancellation(deadline=deadline, cancelled=self._cancelled)
+        cancellation = Cancellation(
+            deadline=deadline, cancelled=self._cancelled, is_awaited=context.is_active
+        )
         try:
             with contextlib.closing(dial(SshConnection.of(plain), cancellation, echo)) as transport:
                 return vars(running.run(transport, job, listener, deadline=deadline))

@@ -18,7 +18,9 @@ def main(arguments: Sequence[str]) -> None:
     """Serves requests until Pulumi's engine stops this process."""
     log = EngineLog(serving.engine_address(arguments))
     provider = Server(version=metadata.version("pulumi-docker"), log=log)
-    lifetime.end_with_engine(provider.close)
+    lifetime.take_name("resource")
+    lifetime.end_on_signal(provider.close)
+    lifetime.end_at_failed_check()
     server = serving.start(add_ResourceProviderServicer_to_server, provider, workers=_WORKERS)
     server.wait_for_termination()
 

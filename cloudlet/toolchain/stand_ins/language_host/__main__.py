@@ -3,16 +3,20 @@
 import sys
 from collections.abc import Sequence
 
-from pulumi.runtime.proto import language_pb2_grpc
-
-from cloudlet.toolchain.stand_ins.language_host.host import LanguageHost
-from cloudlet.toolchain.stand_ins.plugin import lifetime, serving
-from cloudlet.toolchain.stand_ins.plugin.engine_log import EngineLog
+from cloudlet.toolchain.stand_ins.plugin import lifetime
 
 
 def main(arguments: Sequence[str]) -> None:
     """Serves requests until Pulumi's engine stops this process."""
-    lifetime.end_with_engine(last=lifetime.run_atexit)
+    lifetime.fork_program()
+    # gRPC does not survive a fork.
+    from pulumi.runtime.proto import language_pb2_grpc  # noqa: PLC0415
+
+    from cloudlet.toolchain.stand_ins.language_host.host import LanguageHost  # noqa: PLC0415
+    from cloudlet.toolchain.stand_ins.plugin import serving  # noqa: PLC0415
+    from cloudlet.toolchain.stand_ins.plugin.engine_log import EngineLog  # noqa: PLC0415
+
+    lifetime.end_on_signal(last=lifetime.run_atexit)
     address = serving.engine_address(arguments)
     host = LanguageHost(engine=address, log=EngineLog(address))
     server = serving.start(language_pb2_grpc.add_LanguageRuntimeServicer_to_server, host, workers=4)
