@@ -106,7 +106,9 @@ class Shop:
         if not self._is_plain:
             return self.lab.pulumi_command(*arguments)
         line = f'eval "$({shlex.join(self.lab.command("env"))})"; exec pulumi "$@"'
-        return ["sh", "-c", line, "sh", *arguments, "--stack", self.lab.stack, "--non-interactive"]
+        file = [] if arguments[0] == "cancel" else ["--config-file", str(self.lab.config)]
+        options = ["--stack", self.lab.stack, "--non-interactive", *file]
+        return ["sh", "-c", line, "sh", *arguments, *options]
 
 
 @pytest.fixture(scope="class", params=["cloudlet", "plain"])
