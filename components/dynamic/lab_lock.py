@@ -184,12 +184,12 @@ def _hold_lock(host: Host, place: str, answers: _Replies) -> None:
 def _renew(channel: paramiko.Channel) -> None:
     while True:
         time.sleep(RENEW_SECONDS)
-        if _has_engine_ended():
+        if has_engine_ended():
             return
         channel.sendall(b"\n")
 
 
-def _has_engine_ended() -> bool:
+def has_engine_ended() -> bool:
     """Returns whether Pulumi's engine has exited. A plugin outlives an engine that was killed."""
     host, _, port = engine_address().partition(":")
     if not host:

@@ -8,8 +8,11 @@ from collections.abc import Callable, Collection, Mapping
 from typing import NotRequired, TypedDict
 
 from components.remote.swarm_objects import AttachmentSpec, PortSpec, ServiceSpec
-from components.services import holds
+from components.services import holds, jobs
+from components.services.convergence import ENDED_LABEL
+from components.services.disk_marks import mounts_of
 from components.services.holds import Hold
+from components.services.sending import wants_tasks
 
 _RECORD_LABEL = "cloudlet.handover"
 # By the id of each network that is deleted: its name, and those of its successors.
@@ -86,6 +89,21 @@ def forget_successor(spec: ServiceSpec, successor: str) -> None:
     if record := record_of(spec):
         record["successors"] = [name for name in record["successors"] if name != successor]
         _store(spec, record)
+
+
+def is_replaced_by(spec: ServiceSpec, successor: ServiceSpec) -> bool:
+    """Returns whether a stopped service's ``successor`` has come: it runs or has completed, or it
+    could start on one of the service's volumes."""
+    if _sources(spec) & _sources(successor):
+        return True
+    if record_of(successor):
+        return False
+    rests = jobs.schedule_of(successor) is not None or ENDED_LABEL in successor.get("Labels", ())
+    return rests or wants_tasks(successor) or bool(holds.of(successor))
+
+
+def _sources(spec: ServiceSpec) -> set[str]:
+    return {source for mount in mounts_of(spec) if (source := mount.get("Source"))}
 
 
 def resume(spec: ServiceSpec, find_network: Callable[[list[str]], str]) -> None:

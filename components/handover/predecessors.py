@@ -10,7 +10,7 @@ from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service, update_spec
 from components.remote.swarm_objects import ServiceSpec
-from components.services import job_runs, jobs, stopping
+from components.services import job_runs, jobs, one_time, stopping
 from components.services.health_checks import declares_health_check
 from components.services.port_probe import opened_ports
 from components.services.ports import AwaitedPorts, ContainerPort
@@ -43,12 +43,14 @@ def stop(
     """Stops a service, and waits until its tasks have ended. Returns its record; None if the
     service does not exist, if ``applies`` is false for its spec, or if a rollout has started it
     meanwhile. A service that ``has_failed`` gets no task when it is resumed."""
-    was_running = False
+    was_running = has_completed = False
     listened: list[int] = []
 
     def change(spec: ServiceSpec) -> None:
         if applies(spec):
             held_spec.begin(spec, successors, was_running=was_running, listened=listened)
+            if has_completed:
+                one_time.mark_ended(spec)
 
     def is_started() -> bool:
         return held_spec.record_of(inspect_service(manager, service)["Spec"]) is None
@@ -58,6 +60,7 @@ def stop(
         spec = inspect_service(manager, service)["Spec"]
         is_active = any(map(is_wanted, tasks)) or jobs.schedule_of(spec) is not None
         was_running = is_active and not has_failed
+        has_completed = one_time.has_completed(spec, tasks) and not has_failed
         opened = opened_ports(manager, service) or ()
         listened = [port.number for port in opened if port.protocol == "tcp"]
         job_runs.stop(manager, service, change)
@@ -111,8 +114,14 @@ def resume(manager: Engine, service: str) -> None:
     with_free_ports(partial(update_spec, manager, f"/services/{service}", change))
 
 
-def report_start(manager: Engine, service: str, record: held_spec.Record) -> Iterator[str]:
-    """Waits for a service that was resumed, and yields what has become of it."""
+def report_start(
+    manager: Engine,
+    service: str,
+    record: held_spec.Record,
+    may_have_new_data: Callable[[ServiceSpec], bool],
+) -> Iterator[str]:
+    """Waits for a service that was resumed, and yields what has become of it. A backup helps only
+    if the service ``may_have_new_data``; otherwise, restoring it would lose data for nothing."""
     spec = inspect_service(manager, service)["Spec"]
     if not record["was_running"] or jobs.schedule_of(spec):
         return
@@ -125,13 +134,13 @@ def report_start(manager: Engine, service: str, record: held_spec.Record) -> Ite
         )
     except ServiceFailedError as error:
         yield f"the old {service} does not start either: {error}"
-        yield restore_advice(spec)
-        return
-    if warnings:
-        yield from (f"the old {line.removeprefix('warning: ')}" for line in warnings)
-        yield restore_advice(spec)
     else:
-        yield f"the old {service} runs again; `{hint('up')}` tries the change again"
+        if not warnings:
+            yield f"the old {service} runs again; `{hint('up')}` tries the change again"
+            return
+        yield from (f"the old {line.removeprefix('warning: ')}" for line in warnings)
+    if may_have_new_data(spec):
+        yield restore_advice(spec)
 
 
 def _awaited(record: held_spec.Record) -> AwaitedPorts:

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from itertools import product
 from typing import Any
 
-from components.project.identities import Saved
+from components.project.identities import Saved, docker_stacks
 from components.project.saved_state import SavedResource, of_type
 
 from . import claims
@@ -147,6 +147,13 @@ def converted(saved: Saved, is_compose: Mapping[str, bool]) -> set[str]:
             if was_compose != is_compose[name]:
                 names.add(name)
     return names
+
+
+def stacks_of(saved: Saved) -> dict[str, str]:
+    """Returns the stack of each service in the state; empty if the state does not tell it."""
+    stacks = docker_stacks(saved)
+    resources = (*of_type(saved, "Drain"), *of_type(saved, "Rollout"))
+    return {old["inputs"]["service"]: stacks.get(old["parent"], "") for old in resources}
 
 
 def _records(saved: Saved) -> dict[str, _Record]:

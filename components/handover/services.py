@@ -2,15 +2,16 @@
 
 from collections import defaultdict
 from collections.abc import Callable, Generator, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from copy import deepcopy
 from functools import partial
 from threading import Lock
 from typing import TypedDict
 
+from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.storage import home_constraint
 from components.dynamic import show
-from components.project.hints import hint
+from components.project.errors import CloudletError
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service, update_spec
@@ -21,9 +22,10 @@ from components.services.docker_spec import constraints_of
 from components.services.drift import changed_keys
 from components.services.ports import ContainerPort
 from components.services.sending import update_service, wants_tasks
+from components.services.volume_data import has_new_version_run
 from components.services.waiting import progress_of
 
-from . import held_spec, predecessors
+from . import held_spec, predecessors, unfinished
 
 
 class HandoverProps(TypedDict, total=False):
@@ -49,6 +51,10 @@ class _Run:
         self._locks: defaultdict[str, Lock] = defaultdict(Lock)
         # The services that have their new spec, each with the successors that rely on that.
         self.sent: dict[str, set[str]] = {}
+        # Each service as it was before its rollout, with the volumes that it takes.
+        self.before: dict[str, tuple[ServiceObject, Sequence[str]]] = {}
+        # The stacks in which a new version is known to have run.
+        self.changed_stacks: set[str] = set()
 
     def lock(self, service: str) -> Lock:
         with self._mutex:
@@ -94,6 +100,19 @@ class ServiceHandover:
         record = held_spec.record_of(self._held_spec) if self._held_spec else None
         return frozenset(map(ContainerPort, record["listened"] if record else ()))
 
+    def has_new_version_run(self) -> bool:
+        """Returns whether this run has started a new version of any service in this one's stack,
+        which may have changed the data. Call it before Swarm drops the failed tasks."""
+        if self._old_spec is None:
+            return False
+        stack = _stack_of(self._old_spec)
+        for name, (before, taken) in [*self._run.before.items()]:
+            if stack not in self._run.changed_stacks and _stack_of(before["Spec"]) == stack:
+                tasks = self._manager.get("/tasks", filters={"service": [name]})
+                if has_new_version_run(before, tasks, taken):
+                    self._run.changed_stacks.add(stack)
+        return stack in self._run.changed_stacks
+
     def stop_predecessors(self) -> None:
         self._stop(self._props.get("stops", ()))
 
@@ -119,7 +138,9 @@ class ServiceHandover:
                 # (``noSuitableNode``).
                 predecessors.stop(manager, service, self._stopped, has_failed=True)
             running = inspect_service(manager, service)
-            self._old_spec = deepcopy(running["Spec"])
+            before = deepcopy(running)
+            self._run.before[service] = before, self._props.get("volumes", ())
+            self._old_spec = deepcopy(before["Spec"])
             if held_spec.record_of(self._old_spec):
                 self._held_spec = self._old_spec
             yield running
@@ -134,13 +155,17 @@ class ServiceHandover:
 
     @contextmanager
     def undone_on_failure(self, *, is_wanted: bool) -> Generator[None]:
-        """Lets the stopped services run again after a PhoneError, and adds that to its text."""
-        try:
-            yield
-        except PhoneError as error:
-            if not is_wanted or self.is_final or not (self._is_expected or self.was_stopped):
-                raise
-            raise PhoneError("\n".join([str(error), *self._give_back()])) from None
+        """Lets the stopped services run again after an error, and adds that to its text."""
+        with unfinished.rolling_out(self._service):
+            try:
+                yield
+            except CloudletError as error:
+                if not is_wanted or self.is_final or not (self._is_expected or self.was_stopped):
+                    raise
+                raise PhoneError("\n".join([str(error), *self._give_back()])) from None
+            finally:
+                if self.is_final:
+                    unfinished.forbid_old_version(self._service)
 
     @property
     def _is_successor(self) -> bool:
@@ -160,26 +185,25 @@ class ServiceHandover:
 
     def _give_back(self) -> Iterator[str]:
         """Undoes the handovers, and yields what runs now. Pulumi starts no rollout after a failure,
-        so this also resumes the services that wait for their own."""
+        so this also resumes the services that wait for their own. The end of the run names those
+        that stay stopped (:mod:`.unfinished`), but has no time to wait for a start."""
         resumed: dict[str, held_spec.Record] = {}
         try:
+            has_run = self.has_new_version_run()
+
+            def may_have_new_data(old: ServiceSpec) -> bool:
+                is_predecessor = old["Name"] in self._stopped
+                return (has_run and is_predecessor) or _stack_of(old) in self._run.changed_stacks
+
             self._withdraw()
             self._release_predecessors()
             for name in predecessors.stopped(self._manager):
-                try:
+                with suppress(PhoneError):
                     resumed |= self._resume_unless_replaced(name)
-                except PhoneError as error:
-                    yield f"the old {name} stays stopped: {error}; {_next_step()}"
             for name, record in resumed.items():
-                yield from predecessors.report_start(self._manager, name, record)
-            for name, record in predecessors.stopped(self._manager).items():
-                if record["was_running"] and record["successors"]:
-                    yield (
-                        f"the old {name} stays stopped, because it has handed over to "
-                        f"{' and '.join(record['successors'])}; {_next_step()}"
-                    )
+                yield from predecessors.report_start(self._manager, name, record, may_have_new_data)
         except PhoneError as error:
-            yield f"cannot undo the handover: {error}; {_next_step()}"
+            yield f"cannot undo the handover: {error}"
 
     def _stop(self, names: Sequence[str]) -> None:
         staying = [name for name in names if name in self._props.get("staying", ())]
@@ -233,9 +257,9 @@ class ServiceHandover:
             return {name: record}
 
 
+def _stack_of(spec: ServiceSpec) -> str:
+    return spec.get("Labels", {}).get(NAMESPACE_LABEL, "")
+
+
 def _only_waits(progress: Progress) -> bool:
     return bool(progress.waiting) and not progress.running
-
-
-def _next_step() -> str:
-    return f"correct the edit or take it back, and run `{hint('up')}`"

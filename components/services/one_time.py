@@ -1,17 +1,18 @@
 """Keeps one-time services, such as migrations, from running again after they exit."""
 
 import json
+from collections.abc import Sequence
 from datetime import datetime
 
 from components.remote.engine_api import Engine, engine
 from components.remote.host_cache import host_of_node
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import update_spec
-from components.remote.swarm_objects import ServiceObject, ServiceSpec
+from components.remote.swarm_objects import ServiceObject, ServiceSpec, TaskObject
 
-from . import missed_stops
+from . import jobs, missed_stops
 from .convergence import ENDED_LABEL, is_kept_ended
-from .task_records import is_completed, is_given_up, last_of_replicas
+from .task_records import is_completed, is_given_up, last_of_replicas, same_spec
 
 
 def has_ended_well(manager: Engine, task: str, node: str) -> bool:
@@ -34,13 +35,25 @@ def has_ended_well(manager: Engine, task: str, node: str) -> bool:
 def keep_ended(manager: Engine, name: str) -> None:
     """Scales a completed service to 0, so that Swarm does not run it again. Changing its restart
     policy instead would start a new task."""
-
-    def change(spec: ServiceSpec) -> None:
-        spec["Mode"] = {"Replicated": {"Replicas": 0}}
-        spec["Labels"][ENDED_LABEL] = "yes"
-
-    update_spec(manager, f"/services/{name}", change)
+    update_spec(manager, f"/services/{name}", mark_ended)
     missed_stops.repeat(manager, name)
+
+
+def mark_ended(spec: ServiceSpec) -> None:
+    """Changes the spec of a completed service so that Swarm starts no task."""
+    spec["Mode"] = {"Replicated": {"Replicas": 0}}
+    spec["Labels"][ENDED_LABEL] = "yes"
+
+
+def has_completed(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> bool:
+    """Returns whether each replica has exited with 0 under this spec, and does not start again."""
+    if "Replicated" not in spec["Mode"] or jobs.schedule_of(spec):
+        return False
+    last = last_of_replicas(spec, tasks)
+    return 0 < len(last) == spec["Mode"]["Replicated"].get("Replicas", 1) and all(
+        is_completed(task, job=False) and same_spec(task["Spec"], spec["TaskTemplate"])
+        for task in last
+    )
 
 
 def is_one_time(manager: Engine, service: ServiceObject) -> bool:

@@ -89,6 +89,7 @@ def roll_back(
     *,
     has_crashed: bool = False,
     is_unallocated: bool = False,
+    may_have_new_data: bool = True,
     ports: AwaitedPorts | None = None,
     show: Callable[[str], None] = lambda _: None,
 ) -> str:
@@ -97,7 +98,8 @@ def roll_back(
     If Swarm has already started a rollback (``failure_action``), this only waits for it.
     ``has_crashed`` says that the failure was a :class:`ServerCrashedError`, and ``is_unallocated``
     that it was an :class:`UnallocatedError`. The old version must listen on ``ports``, unless its
-    image has a health check. ``show`` receives status lines.
+    image has a health check. ``show`` receives status lines. The message advises a backup only
+    if the service ``may_have_new_data``.
     """
     _start_rollback(manager, name, has_crashed=has_crashed)
     if update_state(inspect_service(manager, name)) not in (*_ROLLBACK_ENDED, "rollback_started"):
@@ -122,19 +124,19 @@ def roll_back(
     service = inspect_service(manager, name)
     state = state_of(service)
     progress, has_failed = _await_old_version(manager, name, state)
-    advice = restore_advice(service["Spec"])
+    advice = f"\n{restore_advice(service['Spec'])}" if may_have_new_data else ""
     if progress.runs_everywhere:
         if problem := _watch_old_version(manager, service, progress, probe, show):
-            return f"{problem}\n{advice}"
+            return problem + advice
         return f"the old version runs again; {retry_hint()}"
     if has_failed or progress.given_up or state == "rollback_paused":
-        return f"{_describe(manager, name, progress, _FAILS_TOO)}\n{advice}"
+        return _describe(manager, name, progress, _FAILS_TOO) + advice
     # The listed failures are from before the rollback.
     progress = replace(progress, failed={})
     if state == "rollback_completed":
         return _describe(manager, name, progress, "the old version has not fully started")
     reason = _describe(manager, name, progress, "Swarm is still rolling back to the old version")
-    return f"{reason}\n{advice}"
+    return reason + advice
 
 
 def _start_rollback(manager: Engine, name: str, *, has_crashed: bool) -> None:

@@ -14,6 +14,7 @@ from pulumi.output import Unknown
 from components.compose import Placement, Service, StackSpec
 from components.compose.phones_needed import SAME_WORD_SIZE
 from components.dynamic import Provider, echo_once
+from components.handover import unfinished
 from components.images.architecture import compatibility_warning, incompatibility, mixed_word_sizes
 from components.placement.constraints import Node, candidates
 from components.project import identities, repeats
@@ -34,6 +35,7 @@ class _ServiceProps(TypedDict):
 
 class _Props(TypedDict):
     stack: str
+    watched_handovers: NotRequired[unfinished.Watch]
     contents: NotRequired[list[str]]  # the secrets and configs that it defines, as KIND/NAME
     services: dict[str, _ServiceProps] | Unknown
     nodes: list[dict[str, Any] | Unknown] | Unknown  # the fields of :class:`constraints.Node`
@@ -49,6 +51,8 @@ class CompatibilityProvider(Provider):
 
     def check(self, _olds: dict[str, Any], news: _Props) -> CheckResult:
         orphans.set_defined(news["stack"], news.get("contents", ()))
+        if watched := news.pop(unfinished.WATCH, None):
+            unfinished.watch(watched["access"], watched["services"])
         if lines := problems(news):
             # Pulumi would start a CheckFailure with the name of the resource that "has a problem".
             raise CloudletError("\n".join(lines))
@@ -75,7 +79,7 @@ class Compatibility(Resource, module="cloudlet", name="Compatibility"):
         services: Mapping[str, Mapping[str, pulumi.Input[Any]]],
         nodes: Sequence[Mapping[str, pulumi.Input[Any]]],
         noted: pulumi.Input[str] = "",
-        records: Mapping[str, pulumi.Input[list[str] | None]] | None = None,
+        records: Mapping[str, pulumi.Input[Any]] | None = None,
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         inputs = {

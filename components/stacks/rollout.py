@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterable
 from contextlib import contextmanager
+from copy import deepcopy
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -18,6 +19,7 @@ from pulumi.dynamic import CheckResult, CreateResult, DiffResult, ReadResult, Re
 from components.compose.units import whole_numbers
 from components.dynamic import Provider, echo, echo_once, plan_words, show
 from components.dynamic.props import DRIFT, UNSETTLED
+from components.handover import unfinished
 from components.handover.service_plan import CLAIMS
 from components.handover.services import ServiceHandover
 from components.images import arrivals
@@ -32,7 +34,7 @@ from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import inspect_service, manager_of
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
-from components.services import allocation, filled_folders, stopping
+from components.services import allocation, filled_folders, one_time, stopping
 from components.services.adoption import keep_equivalent_parts
 from components.services.convergence import is_kept_ended, without_recovered_failures
 from components.services.disk_marks import mounts_of
@@ -260,6 +262,9 @@ class RolloutProvider(Provider):
                 has_new_login = _news.get("login", "") != _olds.get("login", "")
                 restarts = rollout_changes.needs_restart(_olds, _news, running)
                 is_forced = renews or has_new_login or restarts
+                if not is_forced and _stays_ended(manager, _olds, _news, running):
+                    spec = deepcopy(spec)
+                    one_time.mark_ended(spec)
                 if applies_spec and (is_forced or changed_keys(spec, running["Spec"])):
                     rolls_back &= _send(manager, _news, spec, running, handover, restarts=restarts)
                 else:
@@ -341,6 +346,9 @@ def _deploying(props: RolloutInputs) -> Generator[tuple[Engine, ServiceHandover,
         name, site = props["service"], partial(_site, props)
         volumes = [mount.get("Source", "") for mount in mounts_of(props["spec"])]
         handover = ServiceHandover(manager, name, props.get(HANDOVER))
+        if planned := props.get(HANDOVER):
+            # With `--target`, Pulumi may check no `Compatibility`.
+            unfinished.watch(props, planned.get("stops", ()))
         with (
             handover.undone_on_failure(is_wanted=props["takes_back"]),
             taking_part(name, props["swarm_id"], trial_of(props), site, volumes) as trial,
@@ -368,6 +376,17 @@ def _outputs_of(props: RolloutInputs) -> dict[str, Any]:
     if attempt := trial_of(props).get("attempt"):
         outputs["trial_attempt"] = attempt
     return outputs
+
+
+def _stays_ended(
+    manager: Engine, olds: RolloutOutputs, news: RolloutInputs, running: ServiceObject
+) -> bool:
+    """Returns whether the service has completed, as a migration does, and need not run again."""
+    if not rollout_changes.gets_only_new_networks(olds, news, running):
+        return False
+    return is_kept_ended(running) or one_time.has_completed(
+        running["Spec"], manager.get("/tasks", filters={"service": [news["service"]]})
+    )
 
 
 def _send(

@@ -4,11 +4,13 @@ from collections.abc import Mapping
 from typing import Any
 
 from components.compose.identifiers import ROLLED_BACK_LABEL
+from components.compose.units import whole_numbers
 from components.dynamic.props import DRIFT
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.services.adoption import keep_unchanged_parts
 from components.services.convergence import is_kept_ended
 from components.services.drift import (
+    changed_keys,
     changed_since_first_release,
     differ_in_default_check,
     moved_proxy,
@@ -76,6 +78,21 @@ def applies_spec(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObje
         return False
     # An update changes services behind Pulumi's back. A completed one must not run again.
     return not is_kept_ended(running) or ROLLED_BACK_LABEL in running["Spec"].get("Labels", {})
+
+
+def gets_only_new_networks(
+    olds: RolloutOutputs, news: RolloutInputs, running: ServiceObject
+) -> bool:
+    """Returns whether a handover or a removed network forces the rollout, and the service changes
+    in nothing but its networks. That is no reason to repeat a completed task."""
+    if "spec" not in olds or not news.get(HANDOVER, {}).get("is_forced"):
+        return False
+    spec = whole_numbers(news["spec"])
+    if "attempt" in trial_of(news) or "Replicated" not in spec["Mode"]:
+        return False
+    # A stop takes the service's replicas and ports, and adds labels.
+    differences = {*changed_keys(spec, running["Spec"])} - {"deploy.mode", "ports", "deploy.labels"}
+    return differences.union(changed_keys(spec, whole_numbers(olds["spec"]))) <= {"networks"}
 
 
 def needs_restart(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObject) -> bool:

@@ -120,6 +120,7 @@ def wait_or_roll_back(
                 name,
                 has_crashed=isinstance(error, ServerCrashedError),
                 is_unallocated=isinstance(error, UnallocatedError),
+                may_have_new_data=handover.has_new_version_run(),
                 ports=ports.old,
                 show=show,
             )

@@ -4,6 +4,7 @@ import pulumi
 
 from components.compose import StackSpec
 from components.handover.network_plan import ENDANGERED
+from components.handover.unfinished import WATCH
 
 from . import notes
 from .compatibility import Compatibility, encrypted_network
@@ -59,6 +60,7 @@ def _compatibility(scope: StackScope, images: Images) -> Compatibility:
         records={
             "contents": _defined_contents(spec) or None,
             ENDANGERED: scope.succession.endangered_networks(),
+            WATCH: scope.succession.watch(),
         },
         nodes=scope.swarm.nodes,
         opts=pulumi.ResourceOptions(parent=scope.parent, depends_on=[scope.swarm]),

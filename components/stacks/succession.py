@@ -16,6 +16,7 @@ from components.handover import name_plan, network_plan, networks, service_plan
 from components.handover.claims import Claims
 from components.handover.held_spec import OldNetworks
 from components.handover.services import HandoverProps
+from components.handover.unfinished import Watch
 from components.project import identities
 from components.project.hook_threads import in_thread
 from components.project.identities import Saved
@@ -47,6 +48,11 @@ class _Plans:
     """The services of those networks."""
 
     @property
+    def has_work(self) -> bool:
+        """Whether this `up` or an earlier one may stop a service."""
+        return bool(self.services.handovers or self.forced or self.networks.removed)
+
+    @property
     def guarded_stacks(self) -> list[str]:
         """The stacks whose images' volumes get names."""
         return sorted(spec.name for spec in self.specs.values() if spec.image_volumes)
@@ -65,14 +71,22 @@ class Succession:
         self._future = asyncio.ensure_future(self._plan())
         self._output = pulumi.Output.from_input(self._announce())
         swarm.storage.gates.handed_over[spec.name] = self._volumes_predecessors
+        swarm.storage.gates.givers[spec.name] = self._givers
 
     def before(self, value: pulumi.Output[T]) -> pulumi.Output[T]:
         """Returns an Output that has ``value`` once the handovers are planned."""
         return self._output.apply(lambda _: value)
 
     def handover(self, service: str) -> pulumi.Output[HandoverProps | None]:
-        """Returns the input ``handover`` of a service's rollout."""
-        return self._output.apply(lambda _: _props(self._plans, service))
+        """Returns the input ``handover`` of a service's rollout. It is known only when no stack of
+        the service's predecessors is blocked, because such a stack must stay as it is."""
+
+        async def when_given(_planned: object) -> HandoverProps | None:
+            if self.is_successor(service):
+                await self._swarm.storage.gates.wait_for_givers(self._spec.name, service)
+            return _props(self._plans, service)
+
+        return self._output.apply(when_given)
 
     def predecessors(self, service: str) -> pulumi.Output[Mapping[str, str] | None]:
         """Returns what a service's ``Drain`` must record."""
@@ -131,6 +145,19 @@ class Succession:
 
         return self._output.apply(find)
 
+    def watch(self) -> pulumi.Output[Any]:
+        """Returns what the providers' process must know before anything stops, to start it again at
+        the end of the run. The stack's ``Compatibility`` takes it there."""
+
+        async def find(_planned: object) -> Watch | None:
+            plans = self._plans
+            if pulumi.runtime.is_dry_run() or not plans.has_work:
+                return None
+            services = sorted({*plans.services.may_be_stopped, *plans.detached})
+            return Watch(access=await self._access(), services=services)
+
+        return self._output.apply(find).apply(lambda found: found and pulumi.Output.secret(found))
+
     async def when_allowed(self, network: Network, check: pulumi.Resource) -> pulumi.Resource:
         """Returns ``check`` when no stack that uses the network or its predecessors is blocked:
         such a stack would not start its services again. Raises pulumi.RunError."""
@@ -183,6 +210,16 @@ class Succession:
         services = services_by_name({self._spec.name: self._spec})
         steps = (await self._future).services.handovers
         return {step.predecessor for step in steps if step.volumes and step.successor in services}
+
+    async def _givers(self) -> dict[str, set[str]]:
+        plans = await self._future
+        own = services_by_name({self._spec.name: self._spec})
+        steps = [step for step in plans.services.handovers if step.successor in own]
+        stacks = service_plan.stacks_of(plans.saved) if steps else {}
+        givers: dict[str, set[str]] = {}
+        for step in steps:
+            givers.setdefault(step.successor, set()).add(stacks[step.predecessor])
+        return givers
 
     async def _plan(self) -> _Plans:
         swarm = self._swarm
@@ -258,7 +295,7 @@ def _plans_for(saved: Saved, specs: Mapping[str, StackSpec], gone: Collection[st
 
 def _props(plans: _Plans, service: str) -> HandoverProps | None:
     plan = plans.services
-    if not (plan.handovers or plans.forced or plans.networks.removed):
+    if not plans.has_work:
         return None
     steps = [step for step in plan.handovers if step.successor == service]
     stops_first = plan.stops_first(service)
@@ -283,6 +320,9 @@ def _props(plans: _Plans, service: str) -> HandoverProps | None:
 def _in_words(plans: _Plans, spec: StackSpec) -> Iterator[str]:
     services = services_by_name({spec.name: spec})
     yield from (step.in_words() for step in plans.services.handovers if step.successor in services)
+    for name, (_, service) in services.items():
+        if name in plans.detached and service.mode.endswith("job"):
+            yield f"{name} runs again, because Swarm repeats a job that gets a new network"
     for network in spec.networks.values():
         if not network.external:
             yield from plans.networks.in_words(network)

@@ -92,6 +92,11 @@ class Gates:
         self.stacks: dict[str, GatedStack] = {}
         self.handed_over: dict[str, Callable[[], Awaitable[Collection[str]]]] = {}
         """By stack, the services whose volumes a handover gives to that stack's services."""
+        self.givers: dict[str, Callable[[], Awaitable[Mapping[str, Collection[str]]]]] = {}
+        """By stack and service, the stacks whose services a handover stops for that service."""
+        self._givers: dict[str, Collection[str]] = {}
+        self._failures: dict[str, asyncio.Future[None]] = {}
+        self._ending = asyncio.Lock()
         self.decisions: dict[str, Decision] = {}
         """What the rollouts of each stack with data must know, once it has passed."""
         self._specs: dict[str, StackSpec] = {}
@@ -119,7 +124,7 @@ class Gates:
 
         def gate(images: Mapping[str, pulumi.Input[str]]) -> dict[str, pulumi.Output[Any]]:
             self._holds[stack] = asyncio.ensure_future(self._decide(stack, images))
-            failure = asyncio.ensure_future(self._fail_if_held(stack))
+            failure = self._failures[stack] = asyncio.ensure_future(self._fail_if_held(stack))
             # As an Output, so that Pulumi waits for it, and reports its errors.
             pulumi.Output.from_input(self._end_incomplete_trial(stack))
             return {
@@ -279,10 +284,23 @@ class Gates:
             names.append(stack)
         while True:
             holds = [await hold for name, hold in self._holds.items() if name in names]
+            await self._learn_givers(names)
             await self._wait_for_others(self._held_services(holds), names)
             if is_first or not (further := await self._unblocked_stacks(names)):
+                await self._end_held_trials(self._held_services(holds))
                 raise self._refusal(stack, holds)
             names += further
+
+    async def _end_held_trials(self, held: Collection[str]) -> None:
+        """Ends the trials that wait for a blocked successor, and have paused their stacks."""
+        stacks = {name for name in self._specs if self._of(name) & {*held} & self._givers.keys()}
+        async with self._ending:
+            for name in sorted(stacks):
+                if self.decisions.get(name, Decision()).trial:
+                    try:
+                        await in_thread((await self._admission).end_unfinished, name)
+                    except CloudletError as error:
+                        pulumi.warn(str(error))
 
     async def _unblocked_stacks(self, known: Collection[str]) -> list[str]:
         """Returns the further stacks that wait for nothing now. Only Pulumi knows whether a stack
@@ -305,9 +323,46 @@ class Gates:
         if any(hold.services for hold in holds):
             raise self._refusal(stack, holds)
 
+    async def wait_for_givers(self, stack: str, service: str) -> None:
+        """Blocks a service like those of a blocked stack, if a handover would stop a service of
+        that stack for it. It does not wait for a stack that may itself wait for ``stack``."""
+        await self._learn_givers([stack])
+        if not self._is_real or service not in self._givers:
+            return
+        independent = self._first if stack in self._first else self._plan.order
+        names = {stack, *independent}
+        if not names.issuperset(self._givers[service]):
+            names.update(await self._unblocked_stacks(names))
+        await self._learn_givers(names)
+        holds = {name: await self._holds[name] for name in self._sources(service, names)}
+        for name, hold in holds.items():
+            if service in self._held_services([hold]):
+                await self._failures[name]
+
+    async def _learn_givers(self, stacks: Collection[str]) -> None:
+        for name in self.givers.keys() & {*stacks}:
+            self._givers |= await self.givers[name]()
+
+    def _sources(self, service: str, stacks: Collection[str]) -> list[str]:
+        """Returns those of the stacks whose check could block the service."""
+        return [
+            name
+            for name in self._holds
+            if name in stacks and service in self._held_services([_Hold(services=self._of(name))])
+        ]
+
+    def _of(self, stack: str) -> set[str]:
+        return {f"{stack}_{key}" for key in self._specs[stack].services}
+
     def _held_services(self, holds: Sequence[_Hold]) -> set[str]:
-        stopped = [service for hold in holds for service in hold.services]
-        return with_dependents(self._specs, self._plan, stopped)
+        """Returns the blocked services, their dependents, and the successors that would stop a
+        service in a stack of any of these."""
+        held, further = set[str](), {service for hold in holds for service in hold.services}
+        while further:
+            held = with_dependents(self._specs, self._plan, held | further)
+            stacks = {name for name in self._specs if held & self._of(name)}
+            further = {name for name, of in self._givers.items() if stacks.intersection(of)} - held
+        return held
 
     def _refusal(self, stack: str, holds: Sequence[_Hold]) -> pulumi.RunError:
         held = self._held_services(holds)
@@ -321,7 +376,8 @@ class Gates:
         headline = f"`up` has not deployed {', '.join(stacks)}, because you must decide about data:"
         reasons = (reason for hold in holds for reason in hold.reasons)
         error = pulumi.RunError("\n".join([headline, *dict.fromkeys(reasons)]))
-        if stack == stacks[0]:
+        # A blocked successor's stack may have no check, and so no error to log.
+        if stack == next((name for name in stacks if name in self._holds), stacks[0]):
             run_log.failure_in_pulumi("program", error)
         return error
 

@@ -190,7 +190,7 @@ def _effect(rollout: PreviewStep, edited: set[str], phones: int) -> Effect | Non
     if 0 in (old, new):
         return Effect.STOP if old != 0 else None
     if section(rollout.new, "handover").get("pauses"):
-        return Effect.PAUSE
+        return Effect.RUN_AGAIN if "job" in rollout.new else Effect.PAUSE
     keys = edited - _WITHOUT_RESTART
     is_replaced = rollout.action is PlanAction.REPLACE
     restarts = is_replaced or touches(keys, "TaskTemplate") or touches(keys, "EndpointSpec")

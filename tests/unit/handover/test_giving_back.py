@@ -9,12 +9,15 @@ import pytest
 from components.compose import Network
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.storage import home_constraint
-from components.handover import networks, predecessors, services
+from components.handover import networks, predecessors, services, unfinished
 from components.handover.services import ServiceHandover
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
+from components.services.convergence import is_kept_ended
 from components.services.sending import wants_tasks
 from components.services.stopping import await_no_tasks
+from components.services.waiting import ServiceFailedError
+from components.stacks.compatibility import CompatibilityProvider
 
 
 def spec(name, *ports, network="back-id", mode=None):
@@ -38,6 +41,7 @@ def ports_of(service_spec):
 class Mesh:
     def __init__(self):
         self.specs, self.waiting, self.tasks = {}, "", 0
+        self.statuses, self.stopping = {}, set()
         pools = {"Config": [{"Subnet": "10.77.1.0/24"}]}
         self.networks = [
             {"Id": "back-id", "Name": "back", "Scope": "swarm", "IPAM": pools}
@@ -50,11 +54,24 @@ class Mesh:
     def running(self):
         return {name: ports_of(own) for name, own in self.specs.items() if wants_tasks(own)}
 
+    def task(self, name):
+        status = self.statuses.get(name, {"State": "running"})
+        is_wanted = status["State"] != "complete" and name not in self.stopping
+        return {
+            "ID": name,
+            "NodeID": "node",
+            "Spec": deepcopy(self.specs[name]["TaskTemplate"]),
+            "Status": status,
+            "DesiredState": "running" if is_wanted else "shutdown",
+        }
+
     def get(self, path, filters=None):
         kind, _, name = path[1:].partition("/")
         if kind == "tasks":
-            is_wanted = filters["service"][0] in self.running()
-            return [{"DesiredState": "running"}] * is_wanted
+            name = filters["service"][0]
+            return [self.task(name)] if name in self.running() or name in self.stopping else []
+        if kind == "nodes":
+            return [{"ID": "node", "Status": {"State": "ready"}}]
         if kind == "networks":
             return deepcopy(self.networks)
         if not name:
@@ -90,7 +107,24 @@ def mesh(monkeypatch, clock):
         lambda *_: SimpleNamespace(waiting=made.waiting, running=made.tasks),
     )
     monkeypatch.setattr(networks, "manager_of", lambda _: nullcontext(made))
+    monkeypatch.setattr(unfinished, "manager_of", lambda _: nullcontext(made))
+    monkeypatch.setattr(unfinished, "progress_of", services.progress_of)
     return made
+
+
+@pytest.fixture
+def end_run(capsys):
+    """Ends a run in which Pulumi has checked a stack, and returns what the run says last."""
+
+    def end(*suspects):
+        watch = {"access": {"swarm_id": "swarm"}, "services": [*suspects]}
+        inputs = {"stack": "s", "services": {}, "nodes": [], unfinished.WATCH: watch}
+        assert unfinished.WATCH not in CompatibilityProvider().check({}, inputs).inputs
+        capsys.readouterr()
+        unfinished.end()
+        return capsys.readouterr().out
+
+    return end
 
 
 def roll_out(mesh, new, *, fails=False, lacks_room=False, **props):
@@ -128,11 +162,11 @@ def test_a_failed_successor_gives_everything_back_and_may_try_again(mesh, mode):
     assert mesh.running() == {"new": {1, 2}}
 
 
-def test_a_service_stays_stopped_while_another_successor_has_its_port(mesh):
+def test_a_service_stays_stopped_while_another_successor_has_its_port(mesh, end_run):
     mesh.add(spec("old", 1, 2))
     roll_out(mesh, spec("good", 1), stops=["old"])
-    error = roll_out(mesh, spec("bad", 2), stops=["old"], fails=True)
-    assert "the old old stays stopped, because it has handed over to good" in error
+    roll_out(mesh, spec("bad", 2), stops=["old"], fails=True)
+    assert "the old old stays stopped: it has handed over to good; correct" in end_run()
     assert mesh.running() == {"good": {1}}
 
 
@@ -208,6 +242,7 @@ def test_services_run_again_if_their_network_cannot_be_deleted(mesh, monkeypatch
 
 def with_volume(service_spec):
     service_spec["TaskTemplate"]["Placement"]["Constraints"] = [home_constraint("data")]
+    service_spec["TaskTemplate"]["ContainerSpec"] = {"Mounts": [{"Source": "data"}]}
     return service_spec
 
 
@@ -284,7 +319,7 @@ def starts_during_the_stop(mesh, monkeypatch, start):
             return get(path, filters)
         if not mesh.running():
             start()
-        return [{"DesiredState": "running", "NodeID": "node", "Status": {"State": "running"}}]
+        return [mesh.task("web")]
 
     monkeypatch.setattr(mesh, "get", answer)
     monkeypatch.setattr(predecessors.stopping, "await_no_tasks", await_no_tasks)
@@ -307,3 +342,135 @@ def test_a_networks_handover_says_so_if_another_failure_starts_its_service(mesh,
     with pytest.raises(PhoneError, match="web uses it again after a different failure"):
         clear(mesh, {"web"})
     assert mesh.specs == {"web": spec("web", 1)}
+
+
+IDLE = {"Replicated": {"Replicas": 0}}
+
+
+def test_a_networks_services_run_again_if_the_run_ends_before_their_rollouts(mesh, end_run):
+    mesh.add(spec("web", 1), spec("db"))
+    clear(mesh, {"web", "db"})
+    said = end_run()
+    assert mesh.specs == {
+        "web": spec("web", 1, network="inner-id"),
+        "db": spec("db", network="inner-id"),
+    }
+    assert "the old web starts again" in said
+    assert "the old db starts again" in said
+
+
+@pytest.mark.parametrize("successors", [[], [spec("new", mode=IDLE)]])
+def test_a_predecessor_runs_again_if_its_successor_never_got_its_spec(mesh, end_run, successors):
+    mesh.add(with_volume(spec("old", 1)), *successors)
+    predecessors.stop(mesh, "old", ["new"])
+    assert "the old old starts again" in end_run()
+    assert mesh.specs["old"] == with_volume(spec("old", 1))
+
+
+@pytest.mark.parametrize("is_stopped", [False, True])
+def test_a_predecessor_never_starts_on_the_volume_of_its_successor(mesh, end_run, is_stopped):
+    mesh.add(with_volume(spec("db")))
+    roll_out(mesh, with_volume(spec("pg")), stops=["db"], volumes=["data"])
+    if is_stopped:
+        predecessors.stop(mesh, "pg", ())
+    assert "the old db stays stopped: it has handed over to pg" in end_run()
+    assert [*mesh.running()] == ["pg"]
+
+
+def test_a_service_does_not_start_beside_its_own_stopping_task(mesh, end_run):
+    mesh.add(with_volume(spec("db")))
+    predecessors.stop(mesh, "db", ())
+    mesh.stopping.add("db")
+    assert "the old db stays stopped" in end_run()
+    assert not mesh.running()
+
+
+def test_an_old_version_does_not_return_after_its_data_has_moved(mesh, end_run):
+    mesh.add(spec("db"))
+    handover = ServiceHandover(mesh, "db", {"stops_first": True})
+    with suppress(PhoneError), handover.undone_on_failure(is_wanted=True), handover.own_turn():
+        handover.is_final = True
+        raise PhoneError("no answer")
+    assert "the old db stays stopped: its data has moved" in end_run()
+    assert not mesh.running()
+
+
+def test_nothing_starts_while_a_rollout_may_still_start_the_successor(mesh, end_run):
+    mesh.add(spec("old", 1), spec("new", mode=IDLE))
+    handover = ServiceHandover(mesh, "new", {"stops": ["old"]})
+    with handover.undone_on_failure(is_wanted=True):
+        handover.stop_predecessors()
+        assert "the old old stays stopped" in end_run()
+    assert not mesh.running()
+
+
+def test_a_failed_successor_does_not_take_the_port_at_the_end_of_the_run(mesh, end_run):
+    mesh.add(spec("old", 1))
+    roll_out(mesh, spec("new", 1), stops=["old"], fails=True)
+    assert (end_run(), mesh.running()) == ("", {"old": {1}})
+
+
+def test_the_run_names_a_service_whose_network_is_gone(mesh, end_run):
+    mesh.add(spec("web", 1))
+    clear(mesh, {"web"})
+    mesh.networks.clear()
+    assert "the old web stays stopped: the network inner does not exist yet; correct" in end_run()
+
+
+def test_the_run_names_a_service_whose_phone_is_off(mesh, end_run):
+    mesh.add(spec("web", 1))
+    clear(mesh, {"web"})
+    mesh.waiting = "no suitable node"
+    assert "the old web cannot start again yet: no suitable node" in end_run()
+
+
+def test_the_run_names_what_may_be_stopped_if_no_manager_answers(mesh, end_run, monkeypatch):
+    def refuse(_access):
+        raise PhoneError("phone-1 is off")
+
+    monkeypatch.setattr(unfinished, "manager_of", refuse)
+    assert "may have left db, web stopped: phone-1 is off" in end_run("web", "db")
+
+
+@pytest.mark.parametrize(
+    ("status", "has_run"),
+    [
+        ({"State": "pending"}, False),
+        ({"State": "rejected", "Err": "No such image"}, False),
+        ({"State": "failed", "Err": "starting container failed: no such file"}, False),
+        ({"State": "failed", "Err": "task: non-zero exit (1)"}, True),
+        ({"State": "running"}, True),
+    ],
+)
+def test_a_backup_is_advised_only_if_the_successor_has_run(mesh, monkeypatch, status, has_run):
+    def fail(*_, **__):
+        raise ServiceFailedError("phone-1 is down")
+
+    monkeypatch.setattr(predecessors, "wait_converged", fail)
+    mesh.add(with_volume(spec("db")))
+    mesh.statuses["pg"] = status
+    error = roll_out(mesh, with_volume(spec("pg")), stops=["db"], volumes=["data"], fails=True)
+    assert "the old db does not start either" in error
+    assert ("make restore" in error) == has_run
+
+
+def test_no_backup_is_advised_if_only_the_network_was_new(mesh, monkeypatch):
+    def fail(*_, **__):
+        raise ServiceFailedError("phone-1 is down")
+
+    monkeypatch.setattr(predecessors, "wait_converged", fail)
+    mesh.add(with_volume(spec("db")))
+    clear(mesh, {"db"})
+    error = roll_out(mesh, with_volume(spec("db", network="inner-id")), fails=True)
+    assert "the old db does not start either" in error
+    assert "make restore" not in error
+
+
+def test_a_completed_migration_still_counts_as_completed_after_a_failed_handover(mesh):
+    migration = spec("migrate", mode={"Replicated": {"Replicas": 1}})
+    migration["TaskTemplate"]["RestartPolicy"] = {"Condition": "on-failure"}
+    mesh.add(migration, spec("web"))
+    mesh.statuses["migrate"] = {"State": "complete"}
+    clear(mesh, {"web", "migrate"})
+    roll_out(mesh, spec("web", network="inner-id"), fails=True)
+    assert is_kept_ended(mesh.get("/services/migrate"))

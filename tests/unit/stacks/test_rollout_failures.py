@@ -252,6 +252,15 @@ def test_a_failed_rollback_is_reported_with_the_error_of_the_old_version(talk: A
     ]
 
 
+def test_no_backup_is_advised_if_the_new_version_never_started(
+    talk: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(FAILURE, "Status", {"State": "rejected", "Err": "No such image: web:2"})
+    printed = rolling_back(talk, "rollback_paused", [], [OLD_FAILS])
+    assert "the old version does not start either" in printed
+    assert "make restore" not in printed
+
+
 def test_an_old_version_that_runs_only_for_a_moment_does_not_count(talk: Any) -> None:
     printed = rolling_back(talk, "rollback_paused", [OLD_RUNS], [OLD_RUNS], [OLD_FAILS])
     assert "the old version does not start either" in printed

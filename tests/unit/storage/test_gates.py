@@ -1,6 +1,7 @@
 """A stack that the version check stops gets no service, and keeps no other stack from its own."""
 
 import json
+from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
 from types import SimpleNamespace
@@ -12,6 +13,7 @@ from recorder import ANSWERS, Recorder, run
 
 from cloudlet.program import resources
 from components import compose, pulumi_compat
+from components.handover import service_plan
 from components.images.lock_file import LockFile
 from components.mounted_folders import releases
 from components.mounted_folders.importer import Importer
@@ -117,6 +119,21 @@ def test_a_volume_in_doubt_holds_only_the_services_that_need_it(real, monkeypatc
     rolled_out = {it.removesuffix("-rollout") for it in real.names if it.endswith("-rollout")}
     assert rolled_out == {"a-page", "b-db", "b-web", "b-page"}
     assert (real.starting["a"], real.prepared) == (["a_page"], ["b"])
+
+
+@pytest.mark.parametrize("is_held", [False, True])
+@pytest.mark.parametrize("predecessor", ["a_web", "a_removed"])
+def test_a_held_stack_hands_nothing_over(real, monkeypatch, predecessor, is_held):
+    step = service_plan.Handover(predecessor=predecessor, successor="b_web", things=("port 80",))
+    plan = service_plan.ServicePlan(handovers=(step,))
+    monkeypatch.setattr(service_plan, "plan", lambda *_: plan)
+    monkeypatch.setattr(service_plan, "stacks_of", lambda _: {predecessor: "a"}, raising=False)
+    if is_held:
+        real.rulings["a"] = Ruling(refusal="it is older")
+    with pytest.raises(pulumi.RunError, match="not deployed a, b,") if is_held else nullcontext():
+        run(program)
+    assert "b-db-rollout" in real.names
+    assert ("b-web-rollout" in real.names) is not is_held
 
 
 def test_two_writers_hold_their_stack_back_and_no_other(real):

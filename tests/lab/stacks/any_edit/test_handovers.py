@@ -4,14 +4,18 @@ import json
 import os
 import signal
 import subprocess
+import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from threading import Event
 
 import pytest
+import yaml
 
+from cloudlet.toolchain.environment import pulumi_environment
+from cloudlet.toolchain.layout import current_layout
 from tests.lab.support import small_swarm
-from tests.lab.support.harness import LOOPBACK, Lab, python_on, wait_for
+from tests.lab.support.harness import LOOPBACK, ROOT, Lab, python_on, wait_for
 from tests.lab.support.https import make_authority
 from tests.lab.support.shared_lab import change_settings
 
@@ -36,6 +40,23 @@ networks:
   {network}: {{ipam: {{config: [{{subnet: 10.77.1.0/24}}]}}}}
 """
 CRASH = "echo broken; exit 3; "
+MIGRATION = """  migrate:
+    image: busybox:1
+    command: sh -c 'echo ran >>/runs/log'
+    volumes: ["runs:/runs"]
+    deploy: {{restart_policy: {{condition: on-failure}}}}
+    networks: [{network}]
+volumes: {{runs: {{}}}}
+networks:
+"""
+# A resource that has nothing to do with the stack, and fails when the test says so.
+FAILING_PROGRAM = """
+from pulumi_command import local
+from cloudlet.program import deploy
+
+deploy()
+local.Command("unrelated", create="until [ -e fail ]; do sleep 0.1; done; exit 7")
+"""
 
 
 class Site:
@@ -96,6 +117,26 @@ class Site:
         with self.lab.running_up("Updating") as process:
             assert wait_for(lambda: service in self.held(), self.lab.seconds, pause=0.1)
             os.killpg(process.pid, signal.SIGKILL)
+
+    def plain_up(self, folder, program):
+        """Starts plain `pulumi up` with the lab's state and file, and a program of the user's."""
+        runtime = {"name": "python", "options": {"toolchain": "pip", "virtualenv": sys.prefix}}
+        (folder / "Pulumi.yaml").write_text(
+            yaml.safe_dump({"name": "cloudlet", "runtime": runtime})
+        )
+        (folder / "__main__.py").write_text(program)
+        (folder / "lab").symlink_to(ROOT / "lab")
+        (folder / ".cloudlet").symlink_to(ROOT / ".cloudlet")
+        own = self.lab.environment | {"PYTHONPATH": str(ROOT)}
+        command = ["pulumi", "up", "--yes", "--skip-preview", "--non-interactive"]
+        return subprocess.Popen(
+            [*command, "--stack", self.lab.stack, "--config-file", self.lab.config],
+            cwd=folder,
+            env=pulumi_environment(current_layout(), own),
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        )
 
     def assert_runs(self, service, network, text):
         assert self.page() == text
@@ -184,3 +225,47 @@ class TestKilledHandovers:
         site.write("slow", "last", "third", before="sleep 5; ", grace="6s")
         site.lab.up().ok()
         site.assert_runs("slow", "last", "third")
+
+
+class TestRunsThatEndEarly:
+    def write(self, site, network):
+        site.write("web", network, "fourth")
+        file = site.lab.folder / "app.yml"
+        migration = MIGRATION.format(network=network)
+        file.write_text(file.read_text().replace("\nnetworks:\n", f"\n{migration}"))
+
+    def runs(self, site):
+        return site.lab.on("phone-1", "cat /var/lib/docker/volumes/app_runs/_data/log").split()
+
+    def test_services_run_again_after_the_failure_of_an_unrelated_resource(self, site, tmp_path):
+        self.write(site, "early")
+        site.lab.up().ok()
+        self.write(site, "failed")
+        with site.plain_up(tmp_path, FAILING_PROGRAM) as process:
+            wait_for(lambda: site.held() or process.poll() is not None, 100, pause=0.1)
+            (tmp_path / "fail").touch()
+            output, _ = process.communicate(timeout=site.lab.seconds)
+        print(output)
+        assert process.returncode
+        assert "the old app_web starts again" in output
+        assert site.held() == []
+        assert wait_for(lambda: site.page() == "fourth", 20)
+        assert "scaled down" not in site.lab.operations("status").output
+
+    def test_a_completed_migration_does_not_run_again_in_a_new_network(self, site):
+        site.lab.up().ok()
+        assert self.runs(site) == ["ran"]
+
+    def test_services_run_again_after_ctrl_c(self, site):
+        self.write(site, "interrupted")
+        command = site.lab.pulumi_command("up", "--yes", "--skip-preview")
+        with site.lab.start(command, ctrl_c=True) as process:
+            assert wait_for(lambda: "app_web" in site.held(), site.lab.seconds, pause=0.1)
+            os.killpg(process.pid, signal.SIGINT)
+            output, _ = process.communicate(timeout=site.lab.seconds)
+        print(output)
+        assert "the old app_web starts again" in output
+        assert wait_for(lambda: site.page() == "fourth", 20)
+        site.lab.up().ok()
+        assert (site.held(), self.runs(site)) == ([], ["ran"])
+        site.lab.pulumi("up", "--yes", "--skip-preview", "--expect-no-changes").ok()

@@ -293,6 +293,12 @@ def test_the_plan_says_whether_a_service_restarts_or_pauses(deploy, edit, effect
     assert service.effects == ((effect,) if effect else ())
 
 
+def test_the_plan_says_that_a_handover_runs_a_job_again():
+    job = {"job": "replicated-job"}
+    plan = plan_of(inputs("") | job, inputs("") | job | {"handover": {"pauses": True}})
+    assert plan.of_kind(ItemKind.SERVICE)[0].effects == (Effect.RUN_AGAIN,)
+
+
 def test_a_service_that_somebody_changed_by_hand_restarts():
     olds = inputs("user: me")
     plan = plan_of(olds | {"drift": "somebody changed it", "drifted_keys": ["user"]}, olds)

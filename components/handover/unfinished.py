@@ -1,0 +1,199 @@
+"""Ends the handovers that a run leaves unfinished, whatever the reason is.
+
+After the run's last step, each service that is still stopped for a handover starts again, unless a
+successor has taken its place. The run names each one. The services' labels are the only record, so
+this also covers what the program's process or a killed `up` has stopped.
+"""
+
+from collections.abc import Collection, Generator, Iterator, Mapping
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field
+from functools import partial
+from threading import Thread
+from typing import Any, Final, TypedDict
+
+from components.dynamic import echo, run_end
+from components.project.hints import hint
+from components.project.polling import Deadline, clock
+from components.remote.engine_api import Engine
+from components.remote.parallel import map_all
+from components.remote.ssh import PhoneError
+from components.remote.swarm_api import down_node_ids, manager_of
+from components.remote.swarm_objects import ServiceSpec
+from components.run import shared
+from components.services import jobs
+from components.services.convergence import ALIVE
+from components.services.disk_marks import mounts_of
+from components.services.waiting import progress_of
+
+from . import held_spec, predecessors
+
+# The input of a ``Compatibility`` with a :class:`Watch`. Pulumi's state does not get it.
+WATCH: Final = "watched_handovers"
+# Swarm's scheduler needs a moment to find that no phone can take a task.
+_SCHEDULING_SECONDS = 0.5
+_POLL_SECONDS = 0.25
+# An SSH server allows ten channels in one connection.
+_AT_ONCE = 6
+
+
+class Watch(TypedDict):
+    """A swarm's ``access``, and the ``services`` that this run or an earlier one may stop."""
+
+    access: Mapping[str, Any]
+    services: list[str]
+
+
+@dataclass(kw_only=True)
+class _Swarm:
+    """``lines`` has what to say of each service, at any moment, because the time may run out."""
+
+    access: Mapping[str, Any]
+    suspects: set[str] = field(default_factory=set[str])
+    lines: dict[str, str] | None = None
+    error: str = "no manager has answered in time"
+
+
+class _Run:
+    def __init__(self) -> None:
+        self.swarms: dict[str, _Swarm] = {}
+        self.rolling_out: set[str] = set()
+        self.final: set[str] = set()
+
+
+def watch(access: Mapping[str, Any], services: Collection[str]) -> None:
+    """Makes the end of this run look at the swarm. It names ``services`` if no manager answers."""
+    swarm = shared(_Run).swarms.setdefault(access["swarm_id"], _Swarm(access=access))
+    swarm.suspects.update(services)
+    run_end.register(end)
+
+
+@contextmanager
+def rolling_out(service: str) -> Generator[None]:
+    """Surrounds a rollout. A second Ctrl-C ends the run while that may still start its service."""
+    shared(_Run).rolling_out.add(service)
+    try:
+        yield
+    finally:
+        shared(_Run).rolling_out.discard(service)
+
+
+def forbid_old_version(service: str) -> None:
+    """Records that the service's data has moved or was renewed, so that neither its old spec nor a
+    predecessor may run again."""
+    shared(_Run).final.add(service)
+
+
+def end() -> None:
+    """Starts the stopped services of all watched swarms, and prints what has become of them."""
+    swarms, deadline = [*shared(_Run).swarms.values()], Deadline(run_end.SECONDS)
+    threads = [Thread(target=_settle, args=(swarm, deadline), daemon=True) for swarm in swarms]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join(deadline.remaining)
+    for swarm in swarms:
+        for line in _report(swarm):
+            echo(f"warning: {line}")
+
+
+def _report(swarm: _Swarm) -> Iterator[str]:
+    if swarm.lines is not None:
+        yield from filter(None, [*swarm.lines.values()])
+    elif swarm.suspects:
+        yield (
+            f"a handover may have left {', '.join(sorted(swarm.suspects))} stopped: {swarm.error}; "
+            f"`{hint('status')}` shows that, and `{hint('up')}` starts them"
+        )
+
+
+def _settle(swarm: _Swarm, deadline: Deadline) -> None:
+    try:
+        with manager_of(swarm.access) as manager:
+            specs = {item["Spec"]["Name"]: item["Spec"] for item in manager.get("/services")}
+    except PhoneError as error:
+        swarm.error = str(error)
+        return
+    lines: dict[str, str] = {}
+    free: list[ServiceSpec] = []
+    for name, spec in sorted(specs.items()):
+        if record := held_spec.record_of(spec):
+            obstacle = _obstacle(spec, record, specs)
+            if record["was_running"]:
+                lines[name] = _stays_stopped(name, obstacle or "Pulumi has ended the run first")
+            # A failed successor's record has ports that its predecessor needs.
+            if not obstacle and (record["was_running"] or not record["successors"]):
+                free.append(spec)
+    swarm.lines = lines
+    map_all(partial(_start, swarm.access, lines, deadline), free, _AT_ONCE)
+    _add_waiting(swarm.access, lines)
+
+
+def _obstacle(spec: ServiceSpec, record: held_spec.Record, specs: Mapping[str, ServiceSpec]) -> str:
+    run = shared(_Run)
+    if run.rolling_out:
+        return "the run was ended during a rollout"
+    if run.final & {spec["Name"], *record["successors"]}:
+        return "its data has moved or was renewed"
+    successors = (specs[name] for name in record["successors"] if name in specs)
+    if names := [other["Name"] for other in successors if held_spec.is_replaced_by(spec, other)]:
+        return f"it has handed over to {' and '.join(names)}"
+    return ""
+
+
+def _start(
+    access: Mapping[str, Any], lines: dict[str, str], deadline: Deadline, spec: ServiceSpec
+) -> None:
+    name = spec["Name"]
+
+    def say(line: str) -> None:
+        if name in lines:
+            lines[name] = line
+
+    try:
+        with manager_of(access) as manager:
+            # Swarm would start the new task beside one that is still stopping, on the same data.
+            while mounts_of(spec) and _has_tasks(manager, name):
+                say(_stays_stopped(name, "its old task has not ended yet"))
+                if deadline.expired:
+                    return
+                clock.sleep(_POLL_SECONDS)
+            predecessors.resume(manager, name)
+    except PhoneError as error:
+        say(_stays_stopped(name, str(error)))
+    else:
+        say("" if jobs.schedule_of(spec) else _starts_again(name))
+
+
+def _has_tasks(manager: Engine, service: str) -> bool:
+    tasks = manager.get("/tasks", filters={"service": [service]})
+    nodes = {task.get("NodeID", "") for task in tasks if task["Status"]["State"] in ALIVE}
+    return bool(nodes and nodes - down_node_ids(manager.get("/nodes")))
+
+
+def _add_waiting(access: Mapping[str, Any], lines: dict[str, str]) -> None:
+    """Corrects the lines of the started services for which Swarm finds no phone."""
+    if not (started := [name for name, line in lines.items() if line == _starts_again(name)]):
+        return
+    clock.sleep(_SCHEDULING_SECONDS)
+    with suppress(PhoneError), manager_of(access) as manager:
+        for name in started:
+            if reason := progress_of(manager, name).waiting:
+                lines[name] = (
+                    f"the old {name} cannot start again yet: {reason}; `{hint('status')}` says "
+                    "what it needs"
+                )
+
+
+def _starts_again(service: str) -> str:
+    return (
+        f"the old {service} starts again, because its handover has not ended; `{hint('status')}` "
+        "shows whether it runs"
+    )
+
+
+def _stays_stopped(service: str, reason: str) -> str:
+    return (
+        f"the old {service} stays stopped: {reason}; correct the edit or take it back, and run "
+        f"`{hint('up')}`"
+    )
