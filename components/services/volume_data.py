@@ -10,7 +10,7 @@ from .convergence import IN_PROGRESS, update_state
 from .task_records import COMPLETED, UNHEALTHY, container_id, created_at
 
 # Parts of the errors of a task whose program has run. Any other failure is one of its start.
-_ERRORS_OF_A_RUN = ("non-zero exit", UNHEALTHY)
+_ERRORS_OF_A_RUN = ("exit (", UNHEALTHY)
 
 
 def has_new_version_run(
