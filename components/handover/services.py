@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Callable, Generator, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from copy import deepcopy
 from functools import partial
 from threading import Lock
@@ -198,8 +198,10 @@ class ServiceHandover:
             self._withdraw()
             self._release_predecessors()
             for name in predecessors.stopped(self._manager):
-                with suppress(PhoneError):
+                try:
                     resumed |= self._resume_unless_replaced(name)
+                except PhoneError as error:
+                    yield f"cannot start the old {name} yet: {error}"
             for name, record in resumed.items():
                 yield from predecessors.report_start(self._manager, name, record, may_have_new_data)
         except PhoneError as error:
