@@ -14,6 +14,7 @@ from pulumi.output import Unknown
 from components.compose import Placement, Service, StackSpec
 from components.compose.phones_needed import SAME_WORD_SIZE
 from components.dynamic import Provider, echo_once
+from components.handover import unfinished
 from components.images.architecture import compatibility_warning, incompatibility, mixed_word_sizes
 from components.placement.constraints import Node, candidates
 from components.project import identities, repeats
@@ -36,6 +37,7 @@ class _ServiceProps(TypedDict):
 
 class _Props(TypedDict):
     stack: str
+    watched_handovers: NotRequired[unfinished.Watch]
     contents: NotRequired[list[str]]  # the secrets and configs that it defines, as KIND/NAME
     ledger: NotRequired[LedgerProps | Unknown]
     services: dict[str, _ServiceProps] | Unknown
@@ -55,6 +57,8 @@ class CompatibilityProvider(Provider):
         if isinstance(ledger := news.get("ledger"), dict):
             staying = (f"{news['stack']}_{key}" for key in _services(news))
             sweep.postpone(ledger["strays"], staying)
+        if watched := news.pop(unfinished.WATCH, None):
+            unfinished.watch(watched["access"], watched["services"])
         if lines := problems(news):
             # Pulumi would start a CheckFailure with the name of the resource that "has a problem".
             raise CloudletError("\n".join(lines))

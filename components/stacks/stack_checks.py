@@ -4,6 +4,7 @@ import pulumi
 
 from components.compose import StackSpec
 from components.handover.network_plan import ENDANGERED
+from components.handover.unfinished import WATCH
 from components.unrecorded.ledger import LEDGER
 
 from . import notes
@@ -61,6 +62,7 @@ def _compatibility(scope: StackScope, images: Images) -> Compatibility:
             "contents": _defined_contents(spec) or None,
             ENDANGERED: scope.succession.endangered_networks(),
             LEDGER: scope.swarm.inventory.ledger(spec.name),
+            WATCH: scope.succession.watch(),
         },
         nodes=scope.swarm.nodes,
         opts=pulumi.ResourceOptions(parent=scope.parent, depends_on=[scope.swarm]),
