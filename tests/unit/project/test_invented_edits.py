@@ -15,13 +15,16 @@ from components.compose.model import services_by_name
 from components.handover.claims import Claims
 from components.names import certificates
 from components.services.stack_order import arrange
+from components.stacks import rollout_plan
 from components.stacks.fixed_names import problems
-from tests.lab.support.any_edit import comparison, files, remedies
+from tests.lab.support.any_edit import accidents, comparison, files, handmade, remedies, stops
+from tests.lab.support.any_edit.accidents import Accident, next_accident, next_steps
 from tests.lab.support.any_edit.changes import CHANGES
 from tests.lab.support.any_edit.generator import first_site, next_edit
 from tests.lab.support.any_edit.handovers import HANDOVERS, handovers
-from tests.lab.support.any_edit.model import Resource, Service, Site, Stack, is_valid
+from tests.lab.support.any_edit.model import MODES, Resource, Service, Site, Stack, is_valid
 from tests.lab.support.any_edit.reference import fresh_deployment
+from tests.lab.support.any_edit.runs import Interruption
 
 LAB = {
     "phones": {"phone-1": {"address": "10.0.0.1", "role": "manager"}},
@@ -88,6 +91,20 @@ def small_site():
     )
 
 
+def swarm(task_id="old", secrets=("used",), *, name="web", mode=None, state="running"):
+    """Returns the lists of Docker's API for one service with one task."""
+    template = {"ContainerSpec": {"Secrets": [{"SecretName": "used"}]}}
+    spec = {"Name": name, "TaskTemplate": template, "Mode": mode or {"Replicated": {"Replicas": 1}}}
+    task = {"ID": task_id, "ServiceID": "1", "DesiredState": state, "Spec": template}
+    return {
+        "services": [{"ID": "1", "Spec": spec}],
+        "tasks": [task | {"Status": {"State": state}}],
+        "secrets": [{"Spec": {"Name": name}} for name in secrets],
+        "nodes": [{"Spec": {}}],
+        **dict.fromkeys(("networks", "configs", "containers"), ()),
+    }
+
+
 def test_a_seed_always_gives_the_same_edits_and_another_seed_different_ones():
     assert chain(1, 0, 5) == chain(1, 0, 5) != chain(2, 0, 5)
 
@@ -106,6 +123,7 @@ def test_each_kind_of_change_and_of_handover_occurs_in_edits_of_one_to_three_cha
     edits = many_edits()
     assert {name for edit in edits for name in edit.changes} == {*CHANGES}
     assert {kind for edit in edits for kind in edit.handovers} == {*HANDOVERS}
+    assert {it.mode for edit in edits for it in edit.after.services.values()} == {*MODES}
     assert {len(edit.changes) for edit in edits} == {1, 2, 3}
     assert all(files.outline(edit.before) != files.outline(edit.after) for edit in edits)
 
@@ -209,16 +227,6 @@ def test_a_service_is_unchanged_only_if_all_that_it_uses_is(
 
 
 def test_the_checks_find_a_restart_and_an_unused_secret():
-    def swarm(task_id, secrets):
-        template = {"ContainerSpec": {"Secrets": [{"SecretName": "used"}]}}
-        task = {"ID": task_id, "ServiceID": "1", "DesiredState": "running", "Spec": template}
-        return {
-            "services": [{"ID": "1", "Spec": {"Name": "web", "TaskTemplate": template}}],
-            "tasks": [task | {"Status": {"State": "running"}}],
-            "secrets": [{"Spec": {"Name": name}} for name in secrets],
-            **dict.fromkeys(("networks", "configs", "containers"), ()),
-        }
-
     before, after = swarm("old", ["used"]), swarm("new", ["used", "spare"])
     assert comparison.restarted_services(before, before) == set()
     assert comparison.restarted_services(before, after) == {"web"}
@@ -239,3 +247,98 @@ def test_the_remedies_follow_cloudlets_own_messages_and_no_others():
     assert len(remedies.apply("\n".join(lines * 2), [site])) == 1
     assert is_valid(site)
     assert "site1-x" not in map(site.docker_name, site.resources.values())
+
+
+def test_a_job_that_is_refused_gets_another_name():
+    site = small_site()
+    lines = rollout_plan.problems({"service_id": "1"}, {"service": "site1a_web", "job": "job"})
+    assert remedies.apply("\n".join(lines), [site]) == ["service: becomes a job"]
+    assert "site1a_web" not in map(site.docker_name, site.services.values())
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_seven_rounds_have_each_mishap_and_both_commands(seed):
+    drawn = [next_accident(seed, number) for number in range(1, 8)]
+    assert drawn == [next_accident(seed, number) for number in range(1, 8)]
+    assert sorted(accident.mishap for accident in drawn) == sorted(accidents.MISHAPS)
+    assert {accident.is_plain for accident in drawn} == {False, True}
+
+
+def test_a_filter_selects_the_accidents():
+    for number in range(1, 8):
+        accident = next_accident(1, number, "kill.*network create.*by pulumi")
+        assert (accident.mishap, accident.event) == ("kill", "network create")
+        assert accident.is_plain
+
+
+def test_after_a_crash_the_authors_correct_revert_or_edit_again_and_no_crash_remains():
+    sites = [first_site(1, number) for number in range(50)]
+    steps = next_steps(sites, Accident(mishap="crash", is_plain=False), 1, 1)
+    failing = [step for step in steps if accidents.crashing(step.edit.after)]
+    assert 0 < len(failing) < len(steps)
+    assert not any(accidents.crashing(step.result) for step in steps)
+    sequels = {step.sequel.changes[0] for step in steps if step.sequel}
+    assert sequels > {"revert", "correct the crash"}
+
+
+@pytest.mark.parametrize(
+    ("event", "is_expected"),
+    [("network create", True), ("network remove", True), ("service create", False)],
+)
+def test_a_kill_waits_only_for_an_event_that_the_edit_causes(event, is_expected):
+    after = small_site()
+    after.resources[5].key = "inner"
+    accident = Accident(mishap="kill", is_plain=False, event=event, share=0.99)
+    pattern, number = accidents.moment(accident, [small_site()], [after])
+    assert (pattern == event, number) == (is_expected, 1)
+
+
+def test_an_interruption_comes_once_at_its_event():
+    killed = []
+    kill = Interruption(pattern="network create", number=2, act=killed.append)
+    for line in ("network create a", "service create b", "network create c", "network create d"):
+        kill.take(line)
+        kill.act_if_due(7, 0)
+    assert (killed, kill.line) == ([7], "network create c")
+
+
+@pytest.mark.parametrize(
+    ("running", "output", "expected"),
+    [
+        ({"site1a_web"}, "error: no", []),
+        ({"site1a_new"}, "error: no", []),
+        (set(), "error: no", ["site1a_web"]),
+        (set(), "site1a_web updated\nerror: site1a_web2\nsite1a_web stops first", ["site1a_web"]),
+        (set(), "error: no\nsite1a_web stays stopped", []),
+    ],
+)
+def test_a_failed_up_must_name_a_stopped_service_unless_its_successor_runs(
+    running, output, expected
+):
+    after = small_site()
+    after.services[3].key = "new"
+    assert stops.unnamed([small_site()], [after], {"site1c_api", *running}, output) == expected
+
+
+@pytest.mark.parametrize(
+    ("mode", "state", "is_right"),
+    [
+        ({"Replicated": {"Replicas": 2}}, "running", False),
+        ({"Global": {}}, "running", True),
+        ({"Global": {}}, "shutdown", False),
+        ({"ReplicatedJob": {}}, "complete", True),
+        ({"ReplicatedJob": {}}, "failed", False),
+    ],
+)
+def test_the_checks_expect_the_tasks_of_each_mode(mode, state, is_right):
+    assert ([*comparison.task_faults(swarm(mode=mode, state=state))] == []) == is_right
+
+
+def test_a_service_made_by_hand_is_no_leftover_and_must_stay_as_it_is():
+    own, before = handmade.split(swarm(name="site1a_handmade"))
+    assert (own["services"], own["tasks"]) == ([], [])
+    _, restarted = handmade.split(swarm("new", name="site1a_handmade"))
+    _, removed = handmade.split(swarm())
+    assert not [*handmade.harms(before, before, keeps_tasks=True)]
+    assert [*handmade.harms(before, restarted, keeps_tasks=True)]
+    assert [*handmade.harms(before, removed, keeps_tasks=False)]

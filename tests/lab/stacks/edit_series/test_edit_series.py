@@ -10,7 +10,7 @@ pytestmark = pytest.mark.slow
 
 
 def test_one_up_deploys_each_edit_of_a_long_series(tmp_path, removed_at_the_end, capsys):
-    options = series.Options.from_environment(seed=secrets.randbelow(10**6), edits=200, sites=10)
+    options = series.Options.from_environment(seed=secrets.randbelow(10**6), edits=150, sites=15)
     with capsys.disabled():
         failures = series.run(options, tmp_path)
     assert not failures, "\n\n".join(failures)

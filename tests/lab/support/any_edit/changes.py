@@ -11,7 +11,7 @@ from functools import partial
 from random import Random
 from typing import TypeVar
 
-from .model import RESOURCE_KINDS, Resource, Service, Site, Stack
+from .model import JOB_MODES, MODES, RESOURCE_KINDS, Resource, Service, Site, Stack
 
 STACK_NAMES = ("a", "a_b", "a-b", "c", "d")
 KEYS = {
@@ -23,6 +23,7 @@ KEYS = {
 }
 HOSTNAMES = ("wiki", "shop", "blog")
 RESERVED_PERCENTS = (0, 30, 60)
+_MODE_WEIGHTS = (12, 2, 4, 1, 1)
 _Item = TypeVar("_Item")
 
 
@@ -72,6 +73,7 @@ class Editor:
             is_on_host=self._chance(0.2),
             keeps_ports=self._chance(0.5),
             resources=[number for number in self.site.resources if self._chance(0.3)],
+            mode=self.random.choices(MODES, _MODE_WEIGHTS)[0],
         )
         if self.site.reserves_memory:
             service.memory_percent = self._pick(RESERVED_PERCENTS)
@@ -123,6 +125,21 @@ class Editor:
     def change_network_mode(self) -> None:
         service = self._pick(self.site.services.values())
         service.is_on_host = not service.is_on_host
+
+    def change_mode(self, mode: str) -> None:
+        service = self._pick(self.site.services.values())
+        _require(service.mode != mode)
+        if mode not in JOB_MODES and not service.ports:
+            service.ports = [self._pick(self.site.port_pool)]
+        # `up` refuses a job with the name of a running service, which costs a whole run.
+        if mode == "job" and self._chance(0.8):
+            service.key = self._pick(key for key in KEYS["service"] if key != service.key)
+        service.mode = mode
+
+    def leave_global_mode(self) -> None:
+        """Pulumi must replace such a service, and few services are global."""
+        service = self._pick(it for it in self.site.services.values() if it.mode == "global")
+        service.mode = self._pick(("single", "replicated"))
 
     def swap_memory(self) -> None:
         _require(self.site.reserves_memory)
@@ -327,6 +344,8 @@ CHANGES: dict[str, Callable[[Editor], None]] = {
     "swap ports of service": Editor.swap_ports,
     "change network mode of service": Editor.change_network_mode,
     "swap memory of service": Editor.swap_memory,
+    **{f"change mode to {mode}": partial(Editor.change_mode, mode=mode) for mode in MODES},
+    "change mode of global service": Editor.leave_global_mode,
     **_for_kinds("rename", Editor.rename, KEYS),
     **_for_kinds("swap", Editor.swap, KEYS),
     **_for_kinds("move", Editor.move, KEYS),

@@ -65,17 +65,7 @@ def differences(fresh: Objects, edited: Objects) -> list[str]:
 def faults(lists: Mapping[str, Any]) -> Iterator[str]:
     """Yields what shows that Swarm does not run what its specs say."""
     names = {service["ID"]: service["Spec"]["Name"] for service in lists["services"]}
-    for service in lists["services"]:
-        name, template = service["Spec"]["Name"], service["Spec"]["TaskTemplate"]
-        tasks = [task for task in _live_tasks(lists) if task["ServiceID"] == service["ID"]]
-        states = [(task["Status"]["State"], task["Status"].get("Err")) for task in tasks]
-        if [state for state, _ in states] != ["running"]:
-            yield f"{name} needs one running task, and has {states}"
-        elif _runtime_part(tasks[0]["Spec"]) != _runtime_part(template):
-            yield f"the task of {name} has an old spec"
-        update = service.get("UpdateStatus", {}).get("State", "")
-        if "rollback" in update or update == "paused":
-            yield f"the last update of {name} has the state {update}"
+    yield from task_faults(lists)
     for network in lists["networks"]:
         if network["Scope"] == "swarm" and not network["Driver"]:
             yield f"Swarm has not allocated the network {network['Name']}"
@@ -84,6 +74,36 @@ def faults(lists: Mapping[str, Any]) -> Iterator[str]:
         if labels.get("com.docker.swarm.service.id") not in (None, *names):
             yield f"a container of the removed {labels['com.docker.swarm.service.name']} still runs"
     yield from _unused_contents(lists)
+
+
+def task_faults(lists: Mapping[str, Any]) -> Iterator[str]:
+    """Yields the services whose tasks are not the ones that their specs ask for."""
+    for service in lists["services"]:
+        spec = service["Spec"]
+        name, template = spec["Name"], spec["TaskTemplate"]
+        own = [task for task in lists["tasks"] if task["ServiceID"] == service["ID"]]
+        tasks = _live_tasks({"tasks": own})
+        states = [(task["Status"]["State"], task["Status"].get("Err")) for task in tasks]
+        wanted = _wanted_tasks(spec, len(lists["nodes"]))
+        if len(tasks) not in wanted or any(state != "running" for state, _ in states):
+            yield f"{name} needs {' or '.join(map(str, wanted))} running tasks, and has {states}"
+        elif any(_runtime_part(task["Spec"]) != _runtime_part(template) for task in tasks):
+            yield f"a task of {name} has an old spec"
+        if "ReplicatedJob" in spec["Mode"] and not any(
+            task["Status"]["State"] == "complete"
+            and task["Spec"]["ContainerSpec"] == template["ContainerSpec"]
+            for task in own
+        ):
+            yield f"the job {name} has not completed with its spec"
+        update = service.get("UpdateStatus", {}).get("State", "")
+        if "rollback" in update or update == "paused":
+            yield f"the last update of {name} has the state {update}"
+
+
+def running_services(lists: Mapping[str, Any]) -> set[str]:
+    tasks = (task for task in _live_tasks(lists) if task["Status"]["State"] == "running")
+    ids = {task["ServiceID"] for task in tasks}
+    return {service["Spec"]["Name"] for service in lists["services"] if service["ID"] in ids}
 
 
 def unchanged_services(old: Objects, new: Objects) -> set[str]:
@@ -118,12 +138,18 @@ def services_with_new_hosts(before: Mapping[str, Any], after: Mapping[str, Any])
     return {name for name, lines in hosts(after).items() if lines != old.get(name)}
 
 
-def identities(lists: Mapping[str, Any]) -> set[str]:
+def changes(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[str]:
+    """Returns the kind and name of each object that differs between two looks at a swarm."""
+    changed = _identities(before) ^ _identities(after)
+    return sorted({" ".join(line.split()[:2]) for line in changed})
+
+
+def _identities(lists: Mapping[str, Any]) -> set[str]:
     """Returns a line for each object and task. Any change of the swarm changes one of them."""
     names = {service["ID"]: service["Spec"]["Name"] for service in lists["services"]}
     return {
         *(
-            f"{kind}: {each['Spec']['Name']} {each['ID']} {each['Spec']}"
+            f"{kind}: {each['Spec']['Name']} {each['ID']} {each['Spec']} {each.get('JobStatus')}"
             for kind in ("services", "secrets", "configs")
             for each in lists[kind]
             if _belongs_to_a_stack(each["Spec"]) or kind == "services"
@@ -164,6 +190,14 @@ def _used_objects(service: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
 def _belongs_to_a_stack(spec: Mapping[str, Any]) -> bool:
     """cloudlet keeps records, such as the lab's lock, in configs without a stack."""
     return parity.NAMESPACE in (spec.get("Labels") or {}) or spec["Name"].startswith("site")
+
+
+def _wanted_tasks(spec: Mapping[str, Any], phones: int) -> range:
+    if "Global" in spec["Mode"]:
+        is_constrained = spec["TaskTemplate"].get("Placement", {}).get("Constraints")
+        return range(1 if is_constrained else phones, phones + 1)
+    replicas = spec["Mode"].get("Replicated", {}).get("Replicas", 0)
+    return range(replicas, replicas + 1)
 
 
 def _live_tasks(lists: Mapping[str, Any]) -> list[Any]:

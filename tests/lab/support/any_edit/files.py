@@ -12,6 +12,10 @@ CONTAINER_PORT = 8000
 # With `init`, httpd is not process 1, so SIGTERM ends it at once.
 _PAGE = "{{ echo $$TEXT; grep -h . {files}; }} >/tmp/index.html; "
 _SERVER = _PAGE + "{more}exec httpd -f -h /tmp -p {port}"
+_CRASH = "echo broken; exit 3"
+# No series lasts until then.
+_SCHEDULE = "0 0 29 2 *"
+_SWARM_MODES = {"global": "global", "job": "replicated-job"}
 _FOLDERS = {"volume": "/volumes", "secret": "/run/secrets", "config": ""}
 
 
@@ -140,16 +144,36 @@ def _service(site: Site, service: Service, memory_mb: int) -> dict[str, Any]:
         keys.setdefault(f"{kind}s", []).append(entry)
     *others, last = _listening_ports(service)
     more = "".join(f"httpd -h /tmp -p {port}; " for port in others)
-    keys["command"] = ["sh", "-c", _SERVER.format(files=" ".join(shown), more=more, port=last)]
+    script = (_PAGE if service.is_job else _SERVER).format(
+        files=" ".join(shown), more=more, port=last
+    )
+    keys["command"] = ["sh", "-c", _CRASH if service.crashes else script]
     if service.ports:
         pairs = zip(service.ports, _listening_ports(service), strict=True)
         keys["ports"] = [f"{published}:{target}" for published, target in pairs]
     if service.is_on_host:
         is_compose = site.stacks[service.stack].is_compose
         keys |= {"network_mode": "host"} if is_compose else {"networks": ["host"]}
-    if service.memory_percent:
-        memory = f"{memory_mb * service.memory_percent // 100}M"
-        keys["deploy"] = {"resources": {"reservations": {"memory": memory}}}
+    if deploy := _deploy(service, memory_mb, has_volume="volumes" in keys):
+        keys["deploy"] = deploy
+    if service.mode == "scheduled job":
+        keys["x-cloudlet-schedule"] = _SCHEDULE
     if service.depends_on:
         keys["depends_on"] = [site.services[service.depends_on].key]
+    return keys
+
+
+def _deploy(service: Service, memory_mb: int, *, has_volume: bool) -> dict[str, Any]:
+    keys: dict[str, Any] = {}
+    if service.memory_percent:
+        memory = f"{memory_mb * service.memory_percent // 100 // service.replicas}M"
+        keys["resources"] = {"reservations": {"memory": memory}}
+    if service.mode in _SWARM_MODES:
+        keys["mode"] = _SWARM_MODES[service.mode]
+    if service.mode == "job":
+        keys["restart_policy"] = {"condition": "on-failure", "max_attempts": 1}
+    if service.replicas > 1:
+        keys["replicas"] = service.replicas
+        if has_volume:
+            keys["labels"] = {"cloudlet.one-writer": "false"}
     return keys

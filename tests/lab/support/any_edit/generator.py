@@ -48,7 +48,7 @@ def first_site(seed: int, number: int) -> Site:
 
 
 def next_edit(
-    site: Site, seed: int, step: int, is_wanted: Callable[[Edit], bool] = lambda _: True
+    site: Site, seed: int, step: float, is_wanted: Callable[[Edit], bool] = lambda _: True
 ) -> Edit:
     """Returns an edit with one to three changes. If the site allows no edit for which
     ``is_wanted`` is true, it returns a different one, so that the series goes on."""

@@ -10,6 +10,8 @@ from graphlib import CycleError, TopologicalSorter
 from typing import Any, Self
 
 RESOURCE_KINDS = ("network", "volume", "secret", "config")
+JOB_MODES = ("job", "scheduled job")
+MODES = ("single", "replicated", "global", *JOB_MODES)
 MAX_SITES = 50
 MAX_STACKS, MAX_SERVICES, MAX_RESOURCES, MAX_HOSTNAMES = 3, 4, 5, 2
 # The first site always reserves so much of the phone's memory that little more would fit.
@@ -26,7 +28,8 @@ class Stack:
 
 @dataclass(kw_only=True)
 class Service:
-    """A web server. Its page has ``text``, and the content of its secrets and configs."""
+    """A web server, or a job that exits at once. A server's page has ``text``, and the content of
+    its secrets and configs."""
 
     stack: int
     key: str
@@ -38,6 +41,16 @@ class Service:
     memory_percent: int = 0
     resources: list[int] = field(default_factory=list)
     depends_on: int | None = None
+    mode: str = "single"
+    crashes: bool = False
+
+    @property
+    def is_job(self) -> bool:
+        return self.mode in JOB_MODES
+
+    @property
+    def replicas(self) -> int:
+        return 2 if self.mode == "replicated" else 1
 
 
 @dataclass(kw_only=True)
@@ -119,6 +132,9 @@ def kind_of(member: Service | Resource) -> str:
 def tidy(site: Site) -> None:
     """Removes what a change has left without a purpose, as the file's author would."""
     for service in site.services.values():
+        # With `routing: host`, two tasks on one phone cannot have the same port.
+        if service.is_job or service.replicas > 1:
+            service.ports, service.is_on_host = [], False
         usable = {
             number
             for number, resource in site.resources.items()
@@ -126,11 +142,12 @@ def tidy(site: Site) -> None:
         }
         service.resources = sorted(usable.intersection(service.resources))
         needed = site.services.get(service.depends_on or 0)
-        if needed is None or needed.stack != service.stack:
+        if needed is None or needed.stack != service.stack or needed.is_job:
             service.depends_on = None
     if site.reserves_memory:
         _share_memory(site)
-    site.hostnames = {name: to for name, to in site.hostnames.items() if to in site.services}
+    servers = {number for number, service in site.services.items() if not service.is_job}
+    site.hostnames = {name: to for name, to in site.hostnames.items() if to in servers}
     site.resources = {number: each for number, each in site.resources.items() if site.users(number)}
     # A stack creates only what one of its own services uses.
     for number, resource in site.resources.items():
@@ -144,8 +161,8 @@ def tidy(site: Site) -> None:
 def _share_memory(site: Site) -> None:
     sharing = []
     for service in site.services.values():
-        # Under `compose:`, cloudlet drops reservations.
-        if site.stacks[service.stack].is_compose:
+        # Under `compose:`, cloudlet drops reservations. A job's would last only for its run.
+        if site.stacks[service.stack].is_compose or service.is_job:
             service.memory_percent = 0
         else:
             sharing.append(service)

@@ -6,18 +6,25 @@ A refusal that no entry of :data:`REMEDIES` matches fails the test.
 import re
 from collections.abc import Callable, Sequence
 
-from .model import Resource, Site
+from .model import Resource, Service, Site, kind_of
 
 
-def _write_different_name(site: Site, resource: Resource) -> None:
-    resource.fixed_name = f"{site.prefix}-{resource.kind}-{site.next_number()}"
+def _write_different_name(site: Site, member: Service | Resource) -> None:
+    if isinstance(member, Resource):
+        member.fixed_name = f"{site.prefix}-{member.kind}-{site.next_number()}"
+    else:
+        member.key = f"job{site.next_number()}"
 
 
 _KEY = r"stacks\.{stack}: {kind}s\.{key}: "
-# By the cause: a pattern for the message about a resource, and what it tells the user to do.
-REMEDIES: dict[str, tuple[str, Callable[[Site, Resource], None]]] = {
+# By the cause: a pattern for the message about an object, and what it tells the user to do.
+REMEDIES: dict[str, tuple[str, Callable[[Site, Service | Resource], None]]] = {
     "new content under a fixed name": (
         _KEY + "has new content.*different `?name:",
+        _write_different_name,
+    ),
+    "becomes a job": (
+        r"(?<![\w-]){name}: Swarm cannot turn a running {kind} into a job; give the job another",
         _write_different_name,
     ),
 }
@@ -27,16 +34,16 @@ def apply(output: str, sites: Sequence[Site]) -> list[str]:
     """Changes the sites as the output of `up` advises. Returns the cause of each refusal."""
     causes = []
     for site in sites:
-        for resource in site.resources.values():
+        for member in site.members():
             fields = {
-                "stack": site.stacks[resource.stack].name,
-                "kind": resource.kind,
-                "key": resource.key,
-                "name": site.docker_name(resource),
+                "stack": site.stacks[member.stack].name,
+                "kind": kind_of(member),
+                "key": member.key,
+                "name": site.docker_name(member),
             }
             for cause, (pattern, remedy) in REMEDIES.items():
                 if re.search(pattern.format(**fields), output):
-                    remedy(site, resource)
-                    causes.append(f"{resource.kind}: {cause}")
+                    remedy(site, member)
+                    causes.append(f"{kind_of(member)}: {cause}")
                     break
     return causes

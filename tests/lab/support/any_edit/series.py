@@ -1,6 +1,7 @@
 """Runs a series of invented edits, and reports the failing ones. tests/README.md has the variables.
 
-In each round, one `up` deploys an edit of every site. The result is the start of the next round.
+In each round, every site gets an edit, an accident happens, and one more `up` deploys the files.
+The result is the start of the next round.
 """
 
 import difflib
@@ -9,17 +10,18 @@ import re
 import time
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Self
+from typing import Any, Self
 
 import yaml
 
 from tests.lab.support.harness import NAME, ROOT
 
 from . import files
+from .accidents import Accident, Step, next_accident, next_steps
 from .edited_lab import DefectError, EditedLab
-from .generator import Edit, first_site, next_edit
+from .generator import Edit, first_site
 from .model import MAX_SITES, Site
 
 REPLAY = "CLOUDLET_EDIT_PAIR"
@@ -36,6 +38,7 @@ class Options:
     keeps_going: bool
     wanted: str
     """A regular expression for an edit's description."""
+    wanted_accident: str
 
     @classmethod
     def from_environment(cls, *, seed: int, edits: int, sites: int) -> Self:
@@ -49,6 +52,7 @@ class Options:
             up_seconds=float(os.environ.get("CLOUDLET_EDIT_TIMEOUT", 240 + 30 * sites)),
             keeps_going=bool(os.environ.get("CLOUDLET_KEEP_GOING")),
             wanted=os.environ.get("CLOUDLET_EDIT_FILTER", ""),
+            wanted_accident=os.environ.get("CLOUDLET_EDIT_ACCIDENT", ""),
         )
 
     def is_wanted(self, edit: Edit) -> bool:
@@ -61,15 +65,12 @@ def run(options: Options, folder: Path) -> list[str]:
     if not saved:
         return _Series(options, folder, options.seed).run()
     pair = yaml.safe_load(Path(saved).read_text())
-    edits = [
-        Edit(
-            before=Site.from_data(edit["before"]),
-            after=Site.from_data(edit["after"]),
-            changes=tuple(edit["changes"]),
-        )
-        for edit in pair["edits"]
+    steps = [
+        Step(edit=_loaded(step), sequel=_loaded(step["sequel"]) if "sequel" in step else None)
+        for step in pair["edits"]
     ]
-    return _Series(options, folder, pair["seed"]).replay(edits)
+    accident = Accident(**pair["accident"]) if pair.get("accident") else None
+    return _Series(options, folder, pair["seed"]).replay(accident, steps)
 
 
 class _Series:
@@ -81,7 +82,7 @@ class _Series:
             up_seconds=options.up_seconds,
             proxy_network="perStack" if seed % 2 else "shared",
         )
-        self._passed: list[Edit] = []
+        self._passed: list[Step] = []
         self._failures: list[str] = []
         self._started = time.monotonic()
 
@@ -91,64 +92,74 @@ class _Series:
         sites = [first_site(self._seed, number) for number in range(options.sites)]
         is_deployed = False
         try:
-            for step in range(1, -(-options.edits // options.sites) + 1):
-                if not is_deployed and not self._start(sites, step):
+            for number in range(1, -(-options.edits // options.sites) + 1):
+                if not is_deployed and not self._start(sites, number):
                     return self._failures
-                edits = [next_edit(site, self._seed, step, options.is_wanted) for site in sites]
-                deployed = self._deploy(edits, f"round-{step}")
+                accident = next_accident(self._seed, number, options.wanted_accident)
+                steps = next_steps(sites, accident, self._seed, number, options.is_wanted)
+                deployed = self._play(accident, steps, f"round-{number}")
                 is_deployed = deployed is not None
-                sites = deployed or [edit.after for edit in edits]
+                sites = deployed or [step.result for step in steps]
                 if self._failures and not options.keeps_going:
                     break
             if is_deployed:
                 try:
                     self._lab.compare_with_new_deployment(sites)
                 except DefectError as defect:
-                    self._record(defect, _unchanged(sites), "down-and-up")
+                    self._record(defect, None, _unchanged(sites), "down-and-up")
         finally:
             self._summarize()
         return self._failures
 
-    def replay(self, edits: Sequence[Edit]) -> list[str]:
-        if self._start([edit.before for edit in edits], 0):
-            self._deploy(edits, "replay")
+    def replay(self, accident: Accident | None, steps: Sequence[Step]) -> list[str]:
+        """Without an accident, the failure was one of a fresh deployment."""
+        if self._start([step.edit.before for step in steps], 0) and accident:
+            self._play(accident, steps, "replay")
         self._summarize()
         return self._failures
 
-    def _start(self, sites: Sequence[Site], step: int) -> bool:
+    def _start(self, sites: Sequence[Site], number: int) -> bool:
         try:
             self._lab.start(sites)
         except DefectError as defect:
-            self._record(defect, _unchanged(sites), f"fresh-{step}")
+            self._record(defect, None, _unchanged(sites), f"fresh-{number}")
             return False
         _say(f"deployed on blank phones, after {time.monotonic() - self._started:.0f} s")
         return True
 
-    def _deploy(self, edits: Sequence[Edit], title: str) -> list[Site] | None:
-        _say("\n  ".join([f"{title}:", *map(str, edits)]))
+    def _play(self, accident: Accident, steps: Sequence[Step], title: str) -> list[Site] | None:
+        _say("\n  ".join([f"{title}: {accident}", *map(str, steps)]))
         started = time.monotonic()
         try:
-            sites = self._lab.deploy([edit.after for edit in edits])
+            sites = self._lab.play(accident, steps)
         except DefectError as defect:
-            self._record(defect, edits, title)
+            self._record(defect, accident, steps, title)
             return None
-        self._passed += edits
+        finally:
+            self._lab.end_orphans()
+            _say("\n".join(re.findall(r"^=====(.*)", self._lab.log, re.MULTILINE)))
+        self._passed += steps
         _say(f"{title} passed in {time.monotonic() - started:.0f} s; {self._times()}")
         return sites
 
-    def _record(self, defect: DefectError, edits: Sequence[Edit], title: str) -> None:
+    def _record(
+        self, defect: DefectError, accident: Accident | None, steps: Sequence[Step], title: str
+    ) -> None:
         """Saves the whole round, and the pair of each site that a problem names."""
         folder = FAILURES / f"{NAME}-seed-{self._seed}-{title}"
         folder.mkdir(parents=True, exist_ok=True)
-        (folder / "up.log").write_text(defect.output)
-        lines = [f"FAILED: seed {self._seed}, {title}", *defect.problems]
-        for edit in edits:
-            file = self._save([edit], folder / f"{edit.after.prefix}.yaml")
-            if len(edits) == 1 or re.search(rf"{edit.after.prefix}(?!\d)", str(defect)):
-                lines += ["", str(edit), self._both_files(edit), f"Replay: {REPLAY}={file}"]
+        (folder / "up.log").write_text(self._lab.log)
+        lines = [f"FAILED: seed {self._seed}, {title}: {accident or 'no accident'}"]
+        lines += defect.problems
+        for step in steps:
+            prefix = step.result.prefix
+            file = self._save(accident, [step], folder / f"{prefix}.yaml")
+            if len(steps) == 1 or re.search(rf"{prefix}(?!\d)", str(defect)):
+                diffs = (self._both_files(edit) for edit in (step.edit, step.sequel) if edit)
+                lines += ["", str(step), *diffs, f"Replay: {REPLAY}={file}"]
         lines += [
-            f"Replay all sites: {REPLAY}={self._save(edits, folder / 'all.yaml')}",
-            f"The output of `up` is in {folder / 'up.log'}",
+            f"Replay all sites: {REPLAY}={self._save(accident, steps, folder / 'all.yaml')}",
+            f"The output of the round's commands is in {folder / 'up.log'}",
         ]
         report = "\n".join(lines)
         (folder / "report.txt").write_text(report)
@@ -156,16 +167,13 @@ class _Series:
         _say(report)
         self._lab.save_evidence(folder)
 
-    def _save(self, edits: Sequence[Edit], file: Path) -> Path:
-        saved = [
-            {
-                "changes": edit.changes,
-                "before": edit.before.to_data(),
-                "after": edit.after.to_data(),
-            }
-            for edit in edits
+    def _save(self, accident: Accident | None, steps: Sequence[Step], file: Path) -> Path:
+        edits = [
+            _saved(step.edit) | ({"sequel": _saved(step.sequel)} if step.sequel else {})
+            for step in steps
         ]
-        file.write_text(yaml.safe_dump({"seed": self._seed, "edits": saved}, sort_keys=False))
+        saved = {"seed": self._seed, "accident": accident and asdict(accident), "edits": edits}
+        file.write_text(yaml.safe_dump(saved, sort_keys=False))
         return file
 
     def _both_files(self, edit: Edit) -> str:
@@ -185,15 +193,29 @@ class _Series:
 
     def _summarize(self) -> None:
         seconds = time.monotonic() - self._started
-        handovers = Counter(kind for edit in self._passed for kind in edit.handovers)
+        handovers = Counter(kind for step in self._passed for kind in step.edit.handovers)
+        sequels = sum(step.sequel is not None for step in self._passed)
         _say(f"seed {self._seed}: {len(self._passed)} edits passed, {len(self._failures)} failures")
         _say(f"time: {seconds:.0f} s; {self._times()}")
+        _say(f"accidents: {dict(self._lab.mishaps) or 'none'}; edits after them: {sequels}")
         _say(f"handovers in the passed edits: {dict(handovers) or 'none'}")
         _say(f"refusals by cause: {dict(self._lab.refusals) or 'none'}")
 
 
-def _unchanged(sites: Sequence[Site]) -> list[Edit]:
-    return [Edit(before=site, after=site, changes=("no change",)) for site in sites]
+def _unchanged(sites: Sequence[Site]) -> list[Step]:
+    return [Step(edit=Edit(before=site, after=site, changes=("no change",))) for site in sites]
+
+
+def _saved(edit: Edit) -> dict[str, Any]:
+    return {"changes": edit.changes, "before": edit.before.to_data(), "after": edit.after.to_data()}
+
+
+def _loaded(saved: dict[str, Any]) -> Edit:
+    return Edit(
+        before=Site.from_data(saved["before"]),
+        after=Site.from_data(saved["after"]),
+        changes=tuple(saved["changes"]),
+    )
 
 
 def _say(text: str) -> None:
