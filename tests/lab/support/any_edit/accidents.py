@@ -5,7 +5,6 @@ import re
 from collections.abc import Callable, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, replace
-from itertools import count
 from random import Random
 
 from . import files
@@ -67,8 +66,7 @@ def next_accident(seed: int, number: int, wanted: str = "") -> Accident:
     mishap = Random(f"{seed}/deck/{lap}").sample(MISHAPS, len(MISHAPS))[place]
     is_plain = (number + Random(f"{seed}/plain").randrange(2)) % 2 == 0
     random = Random(f"{seed}/accident/{number}")
-    for attempt in count():
-        assert attempt < _ATTEMPTS, f"no accident matches {wanted!r}"
+    for _ in range(_ATTEMPTS):
         times = ("",) if mishap == "frozen refresh" else ("", "before", "before", "after")
         accident = Accident(
             mishap=mishap,
@@ -78,9 +76,9 @@ def next_accident(seed: int, number: int, wanted: str = "") -> Accident:
             share=random.randrange(100) / 100,
         )
         if re.search(wanted, str(accident)):
-            break
+            return accident
         mishap, is_plain = random.choice(MISHAPS), random.random() < 1 / 2
-    return accident
+    raise ValueError(f"no accident matches {wanted!r}; tests/README.md has an example")
 
 
 def next_steps(

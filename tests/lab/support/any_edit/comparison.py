@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 from copy import deepcopy
 from typing import Any
 
-from components.compose.identifiers import VOLUME_LABEL
+from components.compose.identifiers import RUN_LABEL, VOLUME_LABEL
 from components.services.docker_spec import OWN_HOST
 from tests.lab.support import parity
 
@@ -221,6 +221,8 @@ def _task(template: Mapping[str, Any], names: Mapping[str, str]) -> dict[str, An
     task.get("Placement", {}).pop("Platforms", None)
     container = task["ContainerSpec"]
     container["Image"] = container["Image"].partition("@")[0].removeprefix("docker.io/library/")
+    # The time from which a scheduled job counts its runs.
+    container.get("Labels", {}).pop(RUN_LABEL, None)
     # By design, a running service gets a new hostname's entry only at its next update.
     container["Hosts"] = [line for line in container.get("Hosts", ()) if OWN_HOST not in line]
     for attachment in task.get("Networks", ()):

@@ -5,7 +5,7 @@ import re
 import shutil
 import subprocess
 import time
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager
 from copy import deepcopy
@@ -54,7 +54,7 @@ class EditedLab:
         self._authority = certificates.new_authority(_LAB, "local", datetime.now(UTC))
         self.refusals: Counter[str] = Counter()
         self.mishaps: Counter[str] = Counter()
-        self.seconds: dict[str, float] = Counter()
+        self.seconds: dict[str, float] = defaultdict(float)
         self.memory_mb = 0
 
     @property

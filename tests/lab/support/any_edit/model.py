@@ -118,7 +118,7 @@ class Site:
     @classmethod
     def from_data(cls, data: dict[str, Any]) -> Self:
         classes = {"stacks": Stack, "services": Service, "resources": Resource}
-        tables = {
+        tables: dict[str, Any] = {
             table: {number: kind(**fields) for number, fields in data[table].items()}
             for table, kind in classes.items()
         }

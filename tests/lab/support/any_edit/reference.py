@@ -39,7 +39,7 @@ def fresh_deployment(settings: Mapping[str, Any], lab_name: str) -> Objects:
             pulumi.runtime.test(_program)()
     finally:
         pulumi.runtime.set_all_config({}, [])
-        SETTINGS.monitor = None
+        SETTINGS.monitor = None  # pyright: ignore[reportAttributeAccessIssue]
     return objects(_as_docker_lists(mocks))
 
 
