@@ -342,3 +342,10 @@ def test_a_service_made_by_hand_is_no_leftover_and_must_stay_as_it_is():
     assert not [*handmade.harms(before, before, keeps_tasks=True)]
     assert [*handmade.harms(before, restarted, keeps_tasks=True)]
     assert [*handmade.harms(before, removed, keeps_tasks=False)]
+
+
+def test_only_a_rollback_of_an_earlier_up_may_remain():
+    rolled_back = swarm()
+    rolled_back["services"][0]["UpdateStatus"] = {"State": "rollback_completed"}
+    assert [*comparison.failed_updates(rolled_back, swarm())]
+    assert not [*comparison.failed_updates(rolled_back, rolled_back)]

@@ -95,9 +95,18 @@ def task_faults(lists: Mapping[str, Any]) -> Iterator[str]:
             for task in own
         ):
             yield f"the job {name} has not completed with its spec"
-        update = service.get("UpdateStatus", {}).get("State", "")
-        if "rollback" in update or update == "paused":
-            yield f"the last update of {name} has the state {update}"
+
+
+def failed_updates(lists: Mapping[str, Any], before: Mapping[str, Any]) -> Iterator[str]:
+    """A rollback that had ended ``before`` the `up` stays in a service whose edit was reverted."""
+    earlier = {service["ID"]: service.get("UpdateStatus") for service in before["services"]}
+    for service in lists["services"]:
+        update = service.get("UpdateStatus", {})
+        state = update.get("State", "")
+        if state == "rollback_completed" and update == earlier.get(service["ID"]):
+            continue
+        if "rollback" in state or state == "paused":
+            yield f"the last update of {service['Spec']['Name']} has the state {state}"
 
 
 def running_services(lists: Mapping[str, Any]) -> set[str]:

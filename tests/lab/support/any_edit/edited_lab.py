@@ -80,6 +80,7 @@ class EditedLab:
             make_authority(lab)
             self.memory_mb = int(lab.on(MANAGER, "grep MemTotal /proc/meminfo").split()[1]) // 1024
             self._marked: set[str] = set()
+            self._before_up: dict[str, Any] = {"services": []}
             self._versions: list[comparison.Objects] = []
             self._definitions: dict[str, object] = {}
             self._edited: set[str] = set()
@@ -111,6 +112,7 @@ class EditedLab:
             deepcopy(step.result) if step.sequel else site
             for step, site in zip(steps, sites, strict=True)
         ]
+        self._before_up, _ = self._look([])
         _succeeded(self._deploy(sites), "the last `up`")
         self._swarm, _ = self._look(sites)
         # Swarm itself replaces the tasks of a phone that has missed its heartbeats.
@@ -264,6 +266,7 @@ class EditedLab:
             problems = [
                 *comparison.differences(self._versions[-1], comparison.objects(swarm)),
                 *comparison.faults(swarm),
+                *comparison.failed_updates(swarm, self._before_up),
                 *(f"{name} is unchanged, and was restarted" for name in sorted(needless_restarts)),
                 *(
                     f"the phones' labels differ in {label}"
