@@ -348,11 +348,10 @@ class EditedLab:
 
     def _refresh(self, interruption: Interruption | None = None) -> Run:
         with self._timed("refresh"):
-            if self._is_plain:
+            # Only plain Pulumi prints a line for each object that it reads.
+            if self._is_plain or interruption:
                 return self._commands.pulumi("refresh", "--skip-preview", interruption=interruption)
-            # Only Pulumi's own display has a line for each object.
-            options = ["--verbose"] if interruption else []
-            return self._commands.cloudlet("refresh", *options, interruption=interruption)
+            return self._commands.cloudlet("refresh")
 
     @contextmanager
     def _timed(self, activity: str) -> Iterator[None]:

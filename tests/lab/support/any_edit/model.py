@@ -135,11 +135,9 @@ def tidy(site: Site) -> None:
         # With `routing: host`, two tasks on one phone cannot have the same port.
         if service.is_job or service.replicas > 1:
             service.ports, service.is_on_host = [], False
-        usable = {
-            number
-            for number, resource in site.resources.items()
-            if resource.kind != "network" or not service.is_on_host
-        }
+        # A global service has a volume on each phone, among which a later edit must choose.
+        unfit = {"network": service.is_on_host, "volume": service.mode == "global"}
+        usable = {number for number, each in site.resources.items() if not unfit.get(each.kind)}
         service.resources = sorted(usable.intersection(service.resources))
         needed = site.services.get(service.depends_on or 0)
         if needed is None or needed.stack != service.stack or needed.is_job:
