@@ -190,6 +190,8 @@ class EditedLab:
         def freeze(_pid: int) -> None:
             with FAULTS.frozen(leader):
                 time.sleep(_FROZEN_SECONDS[len(self._managers)])
+            # The checks read the swarm, which answers only with a leader.
+            members_lab.leader(self._lab)
 
         return freeze
 
