@@ -12,6 +12,7 @@ CONTAINER_PORT = 8000
 # With `init`, httpd is not process 1, so SIGTERM ends it at once.
 _PAGE = "{{ echo $$TEXT; grep -h . {files}; }} >/tmp/index.html; "
 _SERVER = _PAGE + "{more}exec httpd -f -h /tmp -p {port}"
+_JOB = _PAGE + "exit 0"
 _CRASH = "echo broken; exit 3"
 # No series lasts until then.
 _SCHEDULE = "0 0 29 2 *"
@@ -144,7 +145,7 @@ def _service(site: Site, service: Service, memory_mb: int) -> dict[str, Any]:
         keys.setdefault(f"{kind}s", []).append(entry)
     *others, last = _listening_ports(service)
     more = "".join(f"httpd -h /tmp -p {port}; " for port in others)
-    script = (_PAGE if service.is_job else _SERVER).format(
+    script = (_JOB if service.is_job else _SERVER).format(
         files=" ".join(shown), more=more, port=last
     )
     keys["command"] = ["sh", "-c", _CRASH if service.crashes else script]
