@@ -130,7 +130,8 @@ def test_each_kind_of_change_and_of_handover_occurs_in_edits_of_one_to_three_cha
 
 @pytest.mark.integration
 def test_cloudlet_accepts_the_result_of_each_kind_of_change_as_a_new_lab(tmp_path):
-    results = {name: edit.after for edit in many_edits() for name in edit.changes[-1:]}
+    results = {name: edit.after for edit in many_edits() for name in edit.changes}
+    results |= {edit.changes[-1]: edit.after for edit in many_edits()}
     assert results.keys() == CHANGES.keys()
     for index, site in enumerate(results.values()):
         stacks = loaded(site, tmp_path / str(index))
