@@ -13,10 +13,12 @@ import pulumi
 from pulumi.runtime.settings import SETTINGS
 
 from cloudlet.program import deploy
+from components.compose.identifiers import MARK_LABEL
 from components.compose.units import whole_numbers
 from components.mocks import Mocks
 from components.pulumi_compat import without_source_positions
 from components.run import begin_run
+from components.services import marks
 
 from .comparison import Objects, objects
 
@@ -54,7 +56,7 @@ def _as_docker_lists(mocks: Mocks) -> dict[str, list[Any]]:
         inputs, docker_id = resource.inputs, f"{resource.name}-id"
         match resource.type.rpartition(":")[2]:
             case "Rollout":
-                lists["services"].append({"Spec": whole_numbers(inputs["spec"])})
+                lists["services"].append({"Spec": _marked(whole_numbers(inputs["spec"]))})
             case "Network":
                 lists["networks"].append(_network(docker_id, inputs))
             case "Secret":
@@ -67,6 +69,12 @@ def _as_docker_lists(mocks: Mocks) -> dict[str, list[Any]]:
                 name = inputs["made_name"] or inputs["object"]
                 lists.setdefault("externals", []).append({"ID": docker_id, "Name": name})
     return lists
+
+
+def _marked(spec: dict[str, Any]) -> dict[str, Any]:
+    """A service gets its mark when it is created, and each rollout keeps it."""
+    mark = marks.of_service(spec["Name"], next(iter(spec["Mode"])))
+    return spec | {"Labels": spec["Labels"] | {MARK_LABEL: mark}}
 
 
 def _network(docker_id: str, inputs: Mapping[str, Any]) -> dict[str, Any]:
