@@ -50,8 +50,12 @@ def holders(saved: Saved) -> dict[tuple[str, str], Holder]:
 def problems(
     held: Mapping[tuple[str, str], Holder], stacks: Collection[StackSpec]
 ) -> Iterator[str]:
-    """Yields an error for each secret or config that has new content under its old fixed name."""
+    """Yields an error for each job that has a service's name, and for each secret or config that
+    has new content under its old fixed name."""
     for stack in stacks:
+        for key, service in stack.services.items():
+            if service.mode.endswith("job") and ("services", f"{stack.name}_{key}") in held:
+                yield becomes_job(f"{stack.name}_{key}")
         for kind, contents in (("secrets", stack.secrets), ("configs", stack.configs)):
             for key, content in contents.items():
                 holder = held.get((kind, content.name))
@@ -59,6 +63,11 @@ def problems(
                     continue
                 if holder.fingerprint not in ("", fingerprint(content)):
                     yield new_content(stack.name, f"{kind}.{key}", content.name)
+
+
+def becomes_job(service: str) -> str:
+    """Returns the error for a job with a service's name. Pulumi would delete the service last."""
+    return f"{service}: Swarm cannot turn a running service into a job; give the job another name"
 
 
 def new_content(stack: str, key: str, name: str) -> str:

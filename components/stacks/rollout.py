@@ -21,6 +21,7 @@ from components.compose.units import whole_numbers
 from components.dynamic import Provider, echo, echo_once, plan_words, show
 from components.dynamic.props import DRIFT, UNSETTLED
 from components.handover import unfinished
+from components.handover.name_plan import becomes_job
 from components.handover.service_plan import CLAIMS
 from components.handover.services import ServiceHandover
 from components.images import arrivals
@@ -372,9 +373,7 @@ def _own_job(manager: Engine, spec: ServiceSpec, login: str) -> str:
     if NAMESPACE_LABEL not in (running["Spec"].get("Labels") or ()):
         raise PhoneError(leftovers.name_taken("services", spec["Name"]))
     if not stopping.is_job(running):
-        raise PhoneError(
-            f"{spec['Name']} is a service, and Swarm cannot make it a job; rename the job"
-        )
+        raise PhoneError(becomes_job(spec["Name"]))
     return job_id
 
 

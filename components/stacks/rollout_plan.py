@@ -9,6 +9,7 @@ from components.compose.identifiers import OWNER_STOPPED_LABEL
 from components.compose.units import whole_numbers
 from components.dynamic import RUN_SECONDS, plan_words, targeting
 from components.dynamic.memo import cached
+from components.handover.name_plan import becomes_job
 from components.project import run_log, run_options
 from components.project.hints import hint
 from components.project.plan_data import ServicePlan
@@ -56,11 +57,7 @@ def problems(olds: Props, news: Props) -> list[str]:
     """Returns the errors for a change that Swarm cannot make."""
     if not olds.get("service_id") or "job" not in news:
         return []
-    # Pulumi deletes the service last, and the job needs its name before that.
-    return [
-        f"{news['service']}: Swarm cannot turn a running service into a job; give the job another "
-        "name"
-    ]
+    return [becomes_job(news["service"])]
 
 
 def in_words(olds: Props, news: Props) -> str:
