@@ -241,8 +241,8 @@ class RolloutProvider(Provider):
         # The spec that was sent last; ``None`` if the first release created the service.
         sent: ServiceSpec | None = _olds.get("spec")
         with _deploying(_news) as (manager, handover, trial):
-            job_id = ""
-            if _news.get("job"):
+            job_id = _olds.get("docker_id", "")
+            if _news.get("job") and _news.get(HANDOVER, {}).get("is_forced"):
                 # A run that was to make it a service may have deleted it.
                 job_id = _own_job(manager, whole_numbers(_news["spec"]), _news.get("login", ""))
             with handover.own_turn() as running:

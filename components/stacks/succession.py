@@ -25,7 +25,8 @@ from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import manager_of, update_spec
 from components.run import shared
 from components.swarm import Swarm
-from components.unrecorded.objects import Found
+from components.unrecorded.ledger import Ledger
+from components.unrecorded.objects import Found, recorded_in
 from components.unrecorded.verdict import Verdict
 
 T = TypeVar("T")
@@ -297,7 +298,7 @@ def _plans_for(
         forced={
             *services.may_be_stopped,
             *converted,
-            *verdict.lost_jobs,
+            *Ledger.read(saved).displaced_jobs(recorded_in(saved)),
             *network_plan.users(saved, [*of_networks.removed, *emptied]),
             *network_plan.reattached(saved, specs),
         },

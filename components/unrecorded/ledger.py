@@ -78,6 +78,15 @@ class Ledger:
             )
         )
 
+    def displaced_jobs(self, recorded: Iterable[Recorded]) -> set[str]:
+        """Returns the state's jobs that a run may have deleted, to give a service their name."""
+        return {
+            old.name
+            for old in recorded
+            for mode in ("replicated", "global")
+            if old.is_job and f"services/{marks.of_service(old.name, mode)}" in self.marks
+        }
+
     def ids_among(self, recorded: Iterable[Recorded], wanted: Collection[Wanted]) -> set[str]:
         """Returns the ids to enter for a stack. Its user's program may add objects of its own."""
         announced = {name for mark in self.marks for name in marks.names(mark.partition("/")[2])}

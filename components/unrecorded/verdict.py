@@ -24,8 +24,6 @@ class Verdict:
 
     The ``unfinished`` services were started early by a run that did not reach their rollout. The
     state does not say which ports and volumes they have, so no handover would stop them.
-
-    The state has the ``lost_jobs``, but the swarm does not: a service was to take their name.
     """
 
     unrecorded: Mapping[tuple[str, str], Found] = field(
@@ -34,7 +32,6 @@ class Verdict:
     own: frozenset[str] = frozenset()
     strays: Sequence[Found] = ()
     unfinished: Sequence[Found] = ()
-    lost_jobs: frozenset[str] = frozenset()
 
     def adoptable(self, wanted: Wanted) -> Found | None:
         found = self.unrecorded.get((wanted.kind, wanted.name))
@@ -88,7 +85,6 @@ def judge(
             if EARLY_LABEL in old.labels and old.id not in rolled_out and old not in strays
             if old.id in ids or old.id in own
         ],
-        lost_jobs=frozenset(jobs - {old.name for old in swarm if old.is_job}),
     )
 
 
