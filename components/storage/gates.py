@@ -292,8 +292,8 @@ class Gates:
             names += further
 
     async def _end_held_trials(self, held: Collection[str]) -> None:
-        """Ends the trials that wait for a blocked successor, and have paused their stacks."""
-        stacks = {name for name in self._specs if self._of(name) & {*held} & self._givers.keys()}
+        """Ends the trials that wait for a blocked service, and have paused their stacks."""
+        stacks = {name for name in self._specs if self._of(name) & {*held}}
         async with self._ending:
             for name in sorted(stacks):
                 if self.decisions.get(name, Decision()).trial:

@@ -31,8 +31,12 @@ pytestmark = pytest.mark.integration
 STACK = "services: {web: {image: 'web:1'}, db: {image: 'db:1', volumes: ['/srv/data:/data']}}"
 
 
-def program(change=lambda spec: spec, text=STACK):
-    specs = {it: compose.load(text, source=it, stack=it, variables={}, read=str) for it in "ab"}
+def program(change=lambda spec: spec, text=STACK, **further):
+    texts = {"a": text, "b": text, **further}
+    specs = {
+        it: compose.load(own, source=it, stack=it, variables={}, read=str)
+        for it, own in texts.items()
+    }
     specs = place(specs, Ingress(routing="mesh", entry_phone="one"))
     specs["a"] = change(specs["a"])
     lab = SimpleNamespace(
@@ -134,6 +138,25 @@ def test_a_held_stack_hands_nothing_over(real, monkeypatch, predecessor, is_held
         run(program)
     assert "b-db-rollout" in real.names
     assert ("b-web-rollout" in real.names) is not is_held
+
+
+def test_the_trial_of_a_stack_that_needs_a_blocked_successor_is_ended(real, monkeypatch):
+    step = service_plan.Handover(predecessor="a_web", successor="b_web", things=("port 80",))
+    plan = service_plan.ServicePlan(handovers=(step,))
+    monkeypatch.setattr(service_plan, "plan", lambda *_: plan)
+    monkeypatch.setattr(service_plan, "stacks_of", lambda _: {"a_web": "a"})
+    decisions = {
+        "a": Decision(ruling=Ruling(refusal="it is older")),
+        "b": Decision(),
+        "c": Decision(trial=SimpleNamespace(awaited=["c_db"])),
+    }
+    ended = []
+    monkeypatch.setattr(Admission, "admit", lambda _, spec, __: decisions[spec.name])
+    monkeypatch.setattr(Admission, "end_unfinished", lambda _, stack: ended.append(stack))
+    needs_b = "services: {db: {image: 'db:1', volumes: ['/srv/c:/data'], depends_on: [b_web]}}"
+    with pytest.raises(pulumi.RunError, match="not deployed a, b, c,"):
+        run(partial(program, c=needs_b))
+    assert {*ended} == {"c"}
 
 
 def test_two_writers_hold_their_stack_back_and_no_other(real):
