@@ -7,7 +7,7 @@ from typing import Any, TypeVar
 
 import pulumi
 
-from components.compose import Network, StackSpec
+from components.compose import Network, Service, StackSpec
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.model import services_by_name
 from components.compose.secret_places import masked
@@ -346,9 +346,15 @@ def _in_words(plans: _Plans, spec: StackSpec) -> Iterator[str]:
     for name, (_, service) in services.items():
         if name in plans.detached and service.mode.endswith("job"):
             yield f"{name} runs again, because Swarm repeats a job that gets a new network"
+        elif name in plans.detached and service.mode == "global" and _may_complete(service):
+            yield f"{name} runs again if it has completed, because it gets a new network"
     for network in spec.networks.values():
         if not network.external:
             yield from plans.networks.in_words(network)
+
+
+def _may_complete(service: Service) -> bool:
+    return service.restart.condition != "any"
 
 
 def _network_names(spec: StackSpec) -> set[str]:
