@@ -7,14 +7,13 @@ import json
 from collections.abc import Callable, Collection, Mapping
 from typing import NotRequired, TypedDict
 
+from components.compose.storage import home_constraint
 from components.remote.swarm_objects import AttachmentSpec, PortSpec, ServiceSpec
-from components.services import holds, jobs
-from components.services.convergence import ENDED_LABEL
+from components.services import holds
 from components.services.disk_marks import mounts_of
-from components.services.holds import Hold
-from components.services.sending import wants_tasks
+from components.services.docker_spec import constraints_of
+from components.services.holds import HANDOVER_RECORD, Hold
 
-_RECORD_LABEL = "cloudlet.handover"
 # By the id of each network that is deleted: its name, and those of its successors.
 OldNetworks = Mapping[str, list[str]]
 
@@ -25,20 +24,35 @@ class _Detached(TypedDict):
 
 
 class Record(TypedDict):
-    """``successors`` have what the service needs. It ``was_running`` if it had a task, which
-    ``listened`` on these TCP ports."""
+    """The service has stopped for its ``successors``. It ``was_running`` if it had a task, which
+    ``listened`` on these TCP ports, or if another hold had stopped that task."""
 
     successors: list[str]
     was_running: bool
     listened: list[int]
+    volumes: list[str]  # those that it hands over
+    heirs: list[str]  # the successors that were sent one of those
+    # The successors that have taken what no spec shows: room, or a port of the phone's own network.
+    tenants: list[str]
+    is_final: bool  # whether data has moved or was renewed, so that this spec must not run again
     ports: NotRequired[list[PortSpec]]
     networks: NotRequired[list[_Detached]]
 
 
 def record_of(spec: ServiceSpec) -> Record | None:
     """Returns the record of a service that is stopped for a handover."""
-    labels = spec.get("Labels") or {}
-    return json.loads(labels[_RECORD_LABEL]) if _RECORD_LABEL in labels else None
+    if (label := (spec.get("Labels") or {}).get(HANDOVER_RECORD)) is None:
+        return None
+    record: Record = json.loads(label)
+    record["was_running"] |= holds.saved_replicas(spec) > 0
+    # Release 0.10.0 does not record what is handed over, so that may be anything.
+    rules = constraints_of(spec)
+    local = sorted(name for name in _sources(spec) if home_constraint(name) in rules)
+    record.setdefault("volumes", local)
+    record.setdefault("tenants", [*record["successors"]])
+    record.setdefault("heirs", [])
+    record.setdefault("is_final", False)
+    return record
 
 
 def begin(
@@ -48,20 +62,65 @@ def begin(
     if record_of(spec) is None:
         holds.begin(spec, Hold.HANDOVER, has_ended=not was_running)
         record = Record(
-            successors=sorted(successors), was_running=was_running, listened=sorted(listened)
+            successors=sorted(successors),
+            was_running=was_running,
+            listened=sorted(listened),
+            volumes=[],
+            heirs=[],
+            tenants=[],
+            is_final=False,
         )
         _store(spec, record)
 
 
-def give_up(spec: ServiceSpec, successors: Collection[str]) -> None:
-    """Takes the ports from a stopped service, and records further successors. Swarm refuses a port
-    of the routing mesh even if a service without tasks has it."""
+def give_up(spec: ServiceSpec, successors: Collection[str], volumes: Collection[str] = ()) -> None:
+    """Takes the ports from a stopped service, and records further successors with the ``volumes``
+    that they take. Swarm refuses a port of the routing mesh even if a service without tasks has it.
+    """
     if (record := record_of(spec)) is None:
         return
     if ports := spec.get("EndpointSpec", {}).pop("Ports", None):
         record["ports"] = ports
     record["successors"] = sorted({*record["successors"], *successors})
+    record["volumes"] = sorted({*record["volumes"], *_sources(spec).intersection(volumes)})
     _store(spec, record)
+
+
+def note_sent(spec: ServiceSpec, successor: ServiceSpec, volumes: Collection[str]) -> None:
+    """Records that a stopped service's ``successor`` has its new spec, which takes ``volumes``."""
+    give_up(spec, [name := successor["Name"]], volumes)
+    if (record := record_of(spec)) is None:
+        return
+    if has_volume(record, successor):
+        record["heirs"] = sorted({*record["heirs"], name})
+    elif not has_port(record, successor):
+        record["tenants"] = sorted({*record["tenants"], name})
+    _store(spec, record)
+
+
+def mark_final(spec: ServiceSpec) -> None:
+    """Records that a stopped service's data has moved or was renewed."""
+    if record := record_of(spec):
+        record["is_final"] = True
+        _store(spec, record)
+
+
+def has_volume(record: Record, successor: ServiceSpec) -> bool:
+    """Returns whether ``successor`` mounts a volume that the record's service has handed over."""
+    return not _sources(successor).isdisjoint(record["volumes"])
+
+
+def has_port(record: Record, successor: ServiceSpec) -> bool:
+    """Returns whether ``successor`` has a port that the record's service has given up, or gets that
+    back when a stop of its own ends."""
+    ports = [*(successor.get("EndpointSpec", {}).get("Ports") or ())]
+    if (own := record_of(successor)) and own["was_running"]:
+        ports += own.get("ports", ())
+    return not _published(ports).isdisjoint(_published(record.get("ports", [])))
+
+
+def _published(ports: Collection[PortSpec]) -> set[tuple[int, str]]:
+    return {(number, port["Protocol"]) for port in ports if (number := port.get("PublishedPort"))}
 
 
 def is_attached(spec: ServiceSpec, networks: OldNetworks) -> bool:
@@ -87,19 +146,10 @@ def detach(spec: ServiceSpec, networks: OldNetworks) -> None:
 def forget_successor(spec: ServiceSpec, successor: str) -> None:
     """Records that ``successor`` has given back all that it took from this service."""
     if record := record_of(spec):
-        record["successors"] = [name for name in record["successors"] if name != successor]
+        for names in (record["successors"], record["heirs"], record["tenants"]):
+            if successor in names:
+                names.remove(successor)
         _store(spec, record)
-
-
-def is_replaced_by(spec: ServiceSpec, successor: ServiceSpec) -> bool:
-    """Returns whether a stopped service's ``successor`` has come: it runs or has completed, or it
-    could start on one of the service's volumes."""
-    if _sources(spec) & _sources(successor):
-        return True
-    if record_of(successor):
-        return False
-    rests = jobs.schedule_of(successor) is not None or ENDED_LABEL in successor.get("Labels", ())
-    return rests or wants_tasks(successor) or bool(holds.of(successor))
 
 
 def _sources(spec: ServiceSpec) -> set[str]:
@@ -120,9 +170,9 @@ def resume(spec: ServiceSpec, find_network: Callable[[list[str]], str]) -> None:
         if all(attachment["Target"] != target for attachment in attachments):
             attachments.append(detached["attachment"] | {"Target": target})
         spec["TaskTemplate"]["Networks"] = attachments
-    del spec["Labels"][_RECORD_LABEL]
+    del spec["Labels"][HANDOVER_RECORD]
     holds.end(spec, Hold.HANDOVER)
 
 
 def _store(spec: ServiceSpec, record: Record) -> None:
-    spec.setdefault("Labels", {})[_RECORD_LABEL] = json.dumps(record)
+    spec.setdefault("Labels", {})[HANDOVER_RECORD] = json.dumps(record)

@@ -19,7 +19,7 @@ from components.remote.swarm_api import manager_of
 from components.run import shared
 from components.services import leftovers
 
-from . import predecessors
+from . import predecessors, resuming
 from .held_spec import OldNetworks
 from .network_plan import overlap, own_subnets
 
@@ -99,8 +99,10 @@ def _delete(manager: Engine, old: Mapping[str, Any], network: Network) -> None:
 def _resume(manager: Engine, services: Collection[str]) -> None:
     # The caller's error is the one to report, and `status` names what is still stopped.
     with suppress(PhoneError):
-        for name, record in predecessors.stopped(manager).items():
-            if name in services and not record["successors"]:
+        specs = predecessors.all_specs(manager)
+        for name, record in predecessors.stopped(specs).items():
+            # Rollouts run in a different process, so any successor may be in the middle of one.
+            if name in services and not resuming.obstacle(record, specs, record["successors"]):
                 predecessors.resume(manager, name)
 
 

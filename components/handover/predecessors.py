@@ -1,6 +1,6 @@
 """Stops a service for its successor, and starts it again if that fails."""
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping
 from functools import partial
 
 from components.project.hints import hint
@@ -19,7 +19,7 @@ from components.services.volume_data import restore_advice
 from components.services.waiting import ServiceFailedError, Startup, wait_converged
 from components.volumes import anonymous_volumes
 
-from . import held_spec
+from . import held_spec, resuming
 
 # Swarm frees a port of the routing mesh a moment after its service has dropped it.
 _PORT_PAUSES = (0.2, 0.5, 1, 2, 4, 8)
@@ -39,10 +39,12 @@ def stop(
     applies: Callable[[ServiceSpec], bool] = lambda _: True,
     *,
     has_failed: bool = False,
+    volumes: Collection[str] = (),
 ) -> held_spec.Record | None:
     """Stops a service, and waits until its tasks have ended. Returns its record; None if the
     service does not exist, if ``applies`` is false for its spec, or if a rollout has started it
-    meanwhile. A service that ``has_failed`` gets no task when it is resumed."""
+    meanwhile. A service that ``has_failed`` gets no task when it is resumed. The successors take
+    ``volumes``."""
     was_running = has_completed = False
     listened: list[int] = []
 
@@ -72,7 +74,7 @@ def stop(
         stopping.await_no_containers(manager, spec, tasks)
         # Not earlier: a second update would delete the stopping tasks, and their phones might
         # then keep the tasks' networks.
-        give_up = partial(held_spec.give_up, successors=successors)
+        give_up = partial(held_spec.give_up, successors=successors, volumes=volumes)
         update_spec(manager, f"/services/{service}", give_up)
         return held_spec.record_of(inspect_service(manager, service)["Spec"])
     except EngineError as error:
@@ -102,10 +104,24 @@ def with_free_ports(send: Callable[[], None]) -> None:
                 raise
 
 
-def stopped(manager: Engine) -> dict[str, held_spec.Record]:
+def all_specs(manager: Engine) -> dict[str, ServiceSpec]:
+    """Returns the spec of each service, by its name."""
+    return {service["Spec"]["Name"]: service["Spec"] for service in manager.get("/services")}
+
+
+def stopped(specs: Mapping[str, ServiceSpec]) -> dict[str, held_spec.Record]:
     """Returns the record of each service that is stopped for a handover."""
-    specs = (service["Spec"] for service in manager.get("/services"))
-    return {spec["Name"]: record for spec in specs if (record := held_spec.record_of(spec))}
+    return {name: record for name, spec in specs.items() if (record := held_spec.record_of(spec))}
+
+
+def edit_record(manager: Engine, service: str, change: Callable[[ServiceSpec], None]) -> None:
+    """Applies ``change`` to a service's spec, if it exists and is stopped for a handover."""
+    try:
+        if held_spec.record_of(inspect_service(manager, service)["Spec"]):
+            update_spec(manager, f"/services/{service}", change)
+    except EngineError as error:
+        if error.status != 404:
+            raise
 
 
 def resume(manager: Engine, service: str) -> None:
@@ -123,6 +139,9 @@ def report_start(
     """Waits for a service that was resumed, and yields what has become of it. A backup helps only
     if the service ``may_have_new_data``; otherwise, restoring it would lose data for nothing."""
     spec = inspect_service(manager, service)["Spec"]
+    if reason := resuming.why_idle(spec, record):
+        yield f"the old {service} stays stopped until the next `{hint('up')}`: {reason}"
+        return
     if not record["was_running"] or jobs.schedule_of(spec):
         return
     ports = AwaitedPorts() if declares_health_check(spec["TaskTemplate"]) else _awaited(record)

@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Callable, Generator, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from copy import deepcopy
 from functools import partial
 from threading import Lock
@@ -14,7 +14,7 @@ from components.dynamic import show
 from components.project.errors import CloudletError
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
-from components.remote.swarm_api import inspect_service, update_spec
+from components.remote.swarm_api import inspect_service
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.run import shared
 from components.services.convergence import Progress
@@ -25,7 +25,7 @@ from components.services.sending import update_service, wants_tasks
 from components.services.volume_data import has_new_version_run
 from components.services.waiting import progress_of
 
-from . import held_spec, predecessors, unfinished
+from . import held_spec, predecessors, resuming, unfinished
 
 
 class HandoverProps(TypedDict, total=False):
@@ -69,16 +69,22 @@ class ServiceHandover:
         self._is_expected = props is not None
         self._run = shared(_Run)
         self._stopped: dict[str, held_spec.Record] = {}
+        # The same, and the predecessors that needed no stop because they had their new spec.
+        self._predecessors: list[str] = []
         self._has_made_room = False
         self._old_spec: ServiceSpec | None = None
         # The same, if the service was stopped for a handover.
         self._held_spec: ServiceSpec | None = None
-        self.is_final = False
-        """Whether data has moved or was renewed, so that no old version may run again."""
+        self._is_final = False
         self.keeps_new_spec = False
         """Whether the service has its new spec, and Swarm does not roll that back."""
         self.is_in_trial = False
         """Whether the rollback of its stack's update gives the service its old spec."""
+
+    @property
+    def is_final(self) -> bool:
+        """Whether data has moved or was renewed, so that no old version may run again."""
+        return self._is_final
 
     @property
     def was_stopped(self) -> bool:
@@ -102,15 +108,18 @@ class ServiceHandover:
 
     def has_new_version_run(self) -> bool:
         """Returns whether this run has started a new version of any service in this one's stack,
-        which may have changed the data. Call it before Swarm drops the failed tasks."""
+        which may have changed the data. Call it before Swarm drops the failed tasks. Tasks that
+        cannot be read do not count, because this only chooses advice, and a rollback must follow.
+        """
         if self._old_spec is None:
             return False
         stack = _stack_of(self._old_spec)
         for name, (before, taken) in [*self._run.before.items()]:
             if stack not in self._run.changed_stacks and _stack_of(before["Spec"]) == stack:
-                tasks = self._manager.get("/tasks", filters={"service": [name]})
-                if has_new_version_run(before, tasks, taken):
-                    self._run.changed_stacks.add(stack)
+                with suppress(PhoneError):
+                    tasks = self._manager.get("/tasks", filters={"service": [name]})
+                    if has_new_version_run(before, tasks, taken):
+                        self._run.changed_stacks.add(stack)
         return stack in self._run.changed_stacks
 
     def stop_predecessors(self) -> None:
@@ -121,6 +130,15 @@ class ServiceHandover:
         if not self._has_made_room:
             self._has_made_room = True
             self._stop(self._props.get("may_stop", ()))
+            self._note_sent()
+
+    def make_final(self) -> None:
+        """Records that the service's data has moved or was renewed, so that neither its old spec
+        nor a predecessor is resumed, even by a later run."""
+        self._is_final = True
+        own = [self._service] if self.was_stopped else []
+        for name in (*own, *self._predecessors):
+            predecessors.edit_record(self._manager, name, held_spec.mark_final)
 
     @contextmanager
     def own_turn(self) -> Generator[ServiceObject]:
@@ -139,12 +157,14 @@ class ServiceHandover:
                 predecessors.stop(manager, service, self._stopped, has_failed=True)
             running = inspect_service(manager, service)
             before = deepcopy(running)
-            self._run.before[service] = before, self._props.get("volumes", ())
+            self._run.before[service] = before, self._volumes
             self._old_spec = deepcopy(before["Spec"])
             if held_spec.record_of(self._old_spec):
                 self._held_spec = self._old_spec
             yield running
             self._run.sent[service] = set()
+        # Outside of the lock, because two services may be each other's predecessor.
+        self._note_sent()
 
     def send(self, send_spec: Callable[[], None]) -> None:
         """Calls ``send_spec``, and waits for the ports that a predecessor has just given up."""
@@ -160,12 +180,17 @@ class ServiceHandover:
             try:
                 yield
             except CloudletError as error:
+                if self.is_final:
+                    # The error may be that of recording this.
+                    with suppress(PhoneError):
+                        self.make_final()
                 if not is_wanted or self.is_final or not (self._is_expected or self.was_stopped):
                     raise
                 raise PhoneError("\n".join([str(error), *self._give_back()])) from None
-            finally:
-                if self.is_final:
-                    unfinished.forbid_old_version(self._service)
+
+    @property
+    def _volumes(self) -> Sequence[str]:
+        return self._props.get("volumes", ())
 
     @property
     def _is_successor(self) -> bool:
@@ -197,7 +222,7 @@ class ServiceHandover:
 
             self._withdraw()
             self._release_predecessors()
-            for name in predecessors.stopped(self._manager):
+            for name in predecessors.stopped(predecessors.all_specs(self._manager)):
                 try:
                     resumed |= self._resume_unless_replaced(name)
                 except PhoneError as error:
@@ -211,13 +236,34 @@ class ServiceHandover:
         staying = [name for name in names if name in self._props.get("staying", ())]
         predecessors.refuse_data_loss(self._manager, staying, self._guarded_stacks)
         for name in names:
+            self._predecessors.append(name)
             with self._run.lock(name):
                 if name in self._run.sent:
                     self._run.sent[name].add(self._service)
                     continue
                 show(f"{self._service}: stopping {name}")
-                if record := predecessors.stop(self._manager, name, [self._service]):
+                if record := predecessors.stop(
+                    self._manager, name, [self._service], volumes=self._volumes
+                ):
                     self._stopped[name] = record
+
+    def _note_sent(self) -> None:
+        if self._predecessors:
+            spec = inspect_service(self._manager, self._service)["Spec"]
+            self._edit_records(partial(held_spec.note_sent, successor=spec, volumes=self._volumes))
+
+    def _edit_records(self, change: Callable[[ServiceSpec], None]) -> None:
+        for name in self._predecessors:
+            with self._run.lock(name):
+                predecessors.edit_record(self._manager, name, change)
+
+    def _note_successors(self, spec: ServiceSpec) -> None:
+        """Adds to the service's stopped ``spec`` what its successors were sent while the service
+        had its new one, and so no record."""
+        record = held_spec.record_of(spec)
+        for name in self._run.sent.keys() & (record["successors"] if record else ()):
+            successor = inspect_service(self._manager, name)["Spec"]
+            held_spec.note_sent(spec, successor, self._run.before[name][1])
 
     def _withdraw(self) -> None:
         """Makes the failed service give up what it has taken."""
@@ -229,6 +275,7 @@ class ServiceHandover:
             if self._held_spec:
                 predecessors.stop(manager, service, successors, has_failed=True)
                 held_spec.give_up(self._held_spec, successors)
+                self._note_successors(self._held_spec)
                 update_service(manager, service, self._held_spec, "")
             elif self._stopped and self.keeps_new_spec:
                 sent = inspect_service(manager, service)["Spec"]
@@ -242,18 +289,18 @@ class ServiceHandover:
         """Takes the service out of its predecessors' records, unless it still has their volume, as
         after the rollback to a spec that a killed `up` has sent."""
         spec = inspect_service(self._manager, self._service)["Spec"]
-        taken = {*map(home_constraint, self._props.get("volumes", ()))}
+        taken = {*map(home_constraint, self._volumes)}
         if wants_tasks(spec) and taken.intersection(constraints_of(spec)):
             return
-        forget = partial(held_spec.forget_successor, successor=self._service)
-        for name in self._stopped:
-            with self._run.lock(name):
-                update_spec(self._manager, f"/services/{name}", forget)
+        self._edit_records(partial(held_spec.forget_successor, successor=self._service))
 
     def _resume_unless_replaced(self, name: str) -> dict[str, held_spec.Record]:
         with self._run.lock(name):
-            record = held_spec.record_of(inspect_service(self._manager, name)["Spec"])
-            if record is None or record["successors"]:
+            # Before the specs are read, so that a rollout which ends meanwhile is in one of them.
+            coming = unfinished.in_rollout() - {self._service}
+            specs = predecessors.all_specs(self._manager)
+            record = held_spec.record_of(specs[name]) if name in specs else None
+            if record is None or resuming.obstacle(record, specs, coming):
                 return {}
             predecessors.resume(self._manager, name)
             return {name: record}

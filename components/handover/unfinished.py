@@ -8,7 +8,6 @@ this also covers what the program's process or a killed `up` has stopped.
 from collections.abc import Collection, Generator, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from functools import partial
 from threading import Thread
 from typing import Any, Final, TypedDict
 
@@ -26,7 +25,8 @@ from components.services.convergence import ALIVE
 from components.services.disk_marks import mounts_of
 from components.services.waiting import progress_of
 
-from . import held_spec, predecessors
+from . import predecessors, resuming
+from .held_spec import Record
 
 # The input of a ``Compatibility`` with a :class:`Watch`. Pulumi's state does not get it.
 WATCH: Final = "watched_handovers"
@@ -58,7 +58,7 @@ class _Run:
     def __init__(self) -> None:
         self.swarms: dict[str, _Swarm] = {}
         self.rolling_out: set[str] = set()
-        self.final: set[str] = set()
+        self.has_failed = False
 
 
 def watch(access: Mapping[str, Any], services: Collection[str]) -> None:
@@ -74,14 +74,16 @@ def rolling_out(service: str) -> Generator[None]:
     shared(_Run).rolling_out.add(service)
     try:
         yield
+    except Exception:
+        shared(_Run).has_failed = True
+        raise
     finally:
         shared(_Run).rolling_out.discard(service)
 
 
-def forbid_old_version(service: str) -> None:
-    """Records that the service's data has moved or was renewed, so that neither its old spec nor a
-    predecessor may run again."""
-    shared(_Run).final.add(service)
+def in_rollout() -> set[str]:
+    """Returns the services whose rollouts are running now."""
+    return shared(_Run).rolling_out.copy()
 
 
 def end() -> None:
@@ -110,39 +112,34 @@ def _report(swarm: _Swarm) -> Iterator[str]:
 def _settle(swarm: _Swarm, deadline: Deadline) -> None:
     try:
         with manager_of(swarm.access) as manager:
-            specs = {item["Spec"]["Name"]: item["Spec"] for item in manager.get("/services")}
+            specs = predecessors.all_specs(manager)
     except PhoneError as error:
         swarm.error = str(error)
         return
     lines: dict[str, str] = {}
-    free: list[ServiceSpec] = []
-    for name, spec in sorted(specs.items()):
-        if record := held_spec.record_of(spec):
-            obstacle = _obstacle(spec, record, specs)
-            if record["was_running"]:
-                lines[name] = _stays_stopped(name, obstacle or "Pulumi has ended the run first")
-            # A failed successor's record has ports that its predecessor needs.
-            if not obstacle and (record["was_running"] or not record["successors"]):
-                free.append(spec)
+    free: list[tuple[ServiceSpec, Record]] = []
+    for name, record in sorted(predecessors.stopped(specs).items()):
+        obstacle = resuming.obstacle(record, specs)
+        # As after `--target`, no edit needs a correction if the successor has simply come.
+        may_be_wrong = shared(_Run).has_failed or record["is_final"] or not obstacle
+        if in_rollout():
+            obstacle = "the run was ended during a rollout"
+        if record["was_running"] or resuming.why_idle(specs[name], record):
+            reason = obstacle or "Pulumi has ended the run first"
+            lines[name] = _stays_stopped(name, reason, may_be_wrong=may_be_wrong)
+        if not obstacle:
+            free.append((specs[name], record))
     swarm.lines = lines
-    map_all(partial(_start, swarm.access, lines, deadline), free, _AT_ONCE)
+    map_all(lambda service: _start(swarm.access, lines, deadline, *service), free, _AT_ONCE)
     _add_waiting(swarm.access, lines)
 
 
-def _obstacle(spec: ServiceSpec, record: held_spec.Record, specs: Mapping[str, ServiceSpec]) -> str:
-    run = shared(_Run)
-    if run.rolling_out:
-        return "the run was ended during a rollout"
-    if run.final & {spec["Name"], *record["successors"]}:
-        return "its data has moved or was renewed"
-    successors = (specs[name] for name in record["successors"] if name in specs)
-    if names := [other["Name"] for other in successors if held_spec.is_replaced_by(spec, other)]:
-        return f"it has handed over to {' and '.join(names)}"
-    return ""
-
-
 def _start(
-    access: Mapping[str, Any], lines: dict[str, str], deadline: Deadline, spec: ServiceSpec
+    access: Mapping[str, Any],
+    lines: dict[str, str],
+    deadline: Deadline,
+    spec: ServiceSpec,
+    record: Record,
 ) -> None:
     name = spec["Name"]
 
@@ -161,6 +158,9 @@ def _start(
             predecessors.resume(manager, name)
     except PhoneError as error:
         say(_stays_stopped(name, str(error)))
+        return
+    if reason := resuming.why_idle(spec, record):
+        say(_stays_stopped(name, reason, may_be_wrong=False))
     else:
         say("" if jobs.schedule_of(spec) else _starts_again(name))
 
@@ -192,8 +192,6 @@ def _starts_again(service: str) -> str:
     )
 
 
-def _stays_stopped(service: str, reason: str) -> str:
-    return (
-        f"the old {service} stays stopped: {reason}; correct the edit or take it back, and run "
-        f"`{hint('up')}`"
-    )
+def _stays_stopped(service: str, reason: str, *, may_be_wrong: bool = True) -> str:
+    first = "correct the edit or take it back, and " if may_be_wrong else ""
+    return f"the old {service} stays stopped: {reason}; {first}run `{hint('up')}`"

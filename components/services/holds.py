@@ -15,6 +15,9 @@ from components.remote.swarm_objects import ServiceSpec
 from . import jobs
 from .docker_spec import constraints_of, set_constraints
 
+# The label with what a service has given up during its ``Hold.HANDOVER``.
+HANDOVER_RECORD = "cloudlet.handover"
+
 
 class Hold(StrEnum):
     """Why cloudlet has stopped a service. Swarm stores these values, as the names of labels."""
@@ -50,7 +53,7 @@ def begin(spec: ServiceSpec, hold: Hold, *, has_ended: bool = False) -> None:
         return
     if jobs.schedule_of(spec):
         jobs.hold(spec)
-    replicas = _saved_replicas(spec)
+    replicas = saved_replicas(spec)
     if not replicas and not has_ended:
         replicas = _wanted_replicas(spec)
     labels[hold.value] = str(replicas)
@@ -61,7 +64,7 @@ def end(spec: ServiceSpec, hold: Hold) -> None:
     """Removes a hold from a service's spec, and starts the service unless another hold remains."""
     if hold not in of(spec):
         return
-    labels, replicas = spec["Labels"], _saved_replicas(spec)
+    labels, replicas = spec["Labels"], saved_replicas(spec)
     is_job = jobs.schedule_of(spec) is not None
     if OWNER_STOPPED_LABEL in labels:
         del labels[hold]
@@ -79,7 +82,8 @@ def end(spec: ServiceSpec, hold: Hold) -> None:
         _start(spec, replicas)
 
 
-def _saved_replicas(spec: ServiceSpec) -> int:
+def saved_replicas(spec: ServiceSpec) -> int:
+    """Returns the number of replicas that start when the last hold ends."""
     # An older cloudlet saves the number only in the first hold's label, and 0 in the later ones.
     return max((int(spec["Labels"][hold]) for hold in of(spec)), default=0)
 

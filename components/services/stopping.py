@@ -20,7 +20,7 @@ from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import down_node_ids, inspect_service, nodes_by_id, update_spec
 from components.remote.swarm_objects import ServiceObject, ServiceSpec, TaskObject, TaskSpec
 
-from . import job_runs, jobs, missed_stops, task_history
+from . import holds, job_runs, jobs, missed_stops, task_history
 from .convergence import ALIVE
 from .docker_spec import set_constraints
 
@@ -44,6 +44,9 @@ def _without_tasks(spec: ServiceSpec) -> None:
 
 
 def _without_objects(spec: ServiceSpec) -> None:
+    # The end of a handover would start the service without them.
+    for label in (holds.HANDOVER_RECORD, holds.Hold.HANDOVER):
+        spec.get("Labels", {}).pop(label, None)
     task = spec["TaskTemplate"]
     task.pop("Networks", None)
     if container := task.get("ContainerSpec"):

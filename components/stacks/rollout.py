@@ -420,7 +420,8 @@ def _send(
     allocation.await_new_networks(manager, spec, running["Spec"], props.get("subnets", {}))
     rollout_wait.await_job_runs(manager, spec, running)
     has_moved = _move_unnamed_data(manager, props, running, restarts=restarts)
-    handover.is_final = bool(renewal.renew(manager, spec)) or has_moved
+    if renewal.renew(manager, spec) or has_moved:
+        handover.make_final()
     if not restarts:
         spec = keep_equivalent_parts(spec, running["Spec"])
     login = props.get("login", "")

@@ -13,11 +13,14 @@ from components.handover import networks, predecessors, services, unfinished
 from components.handover.services import ServiceHandover
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
+from components.remote.swarm_api import update_spec
+from components.services import holds, stopping
 from components.services.convergence import is_kept_ended
 from components.services.sending import wants_tasks
 from components.services.stopping import await_no_tasks
 from components.services.waiting import ServiceFailedError
 from components.stacks.compatibility import CompatibilityProvider
+from components.updates.services import _withdrawn
 
 
 def spec(name, *ports, network="back-id", mode=None):
@@ -389,7 +392,7 @@ def test_an_old_version_does_not_return_after_its_data_has_moved(mesh, end_run):
     mesh.add(spec("db"))
     handover = ServiceHandover(mesh, "db", {"stops_first": True})
     with suppress(PhoneError), handover.undone_on_failure(is_wanted=True), handover.own_turn():
-        handover.is_final = True
+        handover.make_final()
         raise PhoneError("no answer")
     assert "the old db stays stopped: its data has moved" in end_run()
     assert not mesh.running()
@@ -474,3 +477,162 @@ def test_a_completed_migration_still_counts_as_completed_after_a_failed_handover
     clear(mesh, {"web", "migrate"})
     roll_out(mesh, spec("web", network="inner-id"), fails=True)
     assert is_kept_ended(mesh.get("/services/migrate"))
+
+
+def with_clock(service_spec):
+    mounts = [{"Type": "bind", "Source": "/etc/localtime"}]
+    service_spec["TaskTemplate"]["ContainerSpec"] = {"Image": "x:1", "Mounts": mounts}
+    return service_spec
+
+
+@pytest.mark.parametrize("ports", [(1,), ()])
+def test_a_predecessor_runs_again_if_a_trial_has_withdrawn_its_successor(mesh, end_run, ports):
+    mesh.add(with_clock(spec("old", *ports)))
+    roll_out(mesh, with_clock(spec("new", *ports)), stops=["old"])
+    mesh.specs["new"] = _withdrawn(mesh.specs["new"])
+    assert "the old old starts again" in end_run()
+    assert mesh.running() == {"old": {*ports}}
+
+
+@pytest.mark.parametrize("shared", [with_clock, with_volume])
+@pytest.mark.parametrize("is_reverted", [False, True])
+def test_a_predecessor_runs_again_beside_its_successors_old_spec(
+    mesh, end_run, shared, is_reverted
+):
+    mesh.add(shared(spec("old", 1)), shared(spec("new", 2)))
+    if is_reverted:
+        roll_out(mesh, shared(spec("new", 1)), stops=["old"])
+        mesh.add(shared(spec("new", 2)))
+    else:
+        predecessors.stop(mesh, "old", ["new"])
+    assert "the old old starts again" in end_run()
+    assert mesh.running() == {"old": {1}, "new": {2}}
+
+
+@pytest.mark.parametrize("props", [{"may_stop": ["old"], "lacks_room": True}, {"stops": ["old"]}])
+def test_a_successor_keeps_its_room_or_its_port_in_the_phones_network(mesh, end_run, props):
+    mesh.add(spec("old", 1))
+    roll_out(mesh, spec("new"), **props)
+    assert "it has handed over to new" in end_run()
+    assert [*mesh.running()] == ["new"]
+
+
+@pytest.mark.parametrize(
+    ("successor", "resumes"),
+    [
+        (spec("new", mode=IDLE), True),
+        (spec("new"), False),
+        (with_volume(spec("new", mode=IDLE)), False),
+    ],
+)
+def test_the_record_of_release_0_10_is_read(mesh, end_run, successor, resumes):
+    old = with_volume(spec("old", mode=IDLE))
+    old["Labels"] = {
+        "cloudlet.stopped-for-handover": "2",
+        "cloudlet.handover": '{"successors": ["new"], "was_running": true, "listened": [80]}',
+    }
+    mesh.add(old, successor)
+    end_run()
+    assert ("old" in mesh.running()) == resumes
+
+
+def test_a_failure_does_not_start_a_service_whose_successor_is_about_to_come(mesh):
+    mesh.add(spec("old", 1), spec("new", mode=IDLE))
+    handover = ServiceHandover(mesh, "new", {"stops": ["old"]})
+    with handover.undone_on_failure(is_wanted=True):
+        handover.stop_predecessors()
+        roll_out(mesh, spec("other"), fails=True)
+        assert "old" not in mesh.running()
+
+
+def test_a_failed_predecessor_does_not_return_to_the_volume_that_it_has_left(mesh, end_run):
+    mesh.add(with_volume(spec("db")))
+    handover = ServiceHandover(mesh, "db", {"stops_first": True})
+    with suppress(PhoneError), handover.undone_on_failure(is_wanted=True):
+        with handover.own_turn():
+            mesh.add(spec("db"))
+        roll_out(mesh, with_volume(spec("pg")), stops=["db"], volumes=["data"])
+        raise PhoneError("crashed")
+    assert "it has handed over to pg" in end_run()
+    assert [*mesh.running()] == ["pg"]
+
+
+def test_a_removed_service_does_not_start_again_once_it_is_drained(mesh, end_run, monkeypatch):
+    monkeypatch.setattr(stopping, "_stop_tasks", lambda *_: None)
+    mesh.add(spec("gone", 1))
+    clear(mesh, {"gone"})
+    stopping.drain(mesh, "gone")
+    assert (end_run(), mesh.running(), mesh.specs["gone"]["Labels"]) == ("", {}, {})
+
+
+@pytest.mark.parametrize("name", ["db", "pg"])
+def test_nothing_resumes_an_old_version_after_its_data_has_moved(mesh, monkeypatch, name):
+    mesh.add(spec("db"), spec("pg", mode=IDLE))
+    props = {"stops_first": True} if name == "db" else {"stops": ["db"]}
+    handover = ServiceHandover(mesh, name, props)
+    with suppress(PhoneError), handover.undone_on_failure(is_wanted=True):
+        handover.stop_predecessors()
+        with handover.own_turn():
+            handover.make_final()
+            raise PhoneError("no answer")
+    roll_out(mesh, spec("web", network="other-id"), fails=True)
+    networks._resume(mesh, ["db"])
+    later_run = unfinished._Run()
+    monkeypatch.setattr(unfinished, "shared", lambda _: later_run)
+    unfinished.watch({"swarm_id": "swarm"}, ())
+    unfinished.end()
+    assert "db" not in mesh.running()
+
+
+def test_a_predecessor_does_not_start_on_the_data_of_a_successor_that_is_gone(mesh, end_run):
+    mesh.add(with_volume(spec("db")))
+    roll_out(mesh, with_volume(spec("pg")), stops=["db"], volumes=["data"])
+    del mesh.specs["pg"]
+    assert "the old db stays stopped: it has handed over to pg" in end_run()
+    assert not mesh.running()
+
+
+@pytest.mark.parametrize("by_rollout", [False, True])
+@pytest.mark.parametrize("hold", [holds.Hold.UPDATE, holds.Hold.NEWER_DATA, holds.Hold.MOVE])
+def test_a_service_that_something_else_holds_is_named_as_stopped(mesh, end_run, hold, by_rollout):
+    mesh.add(spec("db"))
+    predecessors.stop(mesh, "db", ())
+    update_spec(mesh, "/services/db", lambda own: holds.begin(own, hold))
+    said = roll_out(mesh, spec("web"), fails=True) if by_rollout else end_run()
+    assert "the old db stays stopped" in said
+    assert holds.of(mesh.specs["db"]) == [hold]
+
+
+def test_a_predecessor_that_a_trial_has_stopped_first_runs_again(mesh, end_run):
+    mesh.add(spec("db"))
+    holds.begin(mesh.specs["db"], holds.Hold.UPDATE)
+    predecessors.stop(mesh, "db", ["pg"])
+    holds.end(mesh.specs["db"], holds.Hold.UPDATE)
+    assert "the old db starts again" in end_run()
+    assert mesh.specs == {"db": spec("db")}
+
+
+def test_unreadable_tasks_do_not_prevent_a_rollback(mesh, monkeypatch):
+    def refuse(*_, **__):
+        raise PhoneError("no answer")
+
+    mesh.add(spec("web"))
+    handover = ServiceHandover(mesh, "web", None)
+    with handover.own_turn():
+        monkeypatch.setattr(mesh, "get", refuse)
+    assert not handover.has_new_version_run()
+
+
+def test_a_run_that_deploys_only_the_successor_asks_for_no_correction(mesh, end_run):
+    mesh.add(spec("old", 1))
+    roll_out(mesh, spec("new", 1), stops=["old"])
+    assert end_run().endswith("it has handed over to new; run `make up`\n")
+
+
+@pytest.mark.parametrize("by_rollout", [False, True])
+def test_a_completed_job_that_stays_stopped_is_named(mesh, end_run, by_rollout):
+    mesh.add(spec("job", mode={"ReplicatedJob": {}}))
+    mesh.statuses["job"] = {"State": "complete"}
+    clear(mesh, {"job"})
+    said = roll_out(mesh, spec("web", network="inner-id"), fails=True) if by_rollout else end_run()
+    assert "the old job stays stopped" in said

@@ -1,0 +1,67 @@
+"""Decides from the services' specs and labels whether a stopped one may resume. Does no I/O."""
+
+from collections.abc import Collection, Mapping
+
+from components.compose.identifiers import OWNER_STOPPED_LABEL
+from components.remote.swarm_objects import ServiceSpec
+from components.services import holds, jobs
+from components.services.convergence import ENDED_LABEL
+from components.services.holds import Hold
+from components.services.sending import wants_tasks
+
+from .held_spec import Record, has_port, has_volume, record_of
+
+_HOLDS = {
+    Hold.UPDATE: "an update of its stack has not ended",
+    Hold.MOVE: "the work on one of its volumes has not ended",
+    Hold.NEWER_DATA: "its image is older than its data",
+    Hold.RENEWAL: "the renewal of one of its volumes has not ended",
+    Hold.PORTS: "a different service has its ports",
+}
+
+
+def obstacle(record: Record, specs: Mapping[str, ServiceSpec], coming: Collection[str] = ()) -> str:
+    """Returns why the record's service must not resume; empty if it may. ``specs`` has all services
+    by name. The rollouts of the ``coming`` ones may send their spec at any moment."""
+    if record["is_final"]:
+        return "its data has moved or was renewed"
+    names = [
+        name
+        for name in record["successors"]
+        if name in coming or _has_taken(record, name, specs.get(name))
+    ]
+    if names:
+        return f"it has handed over to {' and '.join(names)}"
+    if record["successors"] and not record["was_running"]:
+        # Such as a failed successor, whose record has the ports that its predecessor needs.
+        return "it has no task to start"
+    return ""
+
+
+def why_idle(spec: ServiceSpec, record: Record) -> str:
+    """Returns why the end of its handover does not start a service that should run; empty if it
+    does, or if there is nothing to start."""
+    if record["was_running"]:
+        return next((_HOLDS[hold] for hold in holds.of(spec) if hold in _HOLDS), "")
+    is_job = any(mode.endswith("Job") for mode in spec["Mode"])
+    if is_job and not record["successors"] and OWNER_STOPPED_LABEL not in spec["Labels"]:
+        return "Swarm would repeat this job"
+    return ""
+
+
+def _has_taken(record: Record, name: str, successor: ServiceSpec | None) -> bool:
+    # An heir may have changed the data, even if it is gone now.
+    if name in record["heirs"]:
+        return True
+    if successor is None:
+        return False
+    if has_volume(record, successor) or has_port(record, successor):
+        return True
+    return name in record["tenants"] and _is_in_use(successor)
+
+
+def _is_in_use(spec: ServiceSpec) -> bool:
+    """Returns whether a service runs, has completed, or starts at its schedule or after a hold."""
+    if record_of(spec) or holds.of(spec):
+        return holds.saved_replicas(spec) > 0
+    return wants_tasks(spec) or bool(jobs.schedule_of(spec)) or ENDED_LABEL in spec["Labels"]
