@@ -241,7 +241,8 @@ def test_a_stack_that_was_removed_by_an_earlier_up_does_not_hold_back_a_new_one(
     lab.stacks.clear()
     assert lab.deploy(0, stack="y") == 1
     lab.stacks.clear()
-    assert (lab.up(), lab.deploy(0, stack="z"), lab.text) == (0, 0, "")
+    assert (lab.up(), lab.deploy(0, stack="z")) == (0, 0)
+    assert "Only if you have renamed that stack" in lab.text
 
 
 def killed_labs(folder, monkeypatch, prepare, command):
