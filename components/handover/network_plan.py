@@ -101,10 +101,11 @@ def plan(
     stacks: Collection[StackSpec],
     gone: Collection[str] = (),
     strays: Collection[SavedNetwork] = (),
+    adopted: Collection[str] = (),
 ) -> NetworkPlan:
     """Compares one swarm's ``saved`` resources with the networks of all its stacks. ``gone`` has
-    the ids of networks that no longer exist. The ``strays`` are in the swarm, but in neither the
-    state nor the files."""
+    the ids of networks that no longer exist, and ``adopted`` of those that this run adopts. The
+    ``strays`` are in the swarm, but in neither the state nor the files."""
     networks = [*saved_networks(saved)]
     current: dict[str, SavedNetwork] = {}
     made: set[str] = set()
@@ -122,7 +123,7 @@ def plan(
             for old in rivals:
                 if old.created == newest and _is_same(old, stack.name, key, network):
                     current[network.name] = old
-    staying = {old.docker_id for old in current.values()}
+    staying = {old.docker_id for old in current.values()} | {*adopted}
     known = {old.docker_id for old in (*networks, *strays)}
     removed = [old for old in (*networks, *strays) if old not in current.values()]
     removed += [old for old in _external_networks(saved) if old.docker_id not in known | staying]

@@ -26,7 +26,7 @@ from components.remote.swarm_api import manager_of, update_spec
 from components.run import shared
 from components.swarm import Swarm
 from components.unrecorded.ledger import Ledger
-from components.unrecorded.objects import Found, recorded_in
+from components.unrecorded.objects import Found, Wanted, recorded_in
 from components.unrecorded.verdict import Verdict
 
 T = TypeVar("T")
@@ -279,9 +279,15 @@ def _plans_for(
     services = service_plan.plan(saved, wanted)
     converted = service_plan.converted(saved, is_compose)
     strays = [_stray_network(stray) for stray in verdict.strays if stray.kind == "networks"]
-    of_networks = network_plan.plan(saved, specs.values(), gone, strays)
-    every = (network for spec in specs.values() for network in spec.networks.values())
-    made = [network for network in every if not network.external]
+    wanted_networks = [
+        Wanted.of_network(spec.name, network)
+        for spec in specs.values()
+        for network in spec.networks.values()
+        if not network.external
+    ]
+    adopted = [found.id for found in map(verdict.adoptable, wanted_networks) if found]
+    of_networks = network_plan.plan(saved, specs.values(), gone, strays, adopted)
+    made = [new.network for new in wanted_networks if new.network]
     deleted: dict[network_plan.SavedNetwork, list[str]] = {}
     for new in made:
         for old in of_networks.predecessors(new):

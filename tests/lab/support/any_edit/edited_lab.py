@@ -200,10 +200,11 @@ class EditedLab:
         # A run may end at its first refusal, and each of a site's changes may cause one.
         for _ in range(6 * len(sites)):
             self._write(sites)
+            ran = comparison.running_services(self._look([])[0])
             run = self._up(interruption)
             if run.status <= 0:
                 return run
-            self._check_failure(run, sites)
+            self._check_failure(run, sites, ran)
             causes = remedies.apply(run.output, sites)
             self.refusals.update(causes)
             if not causes or (interruption and interruption.line):
@@ -216,10 +217,15 @@ class EditedLab:
                 self._is_calm = False
         raise DefectError(["`up` still refuses after its remedies"])
 
-    def _check_failure(self, run: Run, sites: Sequence[Site]) -> None:
+    def _check_failure(self, run: Run, sites: Sequence[Site], ran: Collection[str]) -> None:
+        """``ran`` has the services that ran before this `up`. An earlier one may have replaced
+        those of the round's start."""
+
         def unnamed() -> list[str]:
             running = comparison.running_services(self._look([])[0])
-            return stops.unnamed(self._sites, sites, running, run.output)
+            return [
+                it for it in stops.unnamed(self._sites, sites, running, run.output) if it in ran
+            ]
 
         if not wait_for(lambda: not unnamed(), _START_SECONDS, pause=3):
             silent = (f"`up` failed, and does not say that {it} is stopped" for it in unnamed())
