@@ -68,7 +68,8 @@ def docker_with_sudo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]
 def no_plugin_left(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     """Plugins outlive a killed `pulumi`, and only the next run of the same lab would end them."""
     yield
-    plugins.end_those_of(tmp_path_factory.getbasetemp())
+    for folder in (tmp_path_factory.getbasetemp(), shared_lab.HOME):
+        plugins.end_those_of(folder)
 
 
 @pytest.fixture(scope="session")
