@@ -120,7 +120,8 @@ def _texts(values: Mapping[str, Any]) -> dict[str, str | None]:
 
 
 def _is_expiry_applied(swarm: PreviewStep) -> bool:
-    old, new = (section(it, "settings").get("certificate_expiry") for it in (swarm.old, swarm.new))
+    sides = (section(props, "settings") for props in (swarm.old, swarm.new))
+    old, new = (settings.get("certificate_expiry") for settings in sides)
     return old == new and bool(swarm.outputs.get("is_expiry_applied"))
 
 
