@@ -4,20 +4,24 @@ Deleting a ``Rollout`` resource also stops the tasks, but Pulumi records no reso
 fails. So a ``Drain`` resource, whose creation cannot fail, is created before the rollout.
 """
 
+import hashlib
+import json
 from collections.abc import Mapping
-from typing import TypedDict
+from typing import Any, TypedDict
 
 import pulumi
-from pulumi.dynamic import CreateResult, Resource
+from pulumi.dynamic import CheckResult, CreateResult, Resource
 
 from components.dynamic import Provider, echo_once
-from components.dynamic.props import SwarmProps
+from components.dynamic.props import PREVIEW, SwarmProps
 from components.handover.claims import Claims
 from components.handover.service_plan import CLAIMS, STOPPED
 from components.pulumi_compat import recorded_inputs
 from components.remote.swarm_api import Access, inspect_service, manager_of
 from components.services import stopping
 from components.unrecorded import sweep
+
+from . import attempts
 
 
 class _Outputs(TypedDict):
@@ -32,6 +36,9 @@ class DrainProvider(Provider):
     """Stops a service's tasks on delete. The resource's id is the service's name."""
 
     replaces = ("service_id",)
+
+    def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
+        return CheckResult(attempts.checked_drain(_olds, news), [])
 
     def create(self, props: _Inputs) -> CreateResult:
         # The managers stay out of the outputs, to keep the Pulumi state small.
@@ -53,7 +60,7 @@ class DrainProvider(Provider):
 
 class Drain(Resource, module="cloudlet", name="Drain"):
     """A resource whose deletion stops a service's tasks. Creating it has no effect. Its inputs
-    record what the rollout is about to take, and from whom."""
+    record what the rollout is about to send and to take, and from whom."""
 
     def __init__(
         self,
@@ -62,6 +69,7 @@ class Drain(Resource, module="cloudlet", name="Drain"):
         service: str,
         service_id: pulumi.Input[str],
         access: Access,
+        spec: pulumi.Input[Any] = None,
         claims: Claims | None = None,
         predecessors: pulumi.Input[Mapping[str, str] | None] = None,
         opts: pulumi.ResourceOptions | None = None,
@@ -71,6 +79,13 @@ class Drain(Resource, module="cloudlet", name="Drain"):
             "service_id": service_id,
             CLAIMS: claims.to_input() if claims else None,
             STOPPED: predecessors,
+            # A fast hash would let anybody with the state test guesses of a password.
+            attempts.SPEC_HASH: pulumi.Output.secret(spec).apply(_hash),
+            PREVIEW: pulumi.runtime.is_dry_run(),
             **access.to_inputs(),
         }
         super().__init__(DrainProvider(), name, inputs, opts)
+
+
+def _hash(spec: object) -> str:
+    return hashlib.sha256(json.dumps(spec, sort_keys=True).encode()).hexdigest()[:16]

@@ -63,7 +63,7 @@ from components.updates.trial import Trial, taking_part
 from components.volumes import anonymous_volumes, image_records, renewal
 from components.volumes.image_history import contrast
 
-from . import rollout_changes, rollout_drift, rollout_plan, rollout_restarts, rollout_wait
+from . import attempts, rollout_changes, rollout_drift, rollout_plan, rollout_restarts, rollout_wait
 from .drain import Drain
 from .external import look_up
 from .rollout_args import RolloutArgs, inputs_of
@@ -98,6 +98,7 @@ class RolloutProvider(Provider):
             )
         new_digest = rollout_changes.new_digest(_olds, news)
         inputs = rollout_restarts.checked(_olds, news)
+        inputs |= attempts.rollout_inputs(_olds, news["service"])
         inputs["spec_digest"] = _olds["spec_digest"] if new_digest is None else new_digest
 
         news = with_stand_ins(news)
@@ -134,6 +135,8 @@ class RolloutProvider(Provider):
         if has_spec(_news) and (volumes := renewal.wanted(_news["spec"])):
             echo_once(f"{_news['service']}: renewing {', '.join(volumes)}")
             diff.changes = True
+        if not diff.changes and attempts.is_in_doubt(_id):
+            diff.changes = rollout_drift.has_other_spec(_olds, _news)
         if diff.replaces:
             rollout_plan.replaced_inputs(_news["service"], recorded_inputs)
         return diff
@@ -190,8 +193,9 @@ class RolloutProvider(Provider):
                 ports = rollout_wait.choose_ports(
                     manager, props, handover, trial, rolls_back=rolls_back
                 )
-                if changed or renewal.wanted(spec):
-                    rolls_back &= _send(manager, props, spec, running, handover)
+                restarts = rollout_changes.changes_default_check(props, running)
+                if changed or restarts or renewal.wanted(spec):
+                    rolls_back &= _send(manager, props, spec, running, handover, restarts=restarts)
                 elif "spec" in outs and rollout_changes.needs_login(props, running):
                     same = keep_equivalent_parts(spec, running["Spec"])
                     update_service(manager, props["service"], same, props.get("login", ""))
@@ -319,16 +323,17 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
         # A job's Drain has a different name than a service's. With one name, a service that becomes
         # a job would replace its Drain, and so be stopped before the rollout can refuse that.
         drain_name = f"{name.removesuffix('-rollout')}-{'job-' if args.job else ''}drain"
+        inputs, secret_inputs = inputs_of(args)
         self.drain = Drain(
             drain_name,
             service=args.service,
             service_id=args.service_id,
             access=args.access,
+            spec=inputs["spec"],
             claims=args.claims,
             predecessors=args.predecessors,
             opts=pulumi.ResourceOptions.merge(opts, args.moved("Drain", drain_name)),
         )
-        inputs, secret_inputs = inputs_of(args)
         rollout_opts = pulumi.ResourceOptions(
             depends_on=[self.drain],
             # This also encrypts the outputs of an unchanged rollout, without an update.

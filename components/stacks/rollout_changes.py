@@ -17,7 +17,7 @@ from components.services.drift import (
 )
 from components.services.fingerprints import digest_at
 
-from . import rollout_restarts
+from . import attempts, rollout_restarts
 from .rollout_props import (
     HANDOVER,
     RolloutInputs,
@@ -74,6 +74,8 @@ def applies_spec(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObje
         return True
     if rollout_restarts.is_due(olds, news) or news.get(HANDOVER, {}).get("is_forced"):
         return True
+    if attempts.is_in_doubt(news["service"]) and not is_kept_ended(running):
+        return True
     if "attempt" not in trial_of(news):
         return False
     # An update changes services behind Pulumi's back. A completed one must not run again.
@@ -96,11 +98,17 @@ def gets_only_new_networks(
 
 
 def needs_restart(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObject) -> bool:
-    """Returns whether the tasks are replaced even if their spec counts as unchanged. Only under
-    ``compose:`` does an unhealthy container keep running, so a switch must change the check."""
-    is_converted = news.get(HANDOVER, {}).get("is_converted", False)
-    changes_check = is_converted and differ_in_default_check(news["spec"], running["Spec"])
-    return changes_check or rollout_restarts.is_due(olds, news)
+    """Returns whether the tasks are replaced even if their spec counts as unchanged."""
+    return changes_default_check(news, running) or rollout_restarts.is_due(olds, news)
+
+
+def changes_default_check(news: RolloutInputs, running: ServiceObject) -> bool:
+    """Returns whether the stack has changed between ``file:`` and ``compose:``, or may have in an
+    unfinished run. Only under ``compose:`` does an unhealthy container keep running."""
+    is_converted = news.get(HANDOVER, {}).get("is_converted") or attempts.is_in_doubt(
+        news["service"]
+    )
+    return is_converted and differ_in_default_check(news["spec"], running["Spec"])
 
 
 def is_new_attempt(olds: RolloutOutputs, news: RolloutInputs) -> bool:

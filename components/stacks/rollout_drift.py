@@ -5,11 +5,16 @@ from collections.abc import Iterable
 from components.compose.units import whole_numbers
 from components.dynamic.props import DRIFT
 from components.pulumi_compat import recorded_inputs
+from components.remote.engine_api import suppress_status
+from components.remote.swarm_api import inspect_service, manager_of
 from components.remote.swarm_objects import ServiceSpec
+from components.services.convergence import is_kept_ended
 from components.services.drift import (
     changed_keys,
     changed_since_first_release,
+    differ_in_default_check,
 )
+from components.services.sending import replicas_of
 
 from .rollout_props import DRIFTED_KEYS, RolloutInputs, RolloutOutputs, has_spec
 
@@ -23,6 +28,20 @@ def drifted_keys(props: RolloutOutputs, running: ServiceSpec) -> list[str]:
     else:
         keys = []
     return [key for key in keys if key != "deploy.mode"]
+
+
+def has_other_spec(olds: RolloutOutputs, news: RolloutInputs) -> bool:
+    """Asks the swarm whether a service differs from its last successful rollout. A service that is
+    missing does not; only a refresh makes Pulumi create it again. Raises PhoneError."""
+    with manager_of(news) as manager, suppress_status(404):
+        service = inspect_service(manager, news["service"])
+        running = service["Spec"]
+        return not is_kept_ended(service) and (
+            bool(drifted_keys(olds, running))
+            or replicas_of(service) != olds["replicas"]
+            or ("spec" in olds and differ_in_default_check(olds["spec"], running))
+        )
+    return False
 
 
 def plan_lines(olds: RolloutOutputs, news: RolloutInputs) -> Iterable[str]:

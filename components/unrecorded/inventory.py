@@ -11,7 +11,7 @@ from pulumi.output import UNKNOWN
 
 from components.compose import Content, StackSpec
 from components.dynamic import program_state
-from components.handover import network_plan
+from components.handover import name_plan, network_plan
 from components.project import identities
 from components.project.hook_threads import in_thread
 from components.project.identities import Saved
@@ -108,6 +108,9 @@ class Inventory:
         # A swarm that the state lacks is new, or is taken over with all of its stacks.
         if not identities.has_swarm(state, await self._swarm_id()) or _is_settled(saved, wanted):
             return Verdict()
+        # The stacks will refuse such an edit before they change anything.
+        if any(name_plan.problems(name_plan.holders(saved), self._declared.specs.values())):
+            removes = False
         await asyncio.gather(*(node_id.future() for node_id in self._node_ids.values()))
         external = {name for stack in stacks for name in stack.external}
         echo = logger()

@@ -42,7 +42,7 @@ def begin(connect: Connect, verdict: Verdict, echo: Echo) -> Verdict:
     def end_service(service: Found) -> None:
         with connect() as manager:
             if service in verdict.unfinished:
-                echo(f"stopping {service}, which an interrupted run has started, until its rollout")
+                echo(f"stopping {service}: an interrupted run has started it, but not deployed it")
                 stopping.drain(manager, service.id)
             else:
                 _remove(manager, entry(service), echo)

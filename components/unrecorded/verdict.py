@@ -7,11 +7,13 @@
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Self
+from typing import Self, cast
 
 from components.project.identities import Saved
 from components.project.saved_state import of_type
+from components.remote.swarm_objects import ServiceSpec
 from components.services.early_start import EARLY_LABEL
+from components.services.sending import wants_tasks
 
 from .ledger import Ledger
 from .objects import Found, Wanted, recorded_in
@@ -83,9 +85,14 @@ def judge(
             old
             for old in swarm
             if EARLY_LABEL in old.labels and old.id not in rolled_out and old not in strays
-            if old.id in ids or old.id in own
+            if (old.id in ids or old.id in own) and _is_started(old)
         ],
     )
+
+
+def _is_started(service: Found) -> bool:
+    spec = cast("ServiceSpec", service.spec)
+    return wants_tasks(spec) or bool(spec["TaskTemplate"].get("Networks"))
 
 
 def rolled_out_ids(saved: Saved) -> set[str]:

@@ -175,6 +175,8 @@ def test_the_state_of_an_older_release_knows_its_secrets_with_a_fixed_name():
 
 def test_a_service_that_started_early_stops_unless_its_rollout_has_begun():
     early = made("services", **{EARLY_LABEL: "yes"})
+    assert not verdict(early, [announced()], SHOP).unfinished
+    early.spec["Mode"] = {"Replicated": {"Replicas": 1}}
     inputs = {"service": early.name, "service_id": early.id}
     drain = {"type": "dynamic/cloudlet:Drain", "inputs": inputs}
     assert verdict(early, [announced()], SHOP).unfinished == [early]

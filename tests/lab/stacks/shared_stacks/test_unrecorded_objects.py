@@ -159,6 +159,13 @@ class TestUnrecordedObjects:
         assert len(shop.task("db")) == 1
         shop.up(STACK, "--expect-no-changes").ok()
 
+    def test_an_update_whose_up_was_killed_is_undone_after_a_revert(self, shop):
+        inspect = f"docker service inspect --pretty {shop.name}_db"
+        shop.kill_up(STACK.replace("sleep 1d", "sleep 2d"), until=f'{inspect} | grep -q "sleep 2d"')
+        shop.up(STACK).ok()
+        assert "sleep 1d" in shop.lab.on(MANAGER, inspect)
+        shop.up(STACK, "--expect-no-changes").ok()
+
     def test_objects_that_a_refresh_has_dropped_are_adopted_without_a_restart(self, shop):
         before = shop.objects(), shop.task("db")
         shop.drop_from_state()
