@@ -17,13 +17,15 @@ from components.run import shared
 SPEC_HASH = "spec_hash"
 # The input of both resources with the number of that spec.
 _NUMBER = "spec_number"
+# The id of a service's swarm, and the service's name.
+_Key = tuple[str, str]
 
 
 class _Run:
     def __init__(self) -> None:
-        self.numbers: dict[str, int | Unknown] = {}
+        self.numbers: dict[_Key, int | Unknown] = {}
         self.is_preview = False
-        self.in_doubt: set[str] = set()
+        self.in_doubt: set[_Key] = set()
 
 
 def checked_drain(olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[str, Any]:
@@ -31,22 +33,28 @@ def checked_drain(olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[str,
     run, spec_hash = shared(_Run), news.get(SPEC_HASH)
     run.is_preview = bool(news.get(PREVIEW))
     number = int(olds.get(_NUMBER, 0)) + (spec_hash != olds.get(SPEC_HASH))
-    run.numbers[news["service"]] = spec_hash if isinstance(spec_hash, Unknown) else number
+    run.numbers[_key(news)] = spec_hash if isinstance(spec_hash, Unknown) else number
     inputs = {key: value for key, value in news.items() if key != PREVIEW}
-    return inputs | {_NUMBER: run.numbers[news["service"]]}
+    return inputs | {_NUMBER: run.numbers[_key(news)]}
 
 
-def rollout_inputs(olds: Mapping[str, Any], service: str) -> dict[str, Any]:
+def rollout_inputs(olds: Mapping[str, Any], news: Mapping[str, Any]) -> dict[str, Any]:
     """Returns the input of a rollout with the number of its spec. With ``--target``, Pulumi may not
     have checked the ``Drain``."""
     run, last = shared(_Run), int(olds.get(_NUMBER, 0))
-    number = run.numbers.get(service, last)
+    number = run.numbers.get(_key(news), last)
     # A preview reaches no phone.
     if isinstance(number, int) and number > last + 1 and not run.is_preview:
-        run.in_doubt.add(service)
+        run.in_doubt.add(_key(news))
     return {_NUMBER: number} if number else {}
 
 
-def is_in_doubt(service: str) -> bool:
+def is_in_doubt(props: Mapping[str, Any]) -> bool:
     """Returns whether only the swarm can tell which spec the service has."""
-    return service in shared(_Run).in_doubt
+    return _key(props) in shared(_Run).in_doubt
+
+
+def _key(props: Mapping[str, Any]) -> _Key:
+    # The preview of a new swarm does not know its id.
+    swarm_id = props.get("swarm_id")
+    return swarm_id if isinstance(swarm_id, str) else "", props["service"]

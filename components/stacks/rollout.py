@@ -98,7 +98,7 @@ class RolloutProvider(Provider):
             )
         new_digest = rollout_changes.new_digest(_olds, news)
         inputs = rollout_restarts.checked(_olds, news)
-        inputs |= attempts.rollout_inputs(_olds, news["service"])
+        inputs |= attempts.rollout_inputs(_olds, news)
         inputs["spec_digest"] = _olds["spec_digest"] if new_digest is None else new_digest
 
         news = with_stand_ins(news)
@@ -135,7 +135,7 @@ class RolloutProvider(Provider):
         if has_spec(_news) and (volumes := renewal.wanted(_news["spec"])):
             echo_once(f"{_news['service']}: renewing {', '.join(volumes)}")
             diff.changes = True
-        if not diff.changes and attempts.is_in_doubt(_id):
+        if not diff.changes and attempts.is_in_doubt(_news):
             diff.changes = rollout_drift.has_other_spec(_olds, _news)
         if diff.replaces:
             rollout_plan.replaced_inputs(_news["service"], recorded_inputs)
@@ -246,7 +246,8 @@ class RolloutProvider(Provider):
         sent: ServiceSpec | None = _olds.get("spec")
         with _deploying(_news) as (manager, handover, trial):
             job_id = _olds.get("docker_id", "")
-            if _news.get("job") and _news.get(HANDOVER, {}).get("is_forced"):
+            is_edited = _olds["spec_digest"] != _news["spec_digest"]
+            if _news.get("job") and (is_edited or _news.get(HANDOVER, {}).get("is_forced")):
                 # A run that was to make it a service may have deleted it.
                 job_id = _own_job(manager, whole_numbers(_news["spec"]), _news.get("login", ""))
             with handover.own_turn() as running:
@@ -278,7 +279,7 @@ class RolloutProvider(Provider):
                     rolls_back &= _send(manager, _news, spec, running, handover, restarts=restarts)
                 else:
                     # Unless the file has changed, Swarm's previous spec is from an older update.
-                    rolls_back &= _olds["spec_digest"] != _news["spec_digest"]
+                    rolls_back &= is_edited
                     rollout_wait.resume_update(manager, running, rolls_back=rolls_back)
 
             keeps_legacy_tasks = spec["TaskTemplate"] is running["Spec"]["TaskTemplate"]

@@ -74,7 +74,7 @@ def applies_spec(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObje
         return True
     if rollout_restarts.is_due(olds, news) or news.get(HANDOVER, {}).get("is_forced"):
         return True
-    if attempts.is_in_doubt(news["service"]) and not is_kept_ended(running):
+    if attempts.is_in_doubt(news) and not is_kept_ended(running):
         return True
     if "attempt" not in trial_of(news):
         return False
@@ -105,9 +105,7 @@ def needs_restart(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObj
 def changes_default_check(news: RolloutInputs, running: ServiceObject) -> bool:
     """Returns whether the stack has changed between ``file:`` and ``compose:``, or may have in an
     unfinished run. Only under ``compose:`` does an unhealthy container keep running."""
-    is_converted = news.get(HANDOVER, {}).get("is_converted") or attempts.is_in_doubt(
-        news["service"]
-    )
+    is_converted = news.get(HANDOVER, {}).get("is_converted") or attempts.is_in_doubt(news)
     return is_converted and differ_in_default_check(news["spec"], running["Spec"])
 
 

@@ -19,10 +19,10 @@ class Service:
         begin_run()
         news = {"service": "web", attempts.SPEC_HASH: spec, PREVIEW: is_preview}
         drain = attempts.checked_drain(self.drain, news)
-        rollout = attempts.rollout_inputs(self.rollout, "web")
+        rollout = attempts.rollout_inputs(self.rollout, news)
         if not is_preview:
             self.drain, self.rollout = drain, rollout if ends else self.rollout
-        return attempts.is_in_doubt("web")
+        return attempts.is_in_doubt(news)
 
 
 def test_runs_that_end_ask_nothing():
@@ -46,4 +46,13 @@ def test_the_doubt_lasts_until_a_rollout_has_ended(deployed, then):
 def test_a_saved_plan_allows_any_number_for_a_spec_that_it_does_not_know():
     news = {"service": "web", attempts.SPEC_HASH: Unknown(), PREVIEW: True}
     assert isinstance(attempts.checked_drain({}, news)["spec_number"], Unknown)
-    assert isinstance(attempts.rollout_inputs({}, "web")["spec_number"], Unknown)
+    assert isinstance(attempts.rollout_inputs({}, news)["spec_number"], Unknown)
+
+
+def test_two_swarms_count_the_specs_of_their_equal_services_apart():
+    one, two = ({"service": "web", "swarm_id": name, attempts.SPEC_HASH: "a"} for name in "12")
+    attempts.checked_drain({"spec_number": 2}, one)
+    attempts.checked_drain({}, two)
+    for news in (one, two):
+        attempts.rollout_inputs({"spec_number": 1}, news)
+    assert (attempts.is_in_doubt(one), attempts.is_in_doubt(two)) == (True, False)

@@ -103,20 +103,27 @@ class _Series:
                 if self._failures and not options.keeps_going:
                     break
             if is_deployed:
-                try:
-                    self._lab.compare_with_new_deployment(sites)
-                except DefectError as defect:
-                    self._record(defect, None, _unchanged(sites), "down-and-up")
+                self._deploy_anew(sites)
         finally:
             self._summarize()
         return self._failures
 
     def replay(self, accident: Accident | None, steps: Sequence[Step]) -> list[str]:
         """Without an accident, the failure was one of a fresh deployment."""
-        if self._start([step.edit.before for step in steps], 0) and accident:
-            self._play(accident, steps, "replay")
+        sites = [step.edit.before for step in steps]
+        if self._start(sites, 0):
+            if accident:
+                self._play(accident, steps, "replay")
+            else:
+                self._deploy_anew(sites)
         self._summarize()
         return self._failures
+
+    def _deploy_anew(self, sites: Sequence[Site]) -> None:
+        try:
+            self._lab.compare_with_new_deployment(sites)
+        except DefectError as defect:
+            self._record(defect, None, _unchanged(sites), "down-and-up")
 
     def _start(self, sites: Sequence[Site], number: int) -> bool:
         try:
