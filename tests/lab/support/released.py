@@ -47,6 +47,8 @@ _OWN_IMAGES = {
         reference="docker.io/library/registry:2", folder=HERE.parent / "registry_image"
     ),
 }
+# `pulumi config set` rewrites each plain value of a lab's file as text.
+_NO = (False, "false")
 # Both are seen from a checkout, the release's or this one.
 GARDEN = Path("tests/upgrade/garden")
 RECORDED = ROOT / "tests" / "upgrade" / "recorded"
@@ -103,7 +105,7 @@ def at_work(folder: Path) -> Iterator[None]:
         written = yaml.safe_load(lab.config.read_text()) if lab.config.exists() else None
         if written and written["config"]["cloudlet:ssh"].pop("allowPasswords", None):
             lab.config.write_text(yaml.safe_dump(written, sort_keys=False))
-        declines = written and written["config"].get("cloudlet:backup", False) is False
+        declines = written and written["config"].get("cloudlet:backup", False) in _NO
         if declines:
             written["config"].pop("cloudlet:backup", None)
             lab.config.write_text(yaml.safe_dump(written, sort_keys=False))
@@ -126,7 +128,7 @@ def at_work(folder: Path) -> Iterator[None]:
 
     def start_as_released(lab: Lab, *arguments: Any, **options: Any) -> Any:
         written = yaml.safe_load(lab.config.read_text())
-        if written["config"].get("cloudlet:backup") is False:
+        if written["config"].get("cloudlet:backup") in _NO:
             del written["config"]["cloudlet:backup"]
             lab.config.write_text(yaml.safe_dump(written, sort_keys=False))
         return start(lab, *arguments, **options)

@@ -19,7 +19,7 @@ from tests.lab.support.released import RECORDED
 from tests.lab.support.school import RELEASED, School
 
 # What only looked something up, and is not needed with a lock or with this release.
-LOOKED_UP = ("cloudlet:Scale::", "cloudlet:Image::")
+LOOKED_UP = ("cloudlet:Scale::", "cloudlet:Image::", "cloudlet:KeptNetwork::")
 # Steps that later releases have. They restart no task.
 NEWER_STEPS = (
     "-programs",
