@@ -15,6 +15,7 @@ from typing import Any
 import pytest
 
 from cloudlet.operations.backup import archive
+from components.compose.identifiers import MARK_LABEL
 from components.images import image_lock, lock_file
 
 ROOT = Path(__file__).parents[3]
@@ -82,4 +83,12 @@ def test_the_inputs_of_running_resources_do_not_change(
     first, today = registered
     deciding = {name: inputs for name, inputs in first.items() if inputs is not None}
     assert len([name for name in deciding if ":Rollout " in name]) == 3
-    assert {name: today[name] for name in deciding} == deciding
+    assert {name: _without_mark(today[name]) for name in deciding} == deciding
+
+
+def _without_mark(inputs: dict[str, Any]) -> dict[str, Any]:
+    """Pulumi ignores a change of these labels, so only a new object gets the mark.
+    `test_recorded_lab.py` shows that with the real engine."""
+    if "labels" not in inputs:
+        return inputs
+    return inputs | {"labels": [one for one in inputs["labels"] if one["label"] != MARK_LABEL]}
