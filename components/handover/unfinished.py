@@ -13,6 +13,7 @@ from typing import Any, Final, TypedDict
 
 from components.dynamic import echo, run_end
 from components.project.hints import hint
+from components.project.identities import Saved
 from components.project.polling import Deadline, clock
 from components.remote.engine_api import Engine
 from components.remote.parallel import map_all
@@ -25,7 +26,7 @@ from components.services.convergence import ALIVE
 from components.services.disk_marks import mounts_of
 from components.services.waiting import progress_of
 
-from . import predecessors, resuming
+from . import network_plan, predecessors, resuming
 from .held_spec import Record
 
 # The input of a ``Compatibility`` with a :class:`Watch`. Pulumi's state does not get it.
@@ -79,6 +80,19 @@ def rolling_out(service: str) -> Generator[None]:
         raise
     finally:
         shared(_Run).rolling_out.discard(service)
+
+
+def left_stopped(saved: Saved, stopped: Collection[str]) -> list[str]:
+    """Returns a line for a run that ends before it watches anything, if a killed run may have
+    ``stopped`` these predecessors, or the services of a network."""
+    ids = network_plan.endangered(saved)
+    networks = [old for old in network_plan.saved_networks(saved) if old.docker_id in ids]
+    names = ", ".join(sorted({*stopped, *network_plan.users(saved, networks)}))
+    line = (
+        f"An unfinished `up` may have left {names} stopped; `{hint('status')}` shows that, and "
+        f"`{hint('up')}` starts them when you have corrected the edit"
+    )
+    return [line] if names else []
 
 
 def in_rollout() -> set[str]:

@@ -16,7 +16,7 @@ from components.handover import name_plan, network_plan, networks, service_plan
 from components.handover.claims import Claims
 from components.handover.held_spec import OldNetworks
 from components.handover.services import HandoverProps
-from components.handover.unfinished import Watch
+from components.handover.unfinished import Watch, left_stopped
 from components.project import identities
 from components.project.hook_threads import in_thread
 from components.project.identities import Saved
@@ -264,6 +264,7 @@ class Succession:
         plans = await self._future
         # Each stack fails for the mistake of any, so that nothing changes.
         if lines := [*name_plan.problems(plans.holders, plans.specs.values())]:
+            lines += left_stopped(plans.saved, plans.services.unfinished)
             raise pulumi.RunError("\n".join(masked(lines, plans.specs.values())))
         for line in masked(_in_words(plans, self._spec), plans.specs.values()):
             pulumi.info(line)

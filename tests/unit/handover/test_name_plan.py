@@ -3,7 +3,8 @@
 import pytest
 
 from components.compose import load
-from components.handover import name_plan
+from components.compose.identifiers import NAMESPACE_LABEL
+from components.handover import name_plan, unfinished
 from components.services import marks
 
 CHECK = {"type": "dynamic/cloudlet:Compatibility", "parent": "shop", "inputs": {"stack": "shop"}}
@@ -34,3 +35,19 @@ def test_an_adopted_config_cannot_get_new_content_under_its_fixed_name():
     old = ("dynamic/cloudlet:TakenOver", {"kind": "configs", "name": "x", "mark": mark})
     assert not problems(*old, text % "one")
     assert "has new content" in problems(*old, text % "two")[0]
+
+
+def test_a_refusal_names_what_a_killed_run_may_have_stopped():
+    network = {
+        "type": "docker:index/network:Network",
+        "urn": "back",
+        "id": "n1",
+        "parent": "shop",
+        "inputs": {"name": "shop_back", "labels": [{"label": NAMESPACE_LABEL}]},
+    }
+    inputs = {"service": "shop_db", "spec": {"Name": "shop_db", "Networks": ["n1"]}}
+    rollout = {"type": "dynamic/cloudlet:Rollout", "parent": "shop", "inputs": inputs}
+    assert unfinished.left_stopped([CHECK, network, rollout], ()) == []
+    begun = CHECK | {"inputs": {"stack": "shop", "endangered_networks": ["n1"]}}
+    (line,) = unfinished.left_stopped([begun, network, rollout], ["shop_web"])
+    assert "may have left shop_db, shop_web stopped" in line

@@ -204,7 +204,9 @@ class EditedLab:
             run = self._up(interruption)
             if run.status <= 0:
                 return run
-            self._check_failure(run, sites, ran)
+            # A preview stops nothing, but the plugins of a killed run may, at the same time.
+            if not self._is_plain or "Updating (" in run.output:
+                self._check_failure(run, sites, ran)
             causes = remedies.apply(run.output, sites)
             self.refusals.update(causes)
             if not causes or (interruption and interruption.line):
