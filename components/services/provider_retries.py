@@ -34,6 +34,7 @@ _KINDS = {
     "ServiceConfig": "configs",
     "Service": "services",
 }
+_FROM_DAEMON = "Error response from daemon"
 _NO_ANSWER = re.compile(
     r"error during connect|Cannot connect to the Docker daemon|timeout while waiting for state|"
     # The provider takes any error for a missing object when it reads a new one back.
@@ -86,6 +87,12 @@ def prepare_retry(
     Raises:
         PhoneError: a retry is useless, for a reason that the provider's error does not show.
     """
+    if operation == "delete" and NOT_FOUND.search(errors[0].partition(_FROM_DAEMON)[2]):
+        # A reply was lost, or a run was killed before it recorded the deletion.
+        raise PhoneError(
+            f"{props['name']} is deleted already, but Pulumi's state still has it. If the run ends "
+            f"here, run `{hint('refresh')}`, and then `{hint('up')}`"
+        )
     if len(errors) >= MAX_ATTEMPTS or not _is_temporary(errors[-1]):
         return False
     if _is_temporary(errors[0]):
@@ -100,11 +107,6 @@ def prepare_retry(
         with manager_of(props) as manager:
             leftovers.clear(manager, kind, props["name"], labels.get(NAMESPACE_LABEL, ""))
         return True
-    if operation == "delete" and NOT_FOUND.search(errors[0]):
-        raise PhoneError(
-            f"{props['name']} is deleted, but the manager's reply was lost. If the run ends here, "
-            f"run `{hint('refresh')}`, so that Pulumi's state knows it, and then `{hint('up')}`"
-        )
     return False
 
 

@@ -93,9 +93,15 @@ def test_a_lost_quorum_ends_the_attempts_with_the_next_steps(swarm):
         prepare_retry("create", [TIMEOUT], "networks", PROPS)
 
 
-def test_a_deletion_whose_reply_was_lost_names_the_refresh(swarm):
+@pytest.mark.parametrize("earlier", [[], [TIMEOUT]], ids=["killed run", "lost reply"])
+def test_the_deletion_of_a_missing_object_names_the_refresh(swarm, earlier):
     with pytest.raises(PhoneError, match=r"app_one is deleted.*`make refresh`"):
-        prepare_retry("delete", [f"{DAEMON}secret x not found", TIMEOUT], "secrets", PROPS)
+        prepare_retry("delete", [f"{DAEMON}secret x not found", *earlier], "secrets", PROPS)
+
+
+@pytest.mark.parametrize("error", REAL)
+def test_no_other_error_counts_as_a_deletion(swarm, error):
+    assert not prepare_retry("delete", [error], "secrets", PROPS)
 
 
 def test_an_error_left_in_the_state_resets_no_deployed_service():
