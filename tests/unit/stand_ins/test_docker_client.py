@@ -92,8 +92,14 @@ class _Handler(BaseHTTPRequestHandler):
 
 
 @pytest.fixture
-def engine(tmp_path: Path) -> Iterator[_Engine]:
-    with _Engine(tmp_path / "docker.sock") as server:
+def socket_path(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Not in `tmp_path`, which has the test's name: a socket's path has at most 107 bytes."""
+    return tmp_path_factory.mktemp("engine") / "docker.sock"
+
+
+@pytest.fixture
+def engine(socket_path: Path) -> Iterator[_Engine]:
+    with _Engine(socket_path) as server:
         thread = threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True)
         thread.start()
         yield server
@@ -101,8 +107,8 @@ def engine(tmp_path: Path) -> Iterator[_Engine]:
 
 
 @pytest.fixture
-def client(engine: _Engine, tmp_path: Path) -> Iterator[Client]:
-    path = str(tmp_path / "docker.sock")
+def client(engine: _Engine, socket_path: Path) -> Iterator[Client]:
+    path = str(socket_path)
     client = Client(Address(url=f"unix://{path}", socket_path=path))
     yield client
     client.close()
@@ -142,11 +148,11 @@ class _Plugin:
 
 
 @pytest.fixture
-def plugin(engine: _Engine, tmp_path: Path, clock) -> Iterator[_Plugin]:
+def plugin(engine: _Engine, socket_path: Path, clock) -> Iterator[_Plugin]:
     for kind in TYPES:
         engine.answers[f"/{kind}s/create"] = engine.answers[f"/{kind}s/x"] = (200, OBJECT)
     engine.answers["/distribution/web/json"] = (404, {"message": "no such image"})
-    plugin = _Plugin(tmp_path / "docker.sock")
+    plugin = _Plugin(socket_path)
     yield plugin
     plugin.server.close()
 
