@@ -62,6 +62,16 @@ def state_of(urn: str) -> Sequence[saved_state.SavedResource]:
     return saved_state.resources(lab_of(urn)[1], shared(Organization).name)
 
 
+def has_swarm(swarm_id: str) -> bool:
+    """Returns false for a swarm that is lost: a refresh has dropped it, or this run has made a new
+    one in its place. A refresh does not drop the resources that cannot be read."""
+    urn = getattr(pulumi_compat.current_call()[1], "urn", "")
+    return not urn or any(
+        init["id"] == swarm_id == shared(_Registered).get(init["urn"], swarm_id)
+        for init in saved_state.of_type(state_of(urn), "SwarmInit")
+    )
+
+
 def _check(run: Callable[[], Any], urn: str, provider: Any, olds: Any, news: Any) -> Any:
     if (
         provider.irreplaceable

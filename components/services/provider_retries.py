@@ -88,7 +88,7 @@ def prepare_retry(
         PhoneError: a retry is useless, for a reason that the provider's error does not show.
     """
     if operation == "delete" and NOT_FOUND.search(errors[0].partition(_FROM_DAEMON)[2]):
-        # A reply was lost, or a run was killed before it recorded the deletion.
+        # Only in the state of an older release does the provider delete more than networks.
         raise PhoneError(
             f"{props['name']} is deleted already, but Pulumi's state still has it. If the run ends "
             f"here, run `{hint('refresh')}`, and then `{hint('up')}`"

@@ -67,11 +67,10 @@ def ignoring_missing_service() -> Generator[None]:
 
 
 def drain(manager: Engine, service: str) -> None:
-    """Stops the tasks of a service that the docker provider will delete, and takes its networks,
-    secrets and configs from it.
+    """Stops the tasks of a service that will be deleted, and takes its networks, secrets and
+    configs from it.
 
-    Pulumi deletes the service and its networks concurrently, and Swarm refuses to delete a network
-    that is in use.
+    Pulumi may delete a network before the service, and Swarm refuses to delete one that is in use.
     """
     _stop_tasks(manager, service)
     update_spec(manager, f"/services/{service}", _without_objects)

@@ -1,7 +1,8 @@
-"""Stops a service's tasks before Pulumi deletes the service, also if its rollout has failed.
+"""Stops a service's tasks and deletes the service, also if its rollout has failed.
 
-Deleting a ``Rollout`` resource also stops the tasks, but Pulumi records no resource whose creation
-fails. So a ``Drain`` resource, whose creation cannot fail, is created before the rollout.
+The docker provider fails to delete a service that is gone, as after a killed run. So Pulumi only
+forgets a ``docker.Service``. A ``Rollout`` cannot delete it either, because Pulumi records no
+resource whose creation fails. A ``Drain`` is created before the rollout, and that cannot fail.
 """
 
 import hashlib
@@ -12,14 +13,16 @@ from typing import Any, TypedDict
 import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, Resource
 
-from components.dynamic import Provider, echo_once
+from components.dynamic import Provider, echo_once, targeting
 from components.dynamic.props import PREVIEW, SwarmProps
 from components.handover.claims import Claims
 from components.handover.service_plan import CLAIMS, STOPPED
 from components.pulumi_compat import recorded_inputs
+from components.remote.engine_api import suppress_status
 from components.remote.swarm_api import Access, inspect_service, manager_of
 from components.services import stopping
 from components.unrecorded import sweep
+from components.unrecorded.objects import DELETES_SERVICE
 
 from . import attempts
 
@@ -33,7 +36,7 @@ class _Inputs(_Outputs, SwarmProps):
 
 
 class DrainProvider(Provider):
-    """Stops a service's tasks on delete. The resource's id is the service's name."""
+    """Removes a service on delete. The resource's id is the service's name."""
 
     replaces = ("service_id",)
 
@@ -45,21 +48,25 @@ class DrainProvider(Provider):
         return CreateResult(props["service"], {"service_id": props["service_id"]})
 
     def delete(self, _id: str, _props: _Outputs) -> None:
-        with (
-            stopping.ignoring_missing_service(),
-            manager_of({**recorded_inputs(), **_props}) as manager,
-        ):
-            if _props["service_id"]:
-                stopping.drain(manager, _props["service_id"])
-            # A job has no docker.Service that would delete it, even after a failed rollout. Check
-            # the mode first, because a service may have taken the job's name by now.
-            elif stopping.is_job(service := inspect_service(manager, _id)):
-                stopping.remove(manager, service["ID"])
+        props = {**recorded_inputs(), **_props}
+        if not targeting.has_swarm(props["swarm_id"]):
+            return
+        with manager_of(props) as manager:
+            with suppress_status(404):
+                if not _props["service_id"]:
+                    # A service may have taken the job's name by now.
+                    if stopping.is_job(service := inspect_service(manager, _id)):
+                        stopping.remove(manager, service["ID"])
+                elif props.get(DELETES_SERVICE):
+                    stopping.remove(manager, _props["service_id"])
+                else:
+                    # In the state of an older release, the docker provider deletes it.
+                    stopping.drain(manager, _props["service_id"])
             sweep.remove_postponed(manager, _id, echo_once)
 
 
 class Drain(Resource, module="cloudlet", name="Drain"):
-    """A resource whose deletion stops a service's tasks. Creating it has no effect. Its inputs
+    """A resource whose deletion removes a service. Creating it has no effect. Its inputs
     record what the rollout is about to send and to take, and from whom."""
 
     def __init__(
@@ -77,6 +84,7 @@ class Drain(Resource, module="cloudlet", name="Drain"):
         inputs = {
             "service": service,
             "service_id": service_id,
+            DELETES_SERVICE: True,
             CLAIMS: claims.to_input() if claims else None,
             STOPPED: predecessors,
             # A fast hash would let anybody with the state test guesses of a password.

@@ -4,6 +4,9 @@ An object keeps the type of resource that it has in the state, because Pulumi wo
 the old resource. Any other object is adopted if the swarm has it, or if its whole stack is taken
 over: the stack ran before the state existed, ``retain_on_delete`` has kept it, or somebody has
 deployed it by hand.
+
+An object that only the state has is made again by a ``TakenOver``: the docker provider would see no
+change.
 """
 
 import asyncio
@@ -21,22 +24,31 @@ from components.project.identities import Saved
 from components.remote.swarm_objects import ServiceSpec
 from components.services import leftovers
 from components.swarm import Swarm
-from components.unrecorded.objects import Wanted, recorded_in
+from components.unrecorded.objects import Recorded, Wanted, recorded_in
 from components.unrecorded.verdict import Verdict
 
 
 @dataclass(frozen=True, kw_only=True)
 class Adoption:
-    """``recorded`` says, by kind and Docker name, whether an object of the state was adopted."""
+    """``recorded`` says, by kind and Docker name, whether an object of the state was adopted.
+    ``missing`` has the ids of those that the swarm lacks."""
 
     recorded: Mapping[tuple[str, str], bool]
+    missing: Mapping[tuple[str, str], str] = field(default_factory=dict[tuple[str, str], str])
     verdict: Verdict = field(default_factory=Verdict)
     is_taken_over: bool = False
     is_swarm_unknown: bool = False  # in the preview of a new swarm
 
     def adopts(self, wanted: Wanted) -> bool:
         is_found = self.verdict.adoptable(wanted) is not None
-        return self.recorded.get((wanted.kind, wanted.name), self.is_taken_over or is_found)
+        is_adopted = self.recorded.get((wanted.kind, wanted.name), self.is_taken_over or is_found)
+        return is_adopted or self.missing_id(wanted) is not None
+
+    def missing_id(self, wanted: Wanted) -> str | None:
+        """Returns the id of an object to make again, unless somebody else has taken its name."""
+        key = (wanted.kind, wanted.name)
+        is_free = key not in self.verdict.unrecorded or self.verdict.adoptable(wanted)
+        return self.missing.get(key) if is_free else None
 
 
 def adoption(spec: StackSpec, swarm: Swarm) -> pulumi.Output[Adoption]:
@@ -52,8 +64,10 @@ def adoption(spec: StackSpec, swarm: Swarm) -> pulumi.Output[Adoption]:
             return Adoption(recorded={}, verdict=verdict, is_taken_over=True)
         if running := others_services(spec, verdict):
             pulumi.info(f"{spec.name}: taking over the running {', '.join(running)}")
+        recorded = from_state(saved, swarm_id)
         return Adoption(
-            recorded=from_state(saved, swarm_id),
+            recorded={key: old.is_adopted for key, old in recorded.items()},
+            missing={key: old.id for key, old in recorded.items() if old.id in verdict.missing},
             verdict=verdict,
             is_taken_over=bool(running),
             is_swarm_unknown=not swarm_id,
@@ -62,8 +76,8 @@ def adoption(spec: StackSpec, swarm: Swarm) -> pulumi.Output[Adoption]:
     return pulumi.Output.from_input(decide())
 
 
-def from_state(saved: Saved, swarm_id: str | None) -> dict[tuple[str, str], bool]:
-    """Returns :attr:`Adoption.recorded` for the objects of one swarm."""
+def from_state(saved: Saved, swarm_id: str | None) -> dict[tuple[str, str], Recorded]:
+    """Returns the objects of one swarm by kind and Docker name."""
     recorded = recorded_in(
         [
             resource
@@ -72,7 +86,9 @@ def from_state(saved: Saved, swarm_id: str | None) -> dict[tuple[str, str], bool
             if resource.get("inputs", {}).get("swarm_id", swarm_id) == swarm_id
         ]
     )
-    return {(old.kind, old.name): old.is_adopted for old in recorded if not old.is_job}
+    # Until a run has succeeded, the state has a missing object beside its adopted successor.
+    recorded.sort(key=lambda old: old.is_adopted)
+    return {(old.kind, old.name): old for old in recorded if not old.is_job}
 
 
 def others_services(spec: StackSpec, verdict: Verdict) -> list[str]:

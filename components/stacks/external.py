@@ -18,20 +18,22 @@ from pulumi.output import Unknown
 from components.compose.identifiers import CREATED_EXTERNAL_LABEL
 from components.dynamic import RUN_SECONDS, Provider, echo, echo_once, for_saved_plan
 from components.dynamic.memo import cached
-from components.dynamic.props import PREVIEW
+from components.dynamic.props import PREVIEW, SwarmProps
 from components.project.hints import hint
 from components.remote.engine_api import Engine, suppress_status
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
+from components.services.orphans import remove_orphan
 from components.services.stack_order import closest_name
-
-from .shared_object import ObjectProps, delete_unused
 
 # Every Docker engine has these networks, and Swarm has counterparts for services.
 PREDEFINED_NETWORKS = ("bridge", "host")
 
 
-class _Inputs(ObjectProps):
+class _Inputs(SwarmProps):
+    kind: str  # networks, secrets or configs
+    object: str  # its name in the compose file
+    maker: NotRequired[str]  # the stack of the lab that creates it, if any
     key: str  # its key path in the compose file
     lab: NotRequired[str]  # the Pulumi stack
     meant: NotRequired[str]  # a similar name of an object that a stack of the lab creates
@@ -85,8 +87,8 @@ class ExternalProvider(Provider):
         return ReadResult(id_, {**props, "docker_id": docker_id})
 
     def delete(self, _id: str, _props: _Outputs) -> None:
-        if _props.get("maker"):
-            delete_unused(_props, _props["docker_id"])
+        if maker := _props.get("maker"):
+            _remove_if_orphaned(_props, maker)
         elif _props["kind"] == "networks" and _props.get("docker_id"):
             _remove_if_created_here(_props)
 
@@ -212,6 +214,16 @@ def _create_network(manager: Engine, name: str) -> str | None:
         return network_id
     # Another stack that uses the network has just created it.
     return look_up(manager, "networks", name)
+
+
+def _remove_if_orphaned(props: _Outputs, maker: str) -> None:
+    kind, name = props["kind"], props["object"]
+    try:
+        with manager_of(props) as manager:
+            remove_orphan(manager, kind, props["docker_id"], name=name, maker=maker)
+    except PhoneError as error:
+        echo_once(str(error))
+        echo(f"The {kind.removesuffix('s')} {name} stays in the swarm; no stack needs it")
 
 
 def _remove_if_created_here(props: _Outputs) -> None:

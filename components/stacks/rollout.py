@@ -300,7 +300,7 @@ class RolloutProvider(Provider):
         return UpdateResult({**outs, "docker_id": job_id})
 
     def delete(self, _id: str, _props: RolloutOutputs) -> None:
-        # ``Drain`` does this too, but the states of older releases have no such resource.
+        # The states of older releases have no ``Drain``, which would stop the tasks.
         with stopping.ignoring_missing_service(), manager_of(_props) as manager:
             if _props["service_id"]:
                 _record_changed_image(manager, _props)

@@ -1,38 +1,31 @@
-"""A network, secret or config that one stack creates and other stacks use.
+"""Deletes a secret or config, or a network that other stacks use, in place of the docker provider.
 
-Docker refuses to delete an object that a service uses, but Pulumi deletes every resource that is
-removed from the program. So if the creating stack is removed first, the object stays, and is
-deleted with the last stack that uses it.
+That provider fails to delete a secret or config that is gone, as after a killed run, and any object
+that a service uses. If the creating stack is removed first, the object stays, and is deleted with
+the last stack that uses it.
 """
-
-from typing import NotRequired
 
 import pulumi
 from pulumi.dynamic import CreateResult, Resource
 
-from components.dynamic import Provider, echo, echo_once
+from components.dynamic import Provider, echo, targeting
 from components.dynamic.props import SwarmProps
-from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
-from components.services.orphans import remove_orphan
+from components.services import leftovers
 
 
-class ObjectProps(SwarmProps):
-    """A network, secret or config that a stack uses."""
-
+class _Props(SwarmProps):
     kind: str  # networks, secrets or configs
     object: str  # its name in the compose file
-    maker: NotRequired[str]  # the stack of the lab that creates it, if any
-
-
-class _Props(ObjectProps):
     docker_id: str
 
 
 class SharedObjectProvider(Provider):
-    """Deletes a shared network, secret or config by its Docker id, unless a service uses it."""
+    """Deletes a network, secret or config by its Docker id, unless a service uses it."""
 
     replaces = ("docker_id",)
+    # An object with a fixed name may get a different key, or move to a different stack.
+    identified_by = "id"
     # The old object is deleted after its services have switched to the new one.
     deletes_first = False
 
@@ -40,12 +33,18 @@ class SharedObjectProvider(Provider):
         return CreateResult(props["docker_id"], dict(props))
 
     def delete(self, _id: str, _props: _Props) -> None:
-        delete_unused(_props, _id)
+        if not targeting.has_swarm(_props["swarm_id"]):
+            return
+        kind, name = _props["kind"], _props["object"]
+        with manager_of(_props) as manager:
+            # A network also loses this resource if it stays, but is no longer shared.
+            if not leftovers.try_delete(manager, kind, {"Id": _id}) and kind != "networks":
+                echo(f"The {kind.removesuffix('s')} {name} stays, because a service uses it")
 
 
 class SharedObject(Resource, module="cloudlet", name="SharedObject"):
-    """A network, secret or config that other stacks use. The services of the stack that creates it
-    depend on this resource, so it is deleted after them."""
+    """Stands beside the resource of an object that Pulumi only forgets. The services of the stack
+    that creates the object depend on this resource, so it is deleted after them."""
 
     def __init__(
         self,
@@ -54,7 +53,6 @@ class SharedObject(Resource, module="cloudlet", name="SharedObject"):
         kind: str,
         docker_id: pulumi.Input[str],
         object_name: str,
-        maker: str,
         access: Access,
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
@@ -62,18 +60,6 @@ class SharedObject(Resource, module="cloudlet", name="SharedObject"):
             "kind": kind,
             "docker_id": docker_id,
             "object": object_name,
-            "maker": maker,
             **access.to_inputs(),
         }
         super().__init__(SharedObjectProvider(), name, inputs, opts)
-
-
-def delete_unused(props: ObjectProps, docker_id: str) -> None:
-    """Deletes a network, secret or config of the stack ``props["maker"]``, if it is unused."""
-    kind, name, maker = props["kind"], props["object"], props.get("maker", "")
-    try:
-        with manager_of(props) as manager:
-            remove_orphan(manager, kind, docker_id, name=name, maker=maker)
-    except PhoneError as error:
-        echo_once(str(error))
-        echo(f"The {kind.removesuffix('s')} {name} stays in the swarm; no stack needs it")

@@ -1,7 +1,6 @@
 """Lets stacks of one lab use each other's networks, and wait for each other's services."""
 
 from collections.abc import Mapping
-from typing import Any
 
 import pulumi
 
@@ -60,10 +59,9 @@ class StackLinks:
             ),
         )
 
-    def options(self, kind: str, name: str) -> dict[str, Any]:
-        """Returns resource options for the network, secret or config ``name``. Pulumi must not
-        delete an object that other stacks use."""
-        return {"retain_on_delete": True} if (kind, name) in self._plan.makers else {}
+    def is_retained(self, kind: str, name: str) -> bool:
+        """Returns whether a :class:`SharedObject` deletes a network, secret or config."""
+        return kind != "networks" or (kind, name) in self._plan.makers
 
     def offer(
         self,
@@ -82,23 +80,21 @@ class StackLinks:
         offered: list[pulumi.Resource] = []
         for (kind, key), (docker_id, full) in made.items():
             object_key = (kind, objects_by_kind(spec)[kind][key].name)
-            if self._plan.makers.get(object_key) != spec.name:
+            if not self.is_retained(*object_key):
                 continue
             shared = SharedObject(
                 f"{name}-{key}-shared-{kind.removesuffix('s')}",
                 kind=kind,
                 docker_id=docker_id,
                 object_name=object_key[1],
-                maker=spec.name,
                 access=swarm.access,
                 opts=pulumi.ResourceOptions(
                     parent=parent, depends_on=[swarm], deleted_with=swarm.init
                 ),
             )
-            self._made[object_key] = (
-                ManagedObject(stack=spec.name, docker_id=docker_id, name=full),
-                shared,
-            )
+            if self._plan.makers.get(object_key) == spec.name:
+                managed = ManagedObject(stack=spec.name, docker_id=docker_id, name=full)
+                self._made[object_key] = (managed, shared)
             offered.append(shared)
         return offered
 

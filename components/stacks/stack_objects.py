@@ -74,7 +74,8 @@ class StackObjects:
         self, kind: str, name: str, docker_name: str, **more: Any
     ) -> pulumi.ResourceOptions:
         cleared = partial(self._early.clear_network, name) if kind == "networks" else None
-        more |= self._scope.links.options(kind, name)
+        if self._scope.links.is_retained(kind, name):
+            more["retain_on_delete"] = True
         return self._scope.docker_options(kind, docker_name, self._checks, cleared, **more)
 
     def _network(self, name: str, network: Network) -> tuple[pulumi.Input[str], pulumi.Input[str]]:
@@ -109,6 +110,8 @@ class StackObjects:
         """Returns the decision for a network. The state may have others with the same name, and
         only the docker provider's resource has the hook that deletes a predecessor first."""
         succession, key = self._scope.succession, (wanted.kind, wanted.name)
+        # A missing network counts as a predecessor.
+        decided = replace(decided, missing={})
         if current := succession.current_network(network):
             # A network that was adopted in an earlier swarm is not among the recorded ones.
             is_known = key in decided.recorded or decided.is_taken_over

@@ -149,6 +149,8 @@ class StackServices:
             additional_secret_outputs=["taskSpec", "labels"],
             replace_on_changes=[*REPLACING],
             delete_before_replace=True,
+            # Its `Drain` deletes it.
+            retain_on_delete=True,
         )
         inputs = partial(
             service_args, scope.spec.name, service, self._images.references[service.name]

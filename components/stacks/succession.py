@@ -245,14 +245,7 @@ class Succession:
         self, saved: Saved, specs: Mapping[str, StackSpec], earlier: Collection[Awaitable[_Plans]]
     ) -> _Plans:
         verdict = await self._swarm.inventory.verdict()
-        gone = network_plan.endangered(saved)
-        if gone and not pulumi.runtime.is_dry_run():
-            # The memberships may first have to repair the swarm.
-            await asyncio.gather(*(node.future() for node in self._swarm.node_ids.values()))
-            gone -= await in_thread(_network_ids, await self._access())
-        else:
-            gone.clear()
-        plans = _plans_for(saved, specs, gone, verdict)
+        plans = _plans_for(saved, specs, verdict)
         if self._swarm.stacks.may_lack_stacks:
             # After an error in the program, an absent stack is no removed one.
             return replace(plans, services=replace(plans.services, handovers=()))
@@ -271,9 +264,7 @@ class Succession:
         return True
 
 
-def _plans_for(
-    saved: Saved, specs: Mapping[str, StackSpec], gone: Collection[str], verdict: Verdict
-) -> _Plans:
+def _plans_for(saved: Saved, specs: Mapping[str, StackSpec], verdict: Verdict) -> _Plans:
     declared = services_by_name(specs)
     wanted = {name: Claims.of_service(service, spec) for name, (spec, service) in declared.items()}
     is_compose = {name: service.as_compose for name, (_, service) in declared.items()}
@@ -287,7 +278,7 @@ def _plans_for(
         if not network.external
     ]
     adopted = [found.id for found in map(verdict.adoptable, wanted_networks) if found]
-    of_networks = network_plan.plan(saved, specs.values(), gone, strays, adopted)
+    of_networks = network_plan.plan(saved, specs.values(), verdict.missing, strays, adopted)
     made = [new.network for new in wanted_networks if new.network]
     deleted: dict[network_plan.SavedNetwork, list[str]] = {}
     for new in made:
@@ -366,14 +357,6 @@ def _may_complete(service: Service) -> bool:
 
 def _network_names(spec: StackSpec) -> set[str]:
     return {network.name for network in spec.networks.values()}
-
-
-def _network_ids(access: Mapping[str, Any]) -> set[str]:
-    try:
-        with manager_of(access) as manager:
-            return {network["Id"] for network in manager.get("/networks")}
-    except PhoneError as error:
-        raise pulumi.RunError(str(error)) from None
 
 
 def _set_stack(access: Mapping[str, Any], path: str, stack: str) -> None:

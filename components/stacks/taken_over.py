@@ -32,7 +32,8 @@ if TYPE_CHECKING:
 
 # The inputs to which the docker provider's `check` adds defaults, or its list of them.
 _WITH_DEFAULTS = ("labels", "mode", "task_spec", "ipam_driver", "ipam_configs")
-
+# The input with the id of an object that the state has, and the swarm lacks.
+_MISSING_ID = "missing_id"
 
 # Returns a resource's name and aliases, from the stem and the suffix of its usual name.
 Naming = Callable[[str, str], tuple[str, list[str]]]
@@ -47,6 +48,8 @@ class TakenOverProvider(TemplatedContentProvider):
     secret or config gets a new name and resource, and a service is updated by its rollout."""
 
     def diff(self, _id: str, _olds: SpecProps, _news: SpecProps) -> DiffResult:
+        if _news.get(_MISSING_ID) == _id:
+            return DiffResult(changes=True, replaces=[_MISSING_ID])
         old, new = _olds["spec"], _news["spec"]
         # With a mark in the state, new settings get a new resource instead.
         if _news["kind"] == "networks" and _unmarked(old) != _unmarked(new):
@@ -90,9 +93,10 @@ class TakenOver(Resource, module="cloudlet", name="TakenOver"):
         access: Access,
         options: pulumi.ResourceOptions,
         naming: Naming = _usual_name,
+        missing_id: str | None = None,
     ) -> None:
         inputs = {"kind": kind, "name": spec["Name"], "spec": pulumi.Output.secret(spec)}
-        inputs["mark"] = spec["Labels"][MARK_LABEL]
+        inputs |= {"mark": spec["Labels"][MARK_LABEL], _MISSING_ID: missing_id}
         if kind == "networks" and spec["Driver"] == "overlay":
             # The program cannot read these from the encrypted spec.
             inputs["subnets"] = [pool["Subnet"] for pool in spec["IPAM"]["Config"]] or None
@@ -133,10 +137,19 @@ def adopt_or_create(
         with without_source_positions():
             if not decided.adopts(wanted):
                 return provided()
-            if (found := decided.verdict.adoptable(wanted)) and not decided.is_taken_over:
+            is_known = decided.is_taken_over or (wanted.kind, wanted.name) in decided.recorded
+            if not is_known and (found := decided.verdict.adoptable(wanted)):
                 pulumi.info(f"{wanted.stack}: adopting {found}, which Pulumi's state lacks")
+            if missing_id := decided.missing_id(wanted):
+                noun = wanted.kind.removesuffix("s")
+                pulumi.info(f"{wanted.stack}: the {noun} {wanted.name} is gone; creating it again")
             return TakenOver(
-                kind=wanted.kind, spec=spec, access=access, options=options, naming=naming
+                kind=wanted.kind,
+                spec=spec,
+                access=access,
+                options=options,
+                naming=naming,
+                missing_id=missing_id,
             )
 
     made = adoption.apply(make)

@@ -15,6 +15,7 @@ from components.handover import name_plan, network_plan
 from components.project import identities
 from components.project.hook_threads import in_thread
 from components.project.identities import Saved
+from components.project.saved_state import of_type
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 from components.services import marks
@@ -23,8 +24,8 @@ from components.storage.in_program import logger
 
 from . import sweep
 from .ledger import Ledger, LedgerProps, marks_of
-from .objects import Wanted, external_names, recorded_in, wanted_by
-from .verdict import Verdict, judge, rolled_out_ids
+from .objects import Wanted, external_names, recorded_in, undeletable_ids, wanted_by
+from .verdict import Verdict, judge
 
 T = TypeVar("T")
 
@@ -163,12 +164,16 @@ class Inventory:
 
 
 def _is_settled(saved: Saved, wanted: Sequence[Wanted]) -> bool:
-    """Returns whether the state alone shows that the swarm has nothing to adopt, stop or remove."""
+    """Returns whether the state alone shows that the swarm needs no repair."""
     recorded = recorded_in(saved)
     services = {old.id for old in recorded if old.kind == "services" and not old.is_job}
+    rollouts = (one for one in of_type(saved, "Rollout") if not one.get("pendingReplacement"))
+    rolled_out = {rollout["inputs"].get("service_id") for rollout in rollouts}
     return (
         Ledger.read(saved).agrees_with(recorded, wanted)
-        and services <= rolled_out_ids(saved)
+        # A rollout is a service's last resource to be created, and its first to be deleted.
+        and services <= rolled_out
+        and not undeletable_ids(saved)
         # The successor of such a network has the same name.
         and not network_plan.endangered(saved)
     )

@@ -8,13 +8,15 @@ from typing import Any, Self
 from components.compose import Content, Network, Service, StackSpec
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.project.identities import Saved
-from components.project.saved_state import SavedResource
+from components.project.saved_state import SavedResource, of_type
 from components.services import marks
 from components.services.adoption import is_same_network, network_spec
 from components.services.fingerprints import content_name
 
 # As in the paths of Docker's API. Services come first, because they use the others.
 KINDS = ("services", "networks", "secrets", "configs")
+# The input of a ``Drain`` whose service Pulumi only forgets. Older releases did not set it.
+DELETES_SERVICE = "deletes_service"
 _PROVIDED = {
     "docker:index/service:Service": "services",
     "docker:index/network:Network": "networks",
@@ -164,6 +166,16 @@ class Recorded:
 def recorded_in(saved: Saved) -> list[Recorded]:
     """Returns the objects that the ``saved`` resources create and delete."""
     return [found for resource in saved if (found := _recorded(resource))]
+
+
+def undeletable_ids(saved: Saved) -> set[str]:
+    """Returns the services, secrets and configs that Pulumi would only forget. A run has recorded
+    them, but has ended before their ``Drain`` or ``SharedObject``."""
+    drains = (drain["inputs"] for drain in of_type(saved, "Drain"))
+    deletable = {drain["service_id"] for drain in drains if drain.get(DELETES_SERVICE)}
+    deletable |= {shared["id"] for shared in of_type(saved, "SharedObject")}
+    retained = (old for old in recorded_in(saved) if old.is_retained and not old.is_job)
+    return {old.id for old in retained if old.kind != "networks"} - deletable
 
 
 def _recorded(resource: SavedResource) -> Recorded | None:

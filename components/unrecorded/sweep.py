@@ -91,8 +91,6 @@ def _remove(manager: Engine, stray: str, echo: Echo) -> bool:
     if all(found.id != docker_id for found in listed):
         return True
     if is_removed := leftovers.delete_if_unused(manager, kind, docker_id):
-        echo(
-            f"removed the {kind.removesuffix('s')} {name}: an earlier run made it, and neither the "
-            "files nor Pulumi's state have it"
-        )
+        noun = kind.removesuffix("s")
+        echo(f"removed the {noun} {name}: an earlier run has left it, and no file has it")
     return is_removed

@@ -3,6 +3,8 @@
 - One that the files want is adopted.
 - One of this lab that the files do not want is a stray, and is removed.
 - Any other one is left alone.
+
+The reverse also happens: a run is killed after it has deleted an object, and the state keeps it.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -16,13 +18,13 @@ from components.services.early_start import EARLY_LABEL
 from components.services.sending import wants_tasks
 
 from .ledger import Ledger
-from .objects import Found, Wanted, recorded_in
+from .objects import Found, Wanted, recorded_in, undeletable_ids
 
 
 @dataclass(frozen=True, kw_only=True)
 class Verdict:
     """``unrecorded`` has the objects that the state lacks, by kind and name, and ``own`` the ids of
-    this lab's among them.
+    this lab's among them. ``missing`` has the ids of the state's objects that the swarm lacks.
 
     The ``unfinished`` services were started early by a run that did not reach their rollout. The
     state does not say which ports and volumes they have, so no handover would stop them.
@@ -32,6 +34,7 @@ class Verdict:
         default_factory=dict[tuple[str, str], Found]
     )
     own: frozenset[str] = frozenset()
+    missing: frozenset[str] = frozenset()
     strays: Sequence[Found] = ()
     unfinished: Sequence[Found] = ()
 
@@ -69,7 +72,10 @@ def judge(
     """Compares the objects of the ``swarm`` with its stacks' ``saved`` resources, and with what the
     files have: the ``wanted`` objects, and the kinds and names of the ``external`` ones."""
     ledger, recorded, swarm = Ledger.read(saved), recorded_in(saved), [*swarm]
+    # A record does not count if its deletion would leave the object behind.
+    undeletable = undeletable_ids(saved)
     ids = {old.id for old in recorded}
+    ids -= {old.id for old in swarm if old.id in undeletable and ledger.owns(old)}
     # The id of a job is known only after its rollout.
     jobs = {old.name for old in recorded if old.is_job}
     unrecorded = [
@@ -77,14 +83,15 @@ def judge(
     ]
     own = frozenset(old.id for old in unrecorded if ledger.owns(old))
     verdict = Verdict(unrecorded={(old.kind, old.name): old for old in unrecorded}, own=own)
-    strays, rolled_out = verdict.unwanted(wanted, external), rolled_out_ids(saved)
+    strays, begun = verdict.unwanted(wanted, external), _rollouts_begun(saved)
     return replace(
         verdict,
+        missing=frozenset({old.id for old in recorded if old.id} - {old.id for old in swarm}),
         strays=strays,
         unfinished=[
             old
             for old in swarm
-            if EARLY_LABEL in old.labels and old.id not in rolled_out and old not in strays
+            if EARLY_LABEL in old.labels and old.id not in begun and old not in strays
             if (old.id in ids or old.id in own) and _is_started(old)
         ],
     )
@@ -95,7 +102,6 @@ def _is_started(service: Found) -> bool:
     return wants_tasks(spec) or bool(spec["TaskTemplate"].get("Networks"))
 
 
-def rolled_out_ids(saved: Saved) -> set[str]:
-    """Returns the ids of the services whose rollout has at least begun."""
+def _rollouts_begun(saved: Saved) -> set[str]:
     resources = (*of_type(saved, "Drain"), *of_type(saved, "Rollout"))
     return {resource["inputs"].get("service_id", "") for resource in resources}

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from contextlib import nullcontext
+from unittest.mock import Mock
 
 import pytest
 from fake_manager import ACCESS, Manager
 
 from components.compose.identifiers import NAMESPACE_LABEL
+from components.remote.ssh import PhoneError
 from components.services import leftovers, task_history
 from components.stacks import drain
 
@@ -46,22 +48,39 @@ class Swarm(Manager):
 
 @pytest.fixture
 def delete(monkeypatch, clock):
-    def run(swarm, service_id):
+    def run(swarm, service_id, **inputs):
         monkeypatch.setattr(drain, "manager_of", lambda _: nullcontext(swarm))
-        props = {"service": "shop_web", "service_id": service_id, **ACCESS}
+        props = {"service": "shop_web", "service_id": service_id, **ACCESS, **inputs}
+        monkeypatch.setattr(drain, "recorded_inputs", lambda: props)
         made = drain.DrainProvider().create(props)
         drain.DrainProvider().delete(made.id, made.outs)
 
     return run
 
 
-def test_a_service_without_a_rollout_stops_and_leaves_its_networks(delete):
+def test_a_removed_service_is_stopped_and_then_deleted(delete):
+    swarm = Swarm({"Replicated": {"Replicas": 2}}, [task("a", "running", "remove")], [])
+    delete(swarm, "id1", deletes_service=True)
+    assert swarm.unseen_at_delete == 0
+
+
+def test_a_service_is_not_forgotten_while_no_manager_answers(delete, monkeypatch):
+    swarm = Swarm({"Global": {}})
+    monkeypatch.setattr(swarm, "get", Mock(side_effect=PhoneError("pixel: is off")))
+    with pytest.raises(PhoneError):
+        delete(swarm, "id1", deletes_service=True)
+    monkeypatch.setattr(drain.targeting, "has_swarm", lambda _: False)
+    delete(swarm, "id1", deletes_service=True)
+
+
+def test_an_older_states_service_only_stops_and_leaves_its_networks(delete):
     removed = [task("a", "failed", "remove")]
     swarm = Swarm({"Replicated": {"Replicas": 2}}, [task("a", "starting")], removed, removed, [])
     delete(swarm, "id1")
     assert swarm.lists == []
     assert swarm.service["Spec"]["Mode"] == {"Replicated": {"Replicas": 0}}
     assert swarm.service["Spec"]["TaskTemplate"] == {}
+    assert swarm.unseen_at_delete is None
 
 
 def test_a_drain_waits_until_the_history_is_trimmed_but_not_for_a_dead_phone(delete):
@@ -110,9 +129,10 @@ def test_a_service_that_took_the_name_of_a_job_stays(delete):
     assert (swarm.sent, swarm.unseen_at_delete) == ([], None)
 
 
-def test_a_service_that_is_gone_already_is_no_failure(delete):
+@pytest.mark.parametrize("deletes", [False, True])
+def test_a_service_that_is_gone_already_is_no_failure(delete, deletes):
     swarm = Swarm({"Global": {}})
-    delete(swarm, "removed-by-hand")
+    delete(swarm, "removed-by-hand", deletes_service=deletes)
     assert swarm.sent == []
 
 

@@ -6,8 +6,8 @@ from components.compose import load
 from components.project import identities
 from components.services.adoption import idle_service
 from components.services.early_start import EARLY_LABEL
-from components.stacks.existing import from_state, others_services
-from components.unrecorded.objects import Found
+from components.stacks.existing import Adoption, from_state, others_services
+from components.unrecorded.objects import Found, Wanted
 from components.unrecorded.verdict import Verdict
 
 SWARM = {"type": "dynamic/cloudlet:SwarmInit", "id": "s1"}
@@ -34,10 +34,26 @@ def deployed(swarm_id):
 
 
 def test_each_object_keeps_its_type_of_resource():
-    assert from_state(deployed("s1"), "s1") == {
+    assert {key: old.is_adopted for key, old in from_state(deployed("s1"), "s1").items()} == {
         ("services", "shop_web"): True,
         ("networks", "shop_default"): False,
     }
+
+
+def test_the_successor_of_a_missing_service_counts_while_the_state_has_both():
+    missing = NETWORK | {"type": "docker:index/service:Service", "inputs": {"name": "shop_web"}}
+    for saved in ([missing, *deployed("s1")], [*deployed("s1"), missing]):
+        assert from_state(saved, "s1")["services", "shop_web"].is_adopted
+
+
+@pytest.mark.parametrize("is_taken", [False, True])
+def test_a_missing_service_is_made_again_unless_somebody_else_has_its_name(is_taken):
+    key, wanted = ("services", "shop_web"), Wanted.of_service("shop", shop().services["web"])
+    foreign = Found(kind="services", id="other", spec={"Name": "shop_web"})
+    verdict = Verdict(unrecorded={key: foreign} if is_taken else {})
+    decided = Adoption(recorded={key: False}, missing={key: "old"}, verdict=verdict)
+    expected = (False, None) if is_taken else (True, "old")
+    assert (decided.adopts(wanted), decided.missing_id(wanted)) == expected
 
 
 def test_a_different_swarm_decides_nothing():

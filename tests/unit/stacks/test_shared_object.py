@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -84,8 +85,24 @@ def test_a_network_outlives_its_stack_for_as_long_as_another_uses_it(swarm: Swar
 
 def test_a_stack_that_goes_leaves_the_object_to_the_stack_that_makes_it(swarm: Swarm) -> None:
     external.ExternalProvider().delete("edge_key-00000001", SECRET)
-    shared_object.SharedObjectProvider().delete("s1", SECRET)
     assert swarm.secrets
+
+
+def test_a_secret_goes_with_its_stack_although_a_hand_made_service_has_the_stacks_label(swarm):
+    shared_object.SharedObjectProvider().delete("s1", SECRET)
+    assert not swarm.secrets
+
+
+def test_a_secret_that_a_killed_run_has_deleted_is_no_failure(swarm, capsys):
+    swarm.delete = Mock(side_effect=EngineError("pixel", 404, "secret s1 not found"))
+    shared_object.SharedObjectProvider().delete("s1", SECRET)
+    assert capsys.readouterr().out == ""
+
+
+def test_a_secret_that_is_still_in_use_is_named(swarm, capsys):
+    swarm.users = ("s1",)
+    shared_object.SharedObjectProvider().delete("s1", SECRET)
+    assert "The secret edge_key stays" in capsys.readouterr().out
 
 
 def test_a_secret_that_has_new_content_goes_when_its_users_have_the_new_one(swarm: Swarm) -> None:
@@ -233,7 +250,7 @@ def test_a_shared_secret_goes_when_no_stack_defines_it_any_more(swarm, defined, 
     for stack, contents in defined.items():
         inputs = {"stack": stack, "contents": contents, "services": {}, "nodes": []}
         CompatibilityProvider().check({}, inputs)
-    shared_object.SharedObjectProvider().delete("s1", SECRET)
+    external.ExternalProvider().delete("edge_key-00000001", SECRET)
     assert bool(swarm.secrets) is stays
 
 

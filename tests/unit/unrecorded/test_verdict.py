@@ -80,6 +80,17 @@ def verdict(found, saved, text=None):
     return judge([found], saved, new, {name for spec in files for name in external_names(spec)})
 
 
+@pytest.mark.parametrize("kind", ["services", "secrets", "configs"])
+def test_what_pulumi_would_only_forget_is_removed_unless_a_resource_deletes_it(kind):
+    saved = [announced(), resource(made(kind), retainOnDelete=True)]
+    assert verdict(made(kind), saved).strays == [made(kind)]
+    assert not verdict(made(kind), saved, SHOP).strays
+    noun = "Drain" if kind == "services" else "SharedObject"
+    inputs = {"service": "shop_web", "service_id": f"id-{kind}", "deletes_service": True}
+    deleter = {"type": f"dynamic/cloudlet:{noun}", "id": f"id-{kind}", "inputs": inputs}
+    assert not verdict(made(kind), [*saved, deleter]).strays
+
+
 @pytest.mark.parametrize("kind", KINDS)
 class TestEachKind:
     def test_what_a_killed_run_made_is_adopted_while_the_files_have_it(self, kind):
@@ -102,6 +113,11 @@ class TestEachKind:
         decided = verdict(made(kind), [announced(), resource(made(kind))])
         assert not decided.unrecorded
         assert not decided.strays
+
+    def test_what_only_the_state_has_is_missing(self, kind):
+        saved = [announced(), *(resource(made(one)) for one in KINDS)]
+        swarm = [made(one) for one in KINDS if one != kind]
+        assert judge(swarm, saved, [], ()).missing == {f"id-{kind}"}
 
     @pytest.mark.parametrize("saved", [[], [ledger(["services/shop_db replicated"], ["other"])]])
     def test_a_lost_or_outdated_state_removes_nothing(self, kind, saved):

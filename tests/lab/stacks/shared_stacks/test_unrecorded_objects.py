@@ -1,4 +1,4 @@
-"""One `up` repairs a lab whose state lacks objects of the swarm, after a kill or a refresh."""
+"""One `up` repairs a lab whose state and swarm have different objects, as after a kill."""
 
 import json
 import os
@@ -29,6 +29,16 @@ configs:
 """
 ADMIN = "admin: {<<: *idle, command: httpd -f, networks: [back], ports: ['18134:80']}"
 WITH_ADMIN = STACK.replace("services:\n", f"services:\n  {ADMIN}\n")
+WITH_BLOG = (
+    STACK.replace(
+        "services:\n",
+        "services:\n  blog: {<<: *idle, networks: [side], secrets: [token], configs: [post]}\n",
+    )
+    .replace("\nnetworks:\n", "\nnetworks:\n  side: {}\n")
+    .replace("\nsecrets:\n", "\nsecrets:\n  token: {file: key.txt}\n")
+    .replace("\nconfigs:\n", "\nconfigs:\n  post: {content: two}\n")
+)
+DELETED = (":Service", ":Network", ":Secret", ":ServiceConfig", ":TakenOver")
 
 
 class Shop:
@@ -102,6 +112,19 @@ class Shop:
                     urns[:] = [urn for urn in urns if urn not in gone]
         self.set_state(state)
 
+    def lose_deletions(self, text):
+        """Deploys ``text``, and leaves the state as a kill during the deletions would: it keeps
+        the deleted objects, but not their rollouts."""
+        before = self.state()["deployment"]["resources"]
+        self.up(text).ok()
+        state = self.state()
+        resources = state["deployment"]["resources"]
+        urns = {one["urn"] for one in resources}
+        kept = [one for one in before if one["urn"] not in urns and "Rollout" not in one["type"]]
+        assert len([one for one in kept if one["type"].endswith(DELETED)]) == 4
+        resources += kept
+        self.set_state(state)
+
     def _command(self, *arguments):
         if not self._is_plain:
             return self.lab.pulumi_command(*arguments)
@@ -164,6 +187,35 @@ class TestUnrecordedObjects:
         shop.kill_up(STACK.replace("sleep 1d", "sleep 2d"), until=f'{inspect} | grep -q "sleep 2d"')
         shop.up(STACK).ok()
         assert "sleep 1d" in shop.lab.on(MANAGER, inspect)
+        shop.up(STACK, "--expect-no-changes").ok()
+
+    def test_what_a_killed_up_has_deleted_is_forgotten(self, shop):
+        shop.up(WITH_BLOG).ok()
+        shop.lose_deletions(STACK)
+        shop.up(STACK).ok()
+        assert shop.names() == USUAL
+        assert f"{shop.name}_blog" not in shop.recorded()
+        shop.up(STACK, "--expect-no-changes").ok()
+
+    def test_what_a_killed_up_has_deleted_returns_with_each_revert(self, shop):
+        shop.up(WITH_BLOG).ok()
+        task = shop.task("db")
+        # The second time, the objects have a different type of resource.
+        for _ in range(2):
+            shop.lose_deletions(STACK)
+            assert f"the service {shop.name}_blog is gone" in shop.up(WITH_BLOG).ok().output
+            assert shop.names() == sorted([*USUAL, "blog", "post", "side", "token"])
+            assert len(shop.task("blog")) == 1
+            shop.up(WITH_BLOG, "--expect-no-changes").ok()
+        shop.up(STACK).ok()
+        assert (shop.names(), shop.task("db")) == (USUAL, task)
+
+    def test_a_service_that_waited_for_a_failed_one_leaves_with_it(self, shop):
+        failing = "first: {<<: *idle, command: 'false'}\n  second: {<<: *idle, depends_on: [first]}"
+        assert shop.up(STACK.replace("services:\n", f"services:\n  {failing}\n")).status
+        assert f"{shop.name}_second" in shop.recorded()
+        shop.up(STACK).ok()
+        assert shop.names() == USUAL
         shop.up(STACK, "--expect-no-changes").ok()
 
     def test_objects_that_a_refresh_has_dropped_are_adopted_without_a_restart(self, shop):
