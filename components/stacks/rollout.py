@@ -1,6 +1,6 @@
 """Sends a service's complete spec through Docker's API, and waits until the tasks run.
 
-Pulumi's docker provider only creates and deletes the service. That provider lacks some fields,
+Pulumi's docker provider only creates the service. That provider lacks some fields,
 deletes a service to change other fields, and restarts all tasks to scale a service.
 """
 
