@@ -49,10 +49,11 @@ _WORDS: Final = {
     "ImageCleanup": ("recording images",) * 2 + ("removing old images",),
     "Compatibility": ("checking the processors",) * 2 + ("",),
     "Network": ("creating networks",) * 2 + ("removing networks",),
-    "Secret": ("creating secrets",) * 2 + ("removing secrets",),
-    "ServiceConfig": ("creating configs",) * 2 + ("removing configs",),
-    "Service": ("starting {}", "updating {}", "removing {}"),
-    "Drain": ("", "", "stopping {}"),
+    "Secret": ("creating secrets",) * 2 + ("",),
+    "ServiceConfig": ("creating configs",) * 2 + ("",),
+    "SharedObject": ("", "", "removing what no service uses"),
+    "Service": ("starting {}", "updating {}", ""),
+    "Drain": ("", "", "removing {}"),
     "Rollout": ("starting {}", "updating {}", ""),
 }
 _OTHERS: Final = ("creating {}", "updating {}", "removing {}")

@@ -62,13 +62,19 @@ def state_of(urn: str) -> Sequence[saved_state.SavedResource]:
     return saved_state.resources(lab_of(urn)[1], shared(Organization).name)
 
 
-def has_swarm(swarm_id: str) -> bool:
-    """Returns false for a swarm that is lost: a refresh has dropped it, or this run has made a new
-    one in its place. A refresh does not drop the resources that cannot be read."""
+def state() -> Sequence[saved_state.SavedResource]:
+    """Returns the saved state within a method of a provider; empty outside of a Pulumi run."""
     urn = getattr(pulumi_compat.current_call()[1], "urn", "")
-    return not urn or any(
+    return state_of(urn) if urn else ()
+
+
+def is_swarm_lost(swarm_id: str) -> bool:
+    """Returns whether a refresh has dropped a swarm, or this run has made a new one in its place.
+    A refresh does not drop the resources that cannot be read."""
+    saved = state()
+    return bool(saved) and not any(
         init["id"] == swarm_id == shared(_Registered).get(init["urn"], swarm_id)
-        for init in saved_state.of_type(state_of(urn), "SwarmInit")
+        for init in saved_state.of_type(saved, "SwarmInit")
     )
 
 

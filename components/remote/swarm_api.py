@@ -92,13 +92,12 @@ def hosts_of(props: Mapping[str, Any]) -> list[Host]:
     """Returns the managers in a resource's properties, then any others that this run knows of.
 
     A resource that is deleted has the properties of an earlier run, and all its managers may have
-    been replaced since then.
+    been replaced, or have new addresses, since then.
     """
     given: list[Mapping[str, Any]] = props["managers"]
-    names = {manager["name"] for manager in given}
     known = shared(_ManagerCache).known.get(props.get("swarm_id", ""), ())
-    newer = [manager for manager in known if manager["name"] not in names]
-    return [Host.from_inputs(manager) for manager in (*given, *newer)]
+    by_name = {manager["name"]: manager for manager in (*given, *known)}
+    return [Host.from_inputs(manager) for manager in by_name.values()]
 
 
 def set_known_managers(swarm_id: str, recorded: Sequence[Mapping[str, Any]]) -> None:

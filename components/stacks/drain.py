@@ -22,7 +22,7 @@ from components.remote.engine_api import suppress_status
 from components.remote.swarm_api import Access, inspect_service, manager_of
 from components.services import stopping
 from components.unrecorded import sweep
-from components.unrecorded.objects import DELETES_SERVICE
+from components.unrecorded.objects import recorded_in
 
 from . import attempts
 
@@ -49,7 +49,7 @@ class DrainProvider(Provider):
 
     def delete(self, _id: str, _props: _Outputs) -> None:
         props = {**recorded_inputs(), **_props}
-        if not targeting.has_swarm(props["swarm_id"]):
+        if targeting.is_swarm_lost(props["swarm_id"]):
             return
         with manager_of(props) as manager:
             with suppress_status(404):
@@ -57,11 +57,10 @@ class DrainProvider(Provider):
                     # A service may have taken the job's name by now.
                     if stopping.is_job(service := inspect_service(manager, _id)):
                         stopping.remove(manager, service["ID"])
-                elif props.get(DELETES_SERVICE):
-                    stopping.remove(manager, _props["service_id"])
-                else:
-                    # In the state of an older release, the docker provider deletes it.
+                elif _has_own_deletion(_props["service_id"]):
                     stopping.drain(manager, _props["service_id"])
+                else:
+                    stopping.remove(manager, _props["service_id"])
             sweep.remove_postponed(manager, _id, echo_once)
 
 
@@ -84,7 +83,6 @@ class Drain(Resource, module="cloudlet", name="Drain"):
         inputs = {
             "service": service,
             "service_id": service_id,
-            DELETES_SERVICE: True,
             CLAIMS: claims.to_input() if claims else None,
             STOPPED: predecessors,
             # A fast hash would let anybody with the state test guesses of a password.
@@ -93,6 +91,12 @@ class Drain(Resource, module="cloudlet", name="Drain"):
             **access.to_inputs(),
         }
         super().__init__(DrainProvider(), name, inputs, opts)
+
+
+def _has_own_deletion(service_id: str) -> bool:
+    """Returns whether the service's resource deletes it, as in the state of an older release."""
+    recorded = recorded_in(targeting.state())
+    return any(old.id == service_id and not old.is_retained for old in recorded)
 
 
 def _hash(spec: object) -> str:

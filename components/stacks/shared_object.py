@@ -10,6 +10,7 @@ from pulumi.dynamic import CreateResult, Resource
 
 from components.dynamic import Provider, echo, targeting
 from components.dynamic.props import SwarmProps
+from components.pulumi_compat import recorded_inputs
 from components.remote.swarm_api import Access, manager_of
 from components.services import leftovers
 
@@ -33,13 +34,19 @@ class SharedObjectProvider(Provider):
         return CreateResult(props["docker_id"], dict(props))
 
     def delete(self, _id: str, _props: _Props) -> None:
-        if not targeting.has_swarm(_props["swarm_id"]):
+        if targeting.is_swarm_lost(_props["swarm_id"]):
             return
         kind, name = _props["kind"], _props["object"]
-        with manager_of(_props) as manager:
-            # A network also loses this resource if it stays, but is no longer shared.
-            if not leftovers.try_delete(manager, kind, {"Id": _id}) and kind != "networks":
-                echo(f"The {kind.removesuffix('s')} {name} stays, because a service uses it")
+        # Only the inputs follow a change of the managers.
+        with manager_of({**_props, **recorded_inputs()}) as manager:
+            is_deleted = leftovers.try_delete(manager, kind, {"Id": _id})
+        # A network also loses this resource if it stays, but is no longer shared.
+        if not is_deleted and kind != "networks":
+            noun = kind.removesuffix("s")
+            echo(
+                f"The {noun} {name} stays, because a service uses it. If you made that service by "
+                f"hand, run `docker {noun} rm {_id}` when you have removed it"
+            )
 
 
 class SharedObject(Resource, module="cloudlet", name="SharedObject"):

@@ -15,8 +15,6 @@ from components.services.fingerprints import content_name
 
 # As in the paths of Docker's API. Services come first, because they use the others.
 KINDS = ("services", "networks", "secrets", "configs")
-# The input of a ``Drain`` whose service Pulumi only forgets. Older releases did not set it.
-DELETES_SERVICE = "deletes_service"
 _PROVIDED = {
     "docker:index/service:Service": "services",
     "docker:index/network:Network": "networks",
@@ -171,8 +169,7 @@ def recorded_in(saved: Saved) -> list[Recorded]:
 def undeletable_ids(saved: Saved) -> set[str]:
     """Returns the services, secrets and configs that Pulumi would only forget. A run has recorded
     them, but has ended before their ``Drain`` or ``SharedObject``."""
-    drains = (drain["inputs"] for drain in of_type(saved, "Drain"))
-    deletable = {drain["service_id"] for drain in drains if drain.get(DELETES_SERVICE)}
+    deletable = {drain["inputs"]["service_id"] for drain in of_type(saved, "Drain")}
     deletable |= {shared["id"] for shared in of_type(saved, "SharedObject")}
     retained = (old for old in recorded_in(saved) if old.is_retained and not old.is_job)
     return {old.id for old in retained if old.kind != "networks"} - deletable

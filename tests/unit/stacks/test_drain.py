@@ -48,9 +48,13 @@ class Swarm(Manager):
 
 @pytest.fixture
 def delete(monkeypatch, clock):
-    def run(swarm, service_id, **inputs):
+    def run(swarm, service_id, is_retained=False):
+        service = {"type": "docker:index/service:Service", "id": service_id}
+        init = {"type": "dynamic/cloudlet:SwarmInit", "urn": "init", "id": ACCESS["swarm_id"]}
+        saved = [init, service | {"retainOnDelete": is_retained}]
+        monkeypatch.setattr(drain.targeting, "state", lambda: saved)
         monkeypatch.setattr(drain, "manager_of", lambda _: nullcontext(swarm))
-        props = {"service": "shop_web", "service_id": service_id, **ACCESS, **inputs}
+        props = {"service": "shop_web", "service_id": service_id, **ACCESS}
         monkeypatch.setattr(drain, "recorded_inputs", lambda: props)
         made = drain.DrainProvider().create(props)
         drain.DrainProvider().delete(made.id, made.outs)
@@ -60,7 +64,7 @@ def delete(monkeypatch, clock):
 
 def test_a_removed_service_is_stopped_and_then_deleted(delete):
     swarm = Swarm({"Replicated": {"Replicas": 2}}, [task("a", "running", "remove")], [])
-    delete(swarm, "id1", deletes_service=True)
+    delete(swarm, "id1", is_retained=True)
     assert swarm.unseen_at_delete == 0
 
 
@@ -68,9 +72,9 @@ def test_a_service_is_not_forgotten_while_no_manager_answers(delete, monkeypatch
     swarm = Swarm({"Global": {}})
     monkeypatch.setattr(swarm, "get", Mock(side_effect=PhoneError("pixel: is off")))
     with pytest.raises(PhoneError):
-        delete(swarm, "id1", deletes_service=True)
-    monkeypatch.setattr(drain.targeting, "has_swarm", lambda _: False)
-    delete(swarm, "id1", deletes_service=True)
+        delete(swarm, "id1", is_retained=True)
+    monkeypatch.setattr(drain.targeting, "is_swarm_lost", lambda _: True)
+    delete(swarm, "id1", is_retained=True)
 
 
 def test_an_older_states_service_only_stops_and_leaves_its_networks(delete):
@@ -129,10 +133,10 @@ def test_a_service_that_took_the_name_of_a_job_stays(delete):
     assert (swarm.sent, swarm.unseen_at_delete) == ([], None)
 
 
-@pytest.mark.parametrize("deletes", [False, True])
-def test_a_service_that_is_gone_already_is_no_failure(delete, deletes):
+@pytest.mark.parametrize("is_retained", [False, True])
+def test_a_service_that_is_gone_already_is_no_failure(delete, is_retained):
     swarm = Swarm({"Global": {}})
-    delete(swarm, "removed-by-hand", deletes_service=deletes)
+    delete(swarm, "removed-by-hand", is_retained=is_retained)
     assert swarm.sent == []
 
 

@@ -86,7 +86,7 @@ def test_what_pulumi_would_only_forget_is_removed_unless_a_resource_deletes_it(k
     assert verdict(made(kind), saved).strays == [made(kind)]
     assert not verdict(made(kind), saved, SHOP).strays
     noun = "Drain" if kind == "services" else "SharedObject"
-    inputs = {"service": "shop_web", "service_id": f"id-{kind}", "deletes_service": True}
+    inputs = {"service": "shop_web", "service_id": f"id-{kind}"}
     deleter = {"type": f"dynamic/cloudlet:{noun}", "id": f"id-{kind}", "inputs": inputs}
     assert not verdict(made(kind), [*saved, deleter]).strays
 

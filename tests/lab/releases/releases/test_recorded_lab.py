@@ -27,6 +27,8 @@ NEWER_STEPS = (
     "::images",
     "-locked-images",
     "-drain",
+    "-shared-secret",
+    "-shared-config",
     "-image-cleanup",
     "::volumes",
     "::volume-labels",

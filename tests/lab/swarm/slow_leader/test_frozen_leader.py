@@ -72,7 +72,7 @@ class TestARunningLab:
     def test_up_removes_a_stack(self, lab):
         settings = lab.config.read_text()
         small_swarm.configure(lab, stacks={})
-        slow_leader.run_with_frozen_leader(lab, "up", r"docker:index:Service \S+ deleting").ok()
+        slow_leader.run_with_frozen_leader(lab, "up", r"cloudlet:Drain \S+ deleting").ok()
         members_lab.leader(lab)
         assert not any(slow_leader.objects(lab).values())
         lab.config.write_text(settings)

@@ -69,12 +69,12 @@ class TestLostReplies:
         assert small_swarm.ask(lab, TASKS) == tasks
         lab.pulumi("preview", "--expect-no-changes").ok()
 
-    @pytest.mark.parametrize("kind", KINDS)
-    def test_up_removes_a_stack_if_the_reply_to_a_deletion_is_lost(self, lab, kind, request):
+    def test_up_removes_a_stack_if_the_reply_to_a_deletion_is_lost(self, lab, request):
+        """The docker provider deletes only networks. Unit tests cover cloudlet's own client."""
         request.addfinalizer(partial(lab.config.write_text, lab.config.read_text()))
         lab.up().ok()
         small_swarm.configure(lab, ROLES, stacks={})
-        left = lose_replies(lab, f"DELETE /{kind}/")
+        left = lose_replies(lab, "DELETE /networks/")
         print(lab.operations("up", "--yes").ok().output)
         assert not any(left.iterdir())
         assert not any(slow_leader.objects(lab).values())
