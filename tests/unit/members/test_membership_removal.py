@@ -76,6 +76,12 @@ def reach_through(swarm_id, *names):
     SwarmInitProvider().diff(swarm_id, olds, olds | {"managers": [*map(host, names)]})
 
 
+def test_a_deleted_resource_reaches_a_manager_at_its_present_address():
+    reach_through(SWARM, "m1")
+    old = {"swarm_id": SWARM, "managers": [host("m1") | {"host": "192.0.2.9"}]}
+    assert [found.host for found in managers.hosts_of(old)] == [host("m1")["host"]]
+
+
 def test_the_last_of_managers_that_were_all_replaced_goes_through_the_new_ones(
     swarm: Swarm,
 ) -> None:
