@@ -5,7 +5,7 @@ the state shows what a service holds for certain, what it may hold after a faile
 and which services that `up` may have stopped for it.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from itertools import product
 from typing import Any
@@ -113,7 +113,9 @@ class _Record:
         return self.drain["inputs"].get(key, {}) if self.drain else {}
 
 
-def plan(saved: Saved, wanted: Mapping[str, Claims]) -> ServicePlan:
+def plan(
+    saved: Saved, wanted: Mapping[str, Claims], global_services: Collection[str] = ()
+) -> ServicePlan:
     """Compares one swarm's ``saved`` resources with the claims of all services in the files."""
     records = _records(saved)
     stopped = {name: _unfinished(record, records) for name, record in records.items()}
@@ -123,7 +125,7 @@ def plan(saved: Saved, wanted: Mapping[str, Claims]) -> ServicePlan:
         name: new if name in unfinished else _needed(records.get(name), new)
         for name, new in wanted.items()
     }
-    handovers = tuple(_handovers(_not_empty(freed), _not_empty(needed)))
+    handovers = tuple(_handovers(_not_empty(freed), _not_empty(needed), global_services))
     for handover in handovers:
         attempt = records[handover.predecessor].attempt
         stopped.setdefault(handover.successor, {})[handover.predecessor] = attempt
@@ -199,7 +201,9 @@ def _not_empty(by_service: Mapping[str, Claims]) -> list[tuple[str, Claims]]:
 
 
 def _handovers(
-    freed: list[tuple[str, Claims]], needed: list[tuple[str, Claims]]
+    freed: list[tuple[str, Claims]],
+    needed: list[tuple[str, Claims]],
+    global_services: Collection[str],
 ) -> Iterator[Handover]:
     for (predecessor, old), (successor, new) in product(freed, needed):
         if predecessor == successor:
@@ -211,5 +215,6 @@ def _handovers(
                 successor=successor,
                 things=tuple(words),
                 volumes=old.volumes & new.volumes,
-                may_stay=not things,
+                # A global task does not wait for room: Swarm evicts it, or one of its neighbours.
+                may_stay=not things and successor not in global_services,
             )

@@ -42,6 +42,8 @@ ENDS = (
 )
 # Swarm rejects a task with this error, for example after its node is demoted.
 _NO_LONGER_FITS = "no longer meets constraints"
+# Part of the scheduler's error if no phone has the memory or the CPUs that a task reserves.
+NO_ROOM = "insufficient resources"
 # The states of an update that has neither completed nor been rolled back.
 IN_PROGRESS = ("updating", "paused")
 # The states of an update that Swarm has paused, or has stopped rolling back.
@@ -157,13 +159,16 @@ def assess(
         return Progress(running=0, desired=0, updating=False)
     waits_for_down_nodes = _waits_only_for({*down, *absent}, tasks)
     service, tasks = _without_nodes(service, tasks, absent)
-    tasks = _relevant_tasks(service, tasks)
     spec = service["Spec"]
+    crowded = _crowded_out(spec, tasks)
+    tasks = _relevant_tasks(service, tasks)
 
     current = _current_tasks(spec, tasks)
     newest = _with_current_spec(spec, last_of_replicas(spec, tasks))
     completed = sum(is_completed(task, job=_is_job(spec)) for task in newest)
     desired = _count_desired(service, tasks, completed)
+    # Swarm does not count a task that waits for its restart's delay.
+    desired += sum(task["DesiredState"] == "ready" for task in crowded)
     ended = min(completed, desired)
     resting = _count_resting(spec, newest)
 
@@ -193,7 +198,7 @@ def assess(
         given_up=state in ("", "completed") and any(map(is_given_up, newest)),
         lost=state in ("", "completed") and any(is_lost(task, down) for task in newest),
         unallocated=len(_ids_in_state(current, "new")),
-        waiting=_scheduling_error(spec, tasks, down),
+        waiting=_no_room(crowded) or _scheduling_error(spec, tasks, down),
         stop_message=_stop_message(state, service),
         is_paused=state == "paused",
     )
@@ -256,6 +261,31 @@ def _without_evictions(tasks: Sequence[TaskObject]) -> list[TaskObject]:
     unfit_nodes = {task.get("NodeID") for task in last_of_each(tasks) if _is_evicted(task)}
     on_fitting_nodes = [task for task in tasks if task.get("NodeID") not in unfit_nodes]
     return [task for task in on_fitting_nodes if not _is_evicted(task)]
+
+
+def _crowded_out(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> list[TaskObject]:
+    """Returns a global service's next task on each node that lacks room for its reservations.
+
+    Swarm evicts such a task as if it did not meet a constraint, but then tries another one. See
+    ``rejectNoncompliantTasks``:
+    https://github.com/moby/swarmkit/tree/master/manager/orchestrator/constraintenforcer
+    """
+    resources = spec["TaskTemplate"].get("Resources") or {}
+    if "Global" not in spec["Mode"] or not resources.get("Reservations"):
+        return []
+    nodes = {task.get("NodeID") for task in _with_current_spec(spec, tasks) if _is_evicted(task)}
+    return [
+        task
+        for task in _with_current_spec(spec, last_of_each(tasks))
+        if task.get("NodeID") in nodes and task["DesiredState"] in ("ready", "running")
+        if _is_evicted(task) or task["Status"]["State"] in _UNASSIGNED
+    ]
+
+
+def _no_room(crowded: Sequence[TaskObject]) -> str:
+    """Returns the words that the scheduler has for a replica without room."""
+    nodes = f"{len(crowded)} node{'' if len(crowded) == 1 else 's'}"
+    return f"no suitable node ({NO_ROOM} on {nodes})" if crowded else ""
 
 
 def _is_evicted(task: TaskObject) -> bool:

@@ -30,6 +30,7 @@ from . import allocation
 from .activity import Work, busy, idle_seconds, seconds_since_needed_server
 from .check_times import start_seconds as healthy_after
 from .convergence import (
+    NO_ROOM,
     STOPPED_UPDATE_STATES,
     Progress,
     assess,
@@ -85,7 +86,6 @@ _LISTEN_ADVICE = (
 _SLOW_START_SECONDS = 10.0
 # Part of the scheduler's error for a node that is not ready.
 _UNAVAILABLE = "not available"
-_NO_ROOM = "insufficient resources"
 
 
 class ServiceFailedError(PhoneError):
@@ -277,7 +277,7 @@ def _wait(
                 f"{name}: is not healthy yet; `up` waits up to {goal.timeout_seconds:.0f} s more"
             )
             echo(notice + observer.failures.describe_check())
-        if _NO_ROOM in seen.progress.waiting:
+        if NO_ROOM in seen.progress.waiting:
             observer.startup.make_room()
         verdict = judge(goal, verdict, seen)
         succeeded = verdict.state is RolloutState.SUCCEEDED

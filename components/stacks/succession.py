@@ -268,7 +268,9 @@ def _plans_for(saved: Saved, specs: Mapping[str, StackSpec], verdict: Verdict) -
     declared = services_by_name(specs)
     wanted = {name: Claims.of_service(service, spec) for name, (spec, service) in declared.items()}
     is_compose = {name: service.as_compose for name, (_, service) in declared.items()}
-    services = service_plan.plan(saved, wanted)
+    modes = {name: service.mode for name, (_, service) in declared.items()}
+    global_services = {name for name, mode in modes.items() if mode.startswith("global")}
+    services = service_plan.plan(saved, wanted, global_services)
     converted = service_plan.converted(saved, is_compose)
     strays = [_stray_network(stray) for stray in verdict.strays if stray.kind == "networks"]
     wanted_networks = [

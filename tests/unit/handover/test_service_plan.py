@@ -57,6 +57,12 @@ def test_sharing_something_stops_nobody(claims):
     assert steps(saved, one=claims) == []
 
 
+@pytest.mark.parametrize("claims", [MEMORY, CPUS])
+def test_a_global_service_gets_its_reservation_before_it_starts(claims):
+    plan = service_plan.plan(deployed("old", claims), {"new": claims}, global_services={"new"})
+    assert plan.stops_first("old")
+
+
 def test_swapped_ports_stop_both():
     saved = deployed("one", PORT) + deployed("two", OTHER_PORT)
     assert steps(saved, one=OTHER_PORT, two=PORT) == [("one", "two"), ("two", "one")]

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from components.services.convergence import assess, has_started, without_recovered_failures
 from components.services.explanation import explain
 from components.services.log_stream import log_lines
@@ -38,6 +40,39 @@ def task(
 
 def test_a_service_with_all_tasks_running_is_converged() -> None:
     assert assess(service(), [task("a", "running"), task("b", "running")]).converged
+
+
+def evicted_global(update, *states):
+    """Returns the progress of a global service with a reservation, after an eviction."""
+    reserving = {"Resources": {"Reservations": {"MemoryBytes": 2**30}}}
+    error = "assigned node no longer meets constraints"
+    tasks = [
+        task(str(at), state, desired=desired, made=f"2026-11-30T00:00:0{at}Z") | {"NodeID": "n1"}
+        for at, (state, desired) in enumerate([("rejected", "shutdown"), *states])
+    ]
+    for one in tasks:
+        one["Spec"] |= reserving
+        one["Status"]["Err"] = error if one["Status"]["State"] == "rejected" else ""
+    wanted = sum(one["DesiredState"] == "running" for one in tasks)
+    spec = {"TaskTemplate": TEMPLATE | reserving, "Mode": {"Global": {}}}
+    counts = {"Spec": spec, "ServiceStatus": {"DesiredTasks": wanted}}
+    return assess(service(update=update) | counts, tasks)
+
+
+@pytest.mark.parametrize("update", ["", "paused"])
+@pytest.mark.parametrize("state", ["new", "pending", "rejected"])
+@pytest.mark.parametrize("desired", ["ready", "running"])
+def test_a_global_service_without_room_for_its_reservation_does_not_run(update, state, desired):
+    progress = evicted_global(update, (state, desired))
+    assert (progress.converged, progress.desired) == (False, 1)
+    assert "insufficient resources on 1 node" in progress.waiting
+
+
+@pytest.mark.parametrize("states", [[], [("running", "running")]])
+def test_an_eviction_is_no_failure_if_the_phone_needs_no_task_or_has_one(states):
+    progress = evicted_global("", *states)
+    assert progress.converged
+    assert not progress.waiting
 
 
 def test_a_task_whose_health_check_has_not_passed_does_not_count() -> None:
