@@ -167,8 +167,8 @@ def assess(
     newest = _with_current_spec(spec, last_of_replicas(spec, tasks))
     completed = sum(is_completed(task, job=_is_job(spec)) for task in newest)
     desired = _count_desired(service, tasks, completed)
-    # Swarm does not count a task that waits for its restart's delay.
-    desired += sum(task["DesiredState"] == "ready" for task in crowded)
+    # Swarm does not count a task that waits for its restart's delay, or is not restarted.
+    desired += sum(task["DesiredState"] != "running" for task in crowded)
     ended = min(completed, desired)
     resting = _count_resting(spec, newest)
 
@@ -198,7 +198,7 @@ def assess(
         given_up=state in ("", "completed") and any(map(is_given_up, newest)),
         lost=state in ("", "completed") and any(is_lost(task, down) for task in newest),
         unallocated=len(_ids_in_state(current, "new")),
-        waiting=_no_room(crowded) or _scheduling_error(spec, tasks, down),
+        waiting=_scheduling_error(spec, tasks, down) or _no_room(crowded),
         stop_message=_stop_message(state, service),
         is_paused=state == "paused",
     )
@@ -264,7 +264,7 @@ def _without_evictions(tasks: Sequence[TaskObject]) -> list[TaskObject]:
 
 
 def _crowded_out(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> list[TaskObject]:
-    """Returns a global service's next task on each node that lacks room for its reservations.
+    """Returns a global service's newest task on each node that lacks room for its reservations.
 
     Swarm evicts such a task as if it did not meet a constraint, but then tries another one. See
     ``rejectNoncompliantTasks``:
@@ -277,9 +277,19 @@ def _crowded_out(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> list[TaskObj
     return [
         task
         for task in _with_current_spec(spec, last_of_each(tasks))
-        if task.get("NodeID") in nodes and task["DesiredState"] in ("ready", "running")
-        if _is_evicted(task) or task["Status"]["State"] in _UNASSIGNED
+        if task.get("NodeID") in nodes and _lacks_room(task)
     ]
+
+
+def _lacks_room(task: TaskObject) -> bool:
+    """Judges the newest task on a node that has evicted it, or an earlier one."""
+    status = task["Status"]
+    if task["DesiredState"] not in ("ready", "running"):
+        # A task that has run has had its room.
+        has_run = bool(status.get("ContainerStatus", {}).get("ContainerID"))
+        return _is_evicted(task) and is_given_up(task) and not has_run
+    is_other_reason = bool(status.get("Err")) and NO_ROOM not in status.get("Err", "")
+    return _is_evicted(task) or (status["State"] in _UNASSIGNED and not is_other_reason)
 
 
 def _no_room(crowded: Sequence[TaskObject]) -> str:

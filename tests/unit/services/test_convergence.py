@@ -42,9 +42,10 @@ def test_a_service_with_all_tasks_running_is_converged() -> None:
     assert assess(service(), [task("a", "running"), task("b", "running")]).converged
 
 
-def evicted_global(update, *states):
+def evicted_global(update, *states, restart="any"):
     """Returns the progress of a global service with a reservation, after an eviction."""
     reserving = {"Resources": {"Reservations": {"MemoryBytes": 2**30}}}
+    reserving["RestartPolicy"] = {"Condition": restart}
     error = "assigned node no longer meets constraints"
     tasks = [
         task(str(at), state, desired=desired, made=f"2026-11-30T00:00:0{at}Z") | {"NodeID": "n1"}
@@ -66,6 +67,10 @@ def test_a_global_service_without_room_for_its_reservation_does_not_run(update, 
     progress = evicted_global(update, (state, desired))
     assert (progress.converged, progress.desired) == (False, 1)
     assert "insufficient resources on 1 node" in progress.waiting
+
+
+def test_a_global_service_without_room_does_not_run_if_swarm_tries_only_once():
+    assert not evicted_global("", restart="none").converged
 
 
 @pytest.mark.parametrize("states", [[], [("running", "running")]])

@@ -25,10 +25,12 @@ from tests.lab.support.harness import wait_for
 
 pytestmark = pytest.mark.slow
 
+# Not the shop's image: its tag has moved, so `up` would stop the stack for a backup.
+MORE = "  more:\n    image: busybox:1\n    command: sleep 1d\n    stop_grace_period: 1s\n"
 EDITED = (
     SHOP.replace('VERSION: "1"', 'VERSION: "2"')
     .replace("deploy: {mode: global}", "deploy: {replicas: 1}")
-    .replace("  once:", "  more:\n    image: shop/plain:1\n  once:")
+    .replace("  once:", f"{MORE}  once:")
 )
 
 
