@@ -5,9 +5,11 @@ the state shows what a service holds for certain, what it may hold after a faile
 and which services that `up` may have stopped for it.
 """
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import reduce
 from itertools import product
+from operator import or_
 from typing import Any
 
 from components.project.identities import Saved, docker_stacks
@@ -69,10 +71,11 @@ class ServicePlan:
 
 @dataclass(frozen=True, kw_only=True)
 class _Record:
-    """One service in the state. Each of its two resources may be missing."""
+    """One service in the state. Its rollout and its ``Drain`` may be missing. A job that becomes a
+    service has two of the latter, until a run has succeeded."""
 
     rollout: SavedResource | None = None
-    drain: SavedResource | None = None
+    drains: Sequence[SavedResource] = ()
 
     @property
     def deployed(self) -> Claims:
@@ -81,11 +84,16 @@ class _Record:
 
     @property
     def attempted(self) -> Claims:
-        return Claims.from_input(self._drain_input(CLAIMS))
+        each = (Claims.from_input(drain["inputs"].get(CLAIMS, {})) for drain in self.drains)
+        return reduce(or_, each, Claims())
 
     @property
     def stopped(self) -> Mapping[str, str]:
-        return self._drain_input(STOPPED)
+        return {
+            name: attempt
+            for drain in sorted(self.drains, key=lambda drain: drain.get("created", ""))
+            for name, attempt in drain["inputs"].get(STOPPED, {}).items()
+        }
 
     @property
     def attempt(self) -> str:
@@ -97,20 +105,21 @@ class _Record:
         return self.rollout is not None and CLAIMS in self.rollout["inputs"]
 
     @property
+    def has_attempted_claims(self) -> bool:
+        return any(CLAIMS in drain["inputs"] for drain in self.drains)
+
+    @property
     def is_unknown(self) -> bool:
         """Whether an older release has recorded no spec, as after a failed first rollout, or has
         encrypted all of it."""
         has_spec = self.rollout is not None and "Name" in self.rollout["inputs"].get("spec", ())
-        return not has_spec and not (self.drain and CLAIMS in self.drain["inputs"])
+        return not has_spec and not self.has_attempted_claims
 
     @property
     def is_kept(self) -> bool:
         """Whether the user's options keep the service running after it has left the program."""
-        resources = filter(None, (self.rollout, self.drain))
+        resources = filter(None, (self.rollout, *self.drains))
         return any(saved.get("retainOnDelete") or saved.get("protect") for saved in resources)
-
-    def _drain_input(self, key: str) -> Mapping[str, Any]:
-        return self.drain["inputs"].get(key, {}) if self.drain else {}
 
 
 def plan(
@@ -143,8 +152,7 @@ def converted(saved: Saved, is_compose: Mapping[str, bool]) -> set[str]:
     names: set[str] = set()
     for name, record in _records(saved).items():
         # Older releases did not give each service under `compose:` the input `storage`.
-        is_recorded = record.drain is not None and CLAIMS in record.drain["inputs"]
-        if record.rollout and is_recorded and name in is_compose:
+        if record.rollout and record.has_attempted_claims and name in is_compose:
             was_compose = "storage" in record.rollout["inputs"]
             if was_compose != is_compose[name]:
                 names.add(name)
@@ -160,9 +168,11 @@ def stacks_of(saved: Saved) -> dict[str, str]:
 
 def _records(saved: Saved) -> dict[str, _Record]:
     rollouts = {rollout["inputs"]["service"]: rollout for rollout in of_type(saved, "Rollout")}
-    drains = {drain["inputs"]["service"]: drain for drain in of_type(saved, "Drain")}
+    drains: dict[str, list[SavedResource]] = {}
+    for drain in of_type(saved, "Drain"):
+        drains.setdefault(drain["inputs"]["service"], []).append(drain)
     return {
-        name: _Record(rollout=rollouts.get(name), drain=drains.get(name))
+        name: _Record(rollout=rollouts.get(name), drains=drains.get(name, ()))
         for name in sorted({*rollouts, *drains})
     }
 

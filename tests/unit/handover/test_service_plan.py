@@ -63,6 +63,15 @@ def test_a_global_service_gets_its_reservation_before_it_starts(claims):
     assert plan.stops_first("old")
 
 
+@pytest.mark.parametrize("order", [1, -1])
+def test_a_handover_to_a_former_job_can_be_taken_back(order):
+    former_job = attempted("new", Claims())
+    service = deployed("new", VOLUME, predecessors={"old": ""})
+    saved = deployed("old", VOLUME) + (service + former_job)[::order]
+    assert "old" in service_plan.plan(saved, {"old": VOLUME}).unfinished
+    assert steps(saved, old=VOLUME) == [("new", "old")]
+
+
 def test_swapped_ports_stop_both():
     saved = deployed("one", PORT) + deployed("two", OTHER_PORT)
     assert steps(saved, one=OTHER_PORT, two=PORT) == [("one", "two"), ("two", "one")]
