@@ -159,9 +159,12 @@ RULE_FILES := Makefile tests/rules.mk
 TARGETS := $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' $(RULE_FILES))
 .PHONY: $(TARGETS)
 
-# STACK chooses the lab: Pulumi.$(STACK).yaml. `make use` writes the default.
+# STACK chooses the lab: Pulumi.$(STACK).yaml. The order is that of components/project/selection.py.
+export FROM_MAKE_UNNAMED :=
 ifeq ($(origin STACK),undefined)
-STACK := $(or $(strip $(shell cat '$(or $(CLOUDLET_SELECTION_FILE),.cloudlet/selected-lab)' 2>/dev/null)),dev)
+STACK := $(or $(PULUMI_OPTION_STACK),$(PULUMI_STACK),$(strip $(shell cat '$(or $(CLOUDLET_SELECTION_FILE),.cloudlet/selected-lab)' 2>/dev/null)))
+FROM_MAKE_UNNAMED := $(if $(STACK),,1)
+STACK := $(or $(STACK),dev)
 endif
 # DEBUG counts only on the command line, because other programs set it in the environment.
 ifeq ($(origin DEBUG),command line)

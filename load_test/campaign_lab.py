@@ -21,6 +21,7 @@ from components.project.polling import wait_until
 from components.project.run_log import CONFIG_FILE
 
 from .client import SECONDS, Database
+from .faults import phones_outside
 
 # `cloudlet up` would switch the simulated phones on.
 _UP = "pulumi up --yes --skip-preview --non-interactive"
@@ -30,15 +31,11 @@ class CampaignLab:
     """A lab for fault injection. It edits a copy of Pulumi.<lab>.yaml, and refuses real phones."""
 
     def __init__(self, user_stack: PulumiStack, faults: Faults, folder: Path) -> None:
-        simulated = {
-            (phone.name, faults.lab.loopback, phone.ssh_port) for phone in faults.lab.phones(99)
-        }
-        for name, phone in configured(user_stack).phones.items():
-            if (name, phone.ssh_host, phone.ssh_port) not in simulated:
-                raise OperationError(
-                    f"{name} is not in the simulated lab {faults.lab.name}, and a campaign is "
-                    "not for real phones; add your stacks to the lab dev, and run it there"
-                )
+        if outside := phones_outside(faults.lab, configured(user_stack)):
+            raise OperationError(
+                f"{outside[0]} is not in the simulated lab {faults.lab.name}, and a campaign is "
+                "not for real phones; add your stacks to the lab dev, and run it there"
+            )
         self.faults, self.folder, self.database = faults, folder, Database(25432, "campaign")
         folder.mkdir(parents=True, exist_ok=True)
         self.stack = PulumiStack(

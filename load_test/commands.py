@@ -9,9 +9,12 @@ from pathlib import Path
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab, open_lab
+from cloudlet.operations.lifecycle import real_phones
+from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.simulator.topology import SimulatedLab
 
-from . import drill, page
+from . import drill, faults, page
 from .run import LOCUSTFILE, Load, new_folder, run
 from .shop import open_shop
 
@@ -61,18 +64,48 @@ def run_drill(
     tags: Tags,
     folder: Path | None,
     phone: str,
+    *,
+    yes: bool,
 ) -> int:
-    """Injects faults under load and prints the results. Returns 1 if anything ordered was lost."""
+    """Injects faults under load and prints the results. Returns 1 if anything ordered was lost.
+
+    ``simulated`` names the simulated lab that has the phones, if that is not the lab dev.
+    """
     load = Load(users=users, climb=5.0, hold=0.0, tags=tags)
-    folder = folder or new_folder("drill")
     if phone:
         lab.host(phone)  # refuses a phone that is not in the lab
     _warn_of_original(lab, echo)
+    simulated = _simulator_of(lab, simulated)
+    if not simulated:
+        confirm(_question(lab, phone), yes=yes)
+    folder = folder or new_folder("drill")
     rows = drill.drill(lab, load, folder, simulated, echo, phone)
     echo(f"\n{drill.shown(rows)}")
     (folder / "drill.md").write_text(drill.markdown(rows), encoding="utf-8")
     echo(f"\nwrote {folder}: a report for each line, and drill.md")
     return 0 if all(row.account.whole for row in rows) else 1
+
+
+def _simulator_of(lab: DeployedLab, named: str | None) -> str | None:
+    """Returns the name of the simulated lab that has all phones; None if any may be real."""
+    if not named:
+        return lab.stack.name if real_phones.is_disposable(lab.stack) else None
+    if outside := faults.phones_outside(SimulatedLab(name=named), lab.configured):
+        raise OperationError(
+            f"{outside[0]} is not in the simulated lab {named}; leave out --lab, or name the "
+            f"simulated lab that has the phones of the lab {lab.stack.name}"
+        )
+    return named
+
+
+def _question(lab: DeployedLab, only: str) -> str:
+    phones = only or ", ".join(lab.configured.phones)
+    more = "" if only else " It also restarts the shop's services, and drains a phone."
+    return (
+        f"This drill disrupts real phones of the lab {lab.stack.name}: {phones}. It reboots each, "
+        f"and later cuts it off the network for {faults.CUT_SECONDS:.0f} s. That interrupts all "
+        f"applications on the phone.{more}"
+    )
 
 
 def _warn_of_original(lab: DeployedLab, echo: Echo) -> bool:

@@ -10,6 +10,8 @@ from functools import partial
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.simulator.faults import Faults
+from cloudlet.simulator.topology import SimulatedLab
+from components.config.lab import LabConfig
 from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.scripts import run_script
@@ -84,6 +86,16 @@ def _task_count(phone: str, snapshot: SwarmLayout) -> int:
         for name, there in snapshot.places.items()
         if name.startswith(f"{STACK}_") and name not in PARTS
     )
+
+
+def phones_outside(simulated: SimulatedLab, settings: LabConfig) -> list[str]:
+    """Returns the lab's phones that are not those of this simulated lab."""
+    inside = {(phone.name, simulated.loopback, phone.ssh_port) for phone in simulated.phones(99)}
+    return [
+        name
+        for name, phone in settings.phones.items()
+        if (name, phone.ssh_host, phone.ssh_port) not in inside
+    ]
 
 
 def killed(lab: DeployedLab, phone: str, what: str, simulated: str | None) -> Fault:

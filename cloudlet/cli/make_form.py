@@ -15,7 +15,7 @@ from cloudlet.make.targets import TARGETS, WITH_SHELL_LINE, MakeCall, UsageError
 from cloudlet.make.typos import intended_name
 from components.project import run_log
 from components.project.folder import lab_folder
-from components.project.selection import default_lab
+from components.project.selection import default_lab, is_named
 
 _ASSIGNMENT: Final = re.compile(r"([A-Za-z_][\w-]*)=(.*)", re.DOTALL)
 # The first argument of these commands may be a path, and so may contain `=`.
@@ -29,7 +29,7 @@ _SETTINGS: Final = frozenset(
     CLOUDLET_LISTEN_TIMEOUT CLOUDLET_OFFLINE CLOUDLET_PHONE_PASSWORD CLOUDLET_PRUNE CLOUDLET_RENEW
     CLOUDLET_REPORT_URL CLOUDLET_ROLLOUT_TIMEOUT CLOUDLET_TAKE_OVER CLOUDLET_WIFI_PASSWORD
     PULUMI_ACCESS_TOKEN PULUMI_BACKEND_URL PULUMI_CONFIG_PASSPHRASE PULUMI_CONFIG_PASSPHRASE_FILE
-    PULUMI_HOME PULUMI_OPTION_CONFIG_FILE PULUMI_PARALLEL
+    PULUMI_HOME PULUMI_OPTION_CONFIG_FILE PULUMI_OPTION_STACK PULUMI_PARALLEL PULUMI_STACK
     """.split()  # noqa: SIM905  a list would take twenty lines
 )
 
@@ -45,6 +45,8 @@ def translate(words: Sequence[str]) -> Sequence[str]:
     variables into the environment. A line in cloudlet's own form stays as it is."""
     # The manual has `make -s` wherever a script reads the output.
     if words[0] == "-s" and any(word in TARGETS for word in words[1:]):
+        if (lab_folder() / f"Pulumi.{words[1]}.yaml").exists():
+            raise MakeFormError(f"to choose the lab, write --stack {words[1]} after the command")
         words = words[1:]
     others = [word for word in words if not _ASSIGNMENT.fullmatch(word)]
     goals = others[:2] if others[:2] == ["refresh", "up"] else others[:1]
@@ -67,9 +69,7 @@ def explain_extra_variable(error: click.UsageError) -> click.ClickException:
     target = error.ctx.find_root().invoked_subcommand or ""
     if target in TARGETS:
         return MakeFormError(_one_form_advice(target))
-    return MakeFormError(
-        f"`cloudlet {target}` takes no variables; `cloudlet {target} --help` lists its options"
-    )
+    return MakeFormError(_no_variables_advice(target))
 
 
 def _variables(words: Sequence[str]) -> dict[str, str]:
@@ -85,33 +85,33 @@ def _refuse_late_variable(words: Sequence[str]) -> None:
     """Refuses a variable that a line in cloudlet's own form would take for an argument. With it,
     `shell phone-1 STACK=school -- reboot` would reboot a phone of the default lab."""
     leading = [word for word in takewhile(lambda word: word != "--", words) if word != "--debug"]
-    if not leading or (target := leading[0]) not in TARGETS:
+    if not leading or _ASSIGNMENT.fullmatch(target := leading[0]):
         return
-    if target == "shell" and any(word.partition("=")[0] == "--stack" for word in leading):
-        # The lab is chosen, so STACK is for the command on the phone.
-        return
-    if target == "exec":
-        # Like `docker exec`, it passes all words after the program's name on.
-        leading = leading[:3]
-    options = [variable.option for variable in TARGETS[target] if variable.kind == "option"]
+    options = [it.option for it in TARGETS.get(target, ()) if it.kind == "option"]
     for previous, word in pairwise(leading):
         is_value = previous.startswith("-") and previous in options
-        if is_value or not _is_variable(target, word, is_before_dashes="--" in words):
+        if is_value or not _is_variable(target, word):
             continue
+        if target not in TARGETS:
+            raise MakeFormError(_no_variables_advice(target))
         advice = _one_form_advice(target)
-        if target == "shell":
+        if target in WITH_SHELL_LINE:
             advice += f". If {word} is for the command that you run, write it after --"
         raise MakeFormError(advice)
 
 
-def _is_variable(target: str, word: str, *, is_before_dashes: bool) -> bool:
+def _is_variable(target: str, word: str) -> bool:
     match = _ASSIGNMENT.fullmatch(word)
     if not match or (target in _WITH_PATH and os.path.lexists(word)):
         return False
     if intended_name(match[1], ("STACK",)):
-        return is_before_dashes or (lab_folder() / f"Pulumi.{match[2]}.yaml").exists()
-    names = [variable.name for variable in TARGETS[target]]
+        return True
+    names = [variable.name for variable in TARGETS.get(target, ())]
     return match[1] in names and target not in _WITH_FREE_TEXT
+
+
+def _no_variables_advice(target: str) -> str:
+    return f"`cloudlet {target}` takes no variables; `cloudlet {target} --help` lists its options"
 
 
 def _one_form_advice(target: str) -> str:
@@ -164,11 +164,6 @@ def _translate(
 def _refuse_unknown_variables(target: str, variables: Mapping[str, str]) -> None:
     """Refuses `cloudlet down DRY_RUN=1`, which would remove the lab. make must accept such a
     variable, because users' scripts pass their own."""
-    if target == "clean" and "STACK" in variables:
-        raise UsageError(
-            "`cloudlet clean` removes the lab dev and all that cloudlet installed here, and has no "
-            f"STACK; to remove one lab, write `cloudlet down STACK={variables['STACK']}`"
-        )
     known = {variable.name for variable in TARGETS[target]} | {"STACK", "DEBUG", "YES"}
     if unknown := sorted(variables.keys() - known - _SETTINGS):
         raise UsageError(
@@ -183,6 +178,7 @@ def _call(
     """Describes a command line as the Makefile does."""
     description = {
         "FROM_MAKE_STACK": default_lab(),
+        "FROM_MAKE_UNNAMED": "" if is_named() else "1",
         "FROM_MAKE_GOALS": " ".join(goals),
         "FROM_MAKE_BARE_WORDS": " ".join(bare_words),
         "FROM_MAKE_VARIABLES": " ".join(sorted(variables)),

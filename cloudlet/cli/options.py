@@ -3,17 +3,18 @@
 import os
 import sys
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
 import click
+from click.core import ParameterSource
 
 from cloudlet.operations.configuration import use
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
-from components.project import run_log
-from components.project.hints import LAB, hint
-from components.project.selection import default_lab
+from components.project import run_log, selection
+from components.project.hints import LAB, hint, option_hint
 
 from . import completers
 
@@ -49,10 +50,31 @@ def announce(name: str) -> None:
             print(f"Using the lab {name}", file=sys.stderr, flush=True)
 
 
-def _choose_lab(context: click.Context, _parameter: click.Parameter, name: str) -> str:
+def names_lab() -> bool:
+    """Returns whether the user has named the running command's lab, in any way."""
+    source = click.get_current_context().get_parameter_source("stack")
+    return source is ParameterSource.COMMANDLINE or selection.is_named()
+
+
+def refuse_guess() -> None:
+    """Raises OperationError if a command without `--stack` may mean any of several labs."""
+    if stacks := selection.undecided():
+        raise OperationError(
+            f"this program has several Pulumi stacks: {', '.join(stacks)}. Name one with "
+            f"{option_hint('stack', '<lab>')}, or select it with `{hint('use', name='<lab>')}`"
+        )
+
+
+def _choose_lab(context: click.Context, parameter: click.Parameter, name: str) -> str:
+    if not context.resilient_parsing and not names_lab():
+        refuse_guess()
+    return _choose_lab_if_decided(context, parameter, name)
+
+
+def _choose_lab_if_decided(context: click.Context, _parameter: click.Parameter, name: str) -> str:
     if not name:
         raise OperationError("--stack is empty; write the name of a lab, as in Pulumi.<lab>.yaml")
-    if not context.resilient_parsing:
+    if not context.resilient_parsing and (names_lab() or not selection.undecided()):
         announce(name)
     return enter_lab(name)
 
@@ -88,16 +110,19 @@ def tags(text: str) -> tuple[str, ...]:
     return given
 
 
-stack = click.option(
+_stack = partial(
+    click.option,
     "--stack",
     metavar="LAB",
-    default=default_lab,
-    callback=_choose_lab,
+    default=selection.default_lab,
     is_eager=True,
     shell_complete=completers.labs,
     help="The lab of Pulumi.LAB.yaml, not an application's stack. "
     "Default: $STACK, the lab that `use` selected, or dev, the simulated lab.",
 )
+stack = _stack(callback=_choose_lab)
+# For a command that also works without a lab.
+optional_stack = _stack(callback=_choose_lab_if_decided)
 phone = click.argument(
     "phone", callback=not_empty("a phone", phone="phone-2"), shell_complete=completers.phones
 )

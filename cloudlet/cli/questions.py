@@ -1,4 +1,4 @@
-"""Asks for confirmation before `up` or `down` removes something from real phones."""
+"""Asks for confirmation before a command removes something from real phones, or reboots one."""
 
 import os
 import sys
@@ -180,6 +180,14 @@ def before_down(stack: PulumiStack, *, yes: bool) -> None:
         confirm("\n".join([question, *foreign]), yes=False)
     elif foreign:
         say("\n".join(foreign))
+
+
+def before_reboot(stack: PulumiStack, phone: str, *, yes: bool) -> None:
+    """Asks the user to confirm a real phone's reboot. Raises OperationError without consent."""
+    if not real_phones.is_disposable(stack):
+        confirm(
+            f"This reboots {phone} of the lab {stack.name}. Its services stop meanwhile.", yes=yes
+        )
 
 
 def _may_ask(stack: PulumiStack, *, yes: bool) -> bool:

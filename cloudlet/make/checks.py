@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from fnmatch import fnmatchcase
+from itertools import takewhile
 from pathlib import Path
 from typing import Final
 
@@ -140,6 +141,9 @@ def _check_lab(target: str, make: MakeCall) -> None:
     _require_lab_name(make)
     if target in TARGETS and target not in ("new-lab", "use"):
         _refuse_lab_as_word_or_lab_variable(target, make)
+        _refuse_lab_in_name(target, make)
+    if target == "clean":
+        _refuse_lab_for_clean(make)
     if target in ("remove", "stop", "start"):
         _refuse_application_as_stack(target, make)
     if target in ("down", "clean"):
@@ -161,6 +165,28 @@ def _refuse_lab_as_word_or_lab_variable(target: str, make: MakeCall) -> None:
     _refuse_lab_names(target, make.bare_words)
     if "LAB" in make.typed and make.value("LAB") != make.stack:
         _refuse_lab_names(target, [make.value("LAB")])
+
+
+def _refuse_lab_in_name(target: str, make: MakeCall) -> None:
+    """Refuses `make up NAME=school`. Also `make use up NAME=school`, because make chooses the lab
+    before it runs the first target."""
+    name = make.value("NAME")
+    if "NAME" not in make.typed or "STACK" in make.typed or "add" in make.goals:
+        return
+    if name != make.stack and target != "clean":
+        earlier = takewhile(lambda goal: goal != target, make.goals)
+        if {"use", "new-lab"}.intersection(earlier):
+            raise UsageError(_lab_advice(target, name))
+        if not {"use", "new-lab"}.intersection(make.goals):
+            _refuse_lab_names(target, [name])
+
+
+def _refuse_lab_for_clean(make: MakeCall) -> None:
+    if "STACK" in make.typed and make.stack != "dev" and make.goals == ["clean"]:
+        raise UsageError(
+            "`make clean` removes the lab dev and all that cloudlet installed here, and has no "
+            f"STACK; to remove one lab, write `make down STACK={make.stack}`"
+        )
 
 
 def _refuse_application_as_stack(target: str, make: MakeCall) -> None:

@@ -19,6 +19,8 @@ class MakeCall:
     def __init__(self, environment: Mapping[str, str]) -> None:
         self._environment = environment
         self.stack = self.value("FROM_MAKE_STACK").strip()
+        # Nothing names a lab. An including Makefile may still have set STACK afterwards.
+        self.is_default_lab = bool(self.value("FROM_MAKE_UNNAMED")) and self.stack == "dev"
         self.goals = self.value("FROM_MAKE_GOALS").split()
         self.bare_words = self.value("FROM_MAKE_BARE_WORDS").split()
         # The names of the variables on the command line, as opposed to those in the environment.
@@ -150,7 +152,7 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
     "off": [_PHONE],
     "on": [_PHONE],
     "upgrade": [_argument("PHONE", optional=True), _SECONDS, _YES],
-    "drill-reboot": [_PHONE, _SECONDS],
+    "drill-reboot": [_PHONE, _SECONDS, _YES],
     "lock": [],
     "recover": [_PHONE, _YES],
     "volumes": [],
@@ -168,7 +170,7 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
     ],
     "load": [*map(_option, ("USERS", "CLIMB", "TIME", "TAGS"))],
     "load-ui": [],
-    "drill": [*map(_option, ("USERS", "TAGS", "PHONE"))],
+    "drill": [*map(_option, ("USERS", "TAGS", "PHONE")), _YES],
     "campaign": [*map(_option, ("SEED", "ROUNDS", "ROUND")), _flag("OWNER"), _flag("KEEP_GOING")],
     "lab": [],
 }
@@ -179,6 +181,9 @@ WITH_SHELL_LINE: Final = ("exec", "shell")
 def command(target: str, make: MakeCall) -> list[str]:
     """Returns the arguments of ``cloudlet`` for a target; none if the target has nothing to do."""
     words = [word for variable in TARGETS[target] for word in variable.words(make)]
+    # The command must be able to tell the default from a lab that the user has named.
+    is_without_lab = make.is_default_lab or target in ("clean", "new-lab", "use")
+    lab = [] if is_without_lab else ["--stack", make.stack]
     # In `make refresh up`, the target `up` does both with one run of Pulumi.
     is_refresh_up = " refresh up " in f" {' '.join(make.goals)} "
     if target == "up" and is_refresh_up:
@@ -197,8 +202,7 @@ def command(target: str, make: MakeCall) -> list[str]:
     elif target == "secret":
         if len(words) != 2:
             raise UsageError("write `make secret GET=NAME` or `make secret SET=NAME`")
-        return [target, *words, "--stack", make.stack]
+        return [target, *words, *lab]
     elif target in WITH_SHELL_LINE and (line := make.value("FROM_MAKE_CMD")):
         words += ["--", "sh", "-c", line]
-    lab = [] if target in ("clean", "new-lab", "use") else ["--stack", make.stack]
     return [target, *lab, *words]

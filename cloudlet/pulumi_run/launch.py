@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import sys
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import replace
@@ -12,12 +13,7 @@ from cloudlet.toolchain import file_lock, lab_files
 from cloudlet.toolchain.environment import pulumi_environment, speed_variables
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import current_layout
-from cloudlet.toolchain.project import (
-    CHANGING,
-    names_a_stack,
-    parse_invocation,
-    with_stack,
-)
+from cloudlet.toolchain.project import CHANGING, names_a_stack, parse_invocation
 from components.project import run_log
 from components.project.hints import DEFAULT_STACK, LAB, hint
 from components.project.saved_state import UnreadableStateError
@@ -32,8 +28,8 @@ _FROM_STATE: Final = frozenset({"refresh", "destroy", "--refresh", "-r"})
 class Launch:
     """A command that is ready to start in ``folder``, with more environment ``variables``.
 
-    The constructor creates a missing Pulumi stack, and removes a killed run's lock and pending
-    operations. It raises ToolchainError if Pulumi must not start.
+    The constructor creates a missing Pulumi stack without selecting it, and removes a killed run's
+    lock and pending operations. It raises ToolchainError if Pulumi must not start.
     """
 
     def __init__(
@@ -45,6 +41,8 @@ class Launch:
         self.folder = folder = folder or Path.cwd()
         self.arguments = [*arguments]
         self.about = parse_invocation(arguments, folder)
+        if self.about.stack and not names_a_stack(arguments):
+            raise ValueError("without --stack, Pulumi would act on its selected stack")
         self._stack = self.about.stack or DEFAULT_STACK
         environment = self._environment({**os.environ, **(variables or {})})
         program = shutil.which("pulumi", path=environment["PATH"])
@@ -78,6 +76,8 @@ class Launch:
         layout = current_layout()
         environment = pulumi_environment(layout, given, stack=self._stack) | {LAB: self._stack}
         environment = docker_variables.filter_environment(environment, recorded=[])
+        # It stands for --stack, which Pulumi refuses beside a name, as in `stack init NAME`.
+        environment.pop("PULUMI_OPTION_STACK", None)
         if self.about.config_file:
             # This variable is how the program and the providers find the lab config and its logs.
             environment[run_log.CONFIG_FILE] = str(self.about.config_file)
@@ -85,13 +85,10 @@ class Launch:
 
     def _prepare_stack(self, turn: ExitStack) -> None:
         about, state = self.about, self.cli.state_folder
-        # A remote backend has its own selected stack, which may come from `pulumi stack select`.
-        if about.stack and state and not names_a_stack(self.arguments):
-            self.arguments = [*with_stack(self.arguments, DEFAULT_STACK)]
         if not state and about.words[:2] in (("stack", "ls"), ("stack", "export")):
             # These only read, so they must not create a stack in a backend that others share.
             return
-        if about.stack and names_a_stack(self.arguments):
+        if about.stack:
             recovery.repair_file(self.cli)
             if not self.cli.has_stack():
                 self._create_stack()
@@ -102,14 +99,10 @@ class Launch:
     def _create_stack(self) -> None:
         if self.about.command in ("preview", "up"):
             new_stack.warn_of_local_state(self.cli)
-        substitute = read_only.substitute(self.cli)
-        self.cli = substitute or self.cli
+        self.cli = read_only.substitute(self.cli) or self.cli
         if self.cli.state_folder:
             _make_folder(self.cli.state_folder)
         new_stack.create(self.cli)
-        if not substitute:
-            # For plain `pulumi` after `env`.
-            self.cli.call("stack", "select", self._stack)
 
     def _recover(self, turn: ExitStack) -> None:
         about, state = self.about, self.cli.state_folder
@@ -147,10 +140,19 @@ def _make_folder(state: Path) -> None:
         ) from None
 
 
-def make_stack(stack: str) -> None:
-    """Creates a lab's Pulumi stack if it is missing, so that the user can run `pulumi` directly.
+def select_stack(stack: str) -> None:
+    """Creates a lab's Pulumi stack if it is missing, and selects it for plain `pulumi`.
 
-    Errors are ignored: the passphrase may not be set yet, and `pulumi` will print the reason.
+    If that fails, as it does without the passphrase, no stack stays selected, because `pulumi`
+    would act on a different lab.
     """
-    with suppress(ToolchainError, UnreadableStateError):
-        Launch(("stack", "--stack", stack)).close()
+    try:
+        launch = Launch(("stack", "--stack", stack))
+        launch.close()
+        launch.cli.call("stack", "select", stack)
+    except (ToolchainError, UnreadableStateError) as error:
+        # Without Pulumi, there is neither a selection nor a command that could follow it.
+        with suppress(ToolchainError, UnreadableStateError):
+            cli = Launch(("stack", "unselect")).cli
+            print(f"warning: plain `pulumi` has no selected stack: {error}", file=sys.stderr)
+            cli.call("stack", "unselect")

@@ -299,7 +299,7 @@ fi
 if [ -n "${PYTHONDONTWRITEBYTECODE-}" ]; then
 	compiled=cloudlet/__pycache__/compiled
 	if [ ! -e "$compiled" ] || [ -n "$(find .venv/installed cloudlet components -newer "$compiled" \( -name installed -o -name '*.py' \))" ]; then
-		.venv/bin/python -m compileall -qq -x rootfs cloudlet components lab operations toolchain || :
+		.venv/bin/python -m compileall -qq -x rootfs cloudlet components lab || :
 		touch "$compiled" 2>/dev/null || :
 	fi
 fi

@@ -2,7 +2,7 @@
 
 import os
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final, cast
@@ -23,7 +23,10 @@ CHANGING: Final = frozenset({"up", "update", "refresh", "destroy", "import", "wa
 # These commands need an existing stack.
 _NEED_STACK: Final = CHANGING | {"preview", "config", "stack", "console", "logs", "state"}
 # These subcommands of `pulumi stack` need no existing stack.
-_NEED_NO_STACK: Final = frozenset({"init", "ls", "rm", "select", "unselect"})
+_NEED_NO_STACK: Final = frozenset(
+    {"init", "new", "ls", "list", "rm", "remove", "select", "unselect"}
+)
+_ALIASES: Final = {"down": "destroy", "dn": "destroy", "pre": "preview"}
 # A state file with one of these endings is compressed (PULUMI_DIY_BACKEND_GZIP, …_ZSTD).
 _COMPRESSED: Final = (".gz", ".zst")
 _OPTIONS_WITH_VALUE: Final = (
@@ -36,6 +39,8 @@ _OPTIONS_WITH_VALUE: Final = (
     "--profiling",
     "--tracing",
     "-v",
+    *("--config", "-c", "--message", "-m", "--parallel", "-p"),
+    *("--target", "-t", "--exclude", "-x"),
 )
 
 
@@ -96,6 +101,7 @@ def parse_invocation(arguments: Sequence[str], here: Path) -> Invocation:
     here /= value_of(arguments, "--cwd", "-C") or "."
     directory = project_folder(here) or here
     file = value_of(arguments, "--config-file") or os.environ.get("PULUMI_OPTION_CONFIG_FILE")
+    words[:1] = [_ALIASES.get(word, word) for word in words[:1]]
     command = words[0] if words else ""
     stack: str | None = None
     wants_help = {"-h", "--help"} & {*arguments[: _end_of_options(arguments)]}
@@ -185,25 +191,35 @@ def used_state_files(state: Path) -> list[Path]:
 
 
 def _positional_arguments(arguments: Sequence[str]) -> list[str]:
-    words: list[str] = []
-    remaining = iter(arguments)
-    for argument in remaining:
-        if argument in _OPTIONS_WITH_VALUE:
-            next(remaining, None)
-        elif not argument.startswith("-"):
-            words.append(argument)
-    return words
+    return [value for option, value in _read(arguments, _OPTIONS_WITH_VALUE) if not option]
 
 
 def value_of(arguments: Sequence[str], *names: str) -> str | None:
-    """Returns the value of an option on a command line. `names` are the option's spellings."""
-    for index, argument in enumerate(arguments):
-        if argument in names and index + 1 < len(arguments):
-            return arguments[index + 1]
-        for name in names:
-            if name.startswith("--") and argument.startswith(f"{name}="):
-                return argument.removeprefix(f"{name}=")
-    return None
+    """Returns the value of an option on a command line. `names` are the option's spellings. As in
+    Pulumi, the last value counts."""
+    options = _read(arguments, (*_OPTIONS_WITH_VALUE, *names))
+    return next((value for option, value in reversed([*options]) if option in names), None)
+
+
+def _read(arguments: Sequence[str], with_value: Sequence[str]) -> Iterator[tuple[str, str]]:
+    """Yields each of the options ``with_value`` and its value, and "" with each positional
+    argument. Short options may be joined with each other and with a value, as in `-ysschool`."""
+    remaining = iter(arguments)
+    for argument in remaining:
+        option, attached = "", ""
+        if argument == "--":
+            yield from (("", word) for word in remaining)
+        elif argument.startswith("--"):
+            option = argument.partition("=")[0]
+            attached = argument.removeprefix(option)
+        elif argument.startswith("-"):
+            shorts = (f"-{letter}" for letter in argument.partition("=")[0][1:])
+            option = next((short for short in shorts if short in with_value), "")
+            attached = argument.partition(option[1])[2] if option else ""
+        else:
+            yield "", argument
+        if option in with_value and (value := attached or next(remaining, None)) is not None:
+            yield option, value.removeprefix("=") if attached else value
 
 
 def project_name(directory: Path) -> str:

@@ -10,7 +10,7 @@ from components.run import shared
 from .folder import is_checkout, lab_folder
 from .own_program import is_own_program
 from .selection import DEFAULT_STACK as DEFAULT_STACK  # noqa: PLC0414  most modules take it here
-from .selection import default_lab, selected_lab
+from .selection import default_lab, selected_lab, undecided
 from .stack_settings import LAB as LAB  # noqa: PLC0414  most modules take it here
 
 # These commands need no existing lab.
@@ -59,7 +59,9 @@ def hint(words: str, *, stack: str | None = None, cmd: str = "", **variables: st
         stack = "" if words in _WITHOUT_LAB else os.environ.get(LAB, shared(_RunningLab).name)
     # Only the lab dev may be omitted, so that a hint stays right in a different shell. STACK=dev in
     # the environment does not count, because make exports its command line's variables.
-    is_implied = stack == DEFAULT_STACK and default_lab() == stack and not selected_lab()
+    is_implied = (
+        stack == DEFAULT_STACK and default_lab() == stack and not (selected_lab() or undecided())
+    )
     given = {**variables, "stack": "" if is_implied else stack}
     answers = [option_hint(name, value, words) for name, value in given.items() if value]
     if words != "init" and is_checkout(lab_folder()):

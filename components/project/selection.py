@@ -1,4 +1,4 @@
-"""The lab that `cloudlet use` has selected for the project directory."""
+"""Decides on which lab a command acts if its command line names none."""
 
 import os
 from pathlib import Path
@@ -11,6 +11,8 @@ from .own_program import is_own_program
 DEFAULT_STACK: Final = "dev"
 # The environment variable that overrides the path of the selection's file, for tests.
 SELECTION_FILE: Final = "CLOUDLET_SELECTION_FILE"
+# Pulumi's own environment variables that name a stack, the stronger one first.
+PULUMI_VARIABLES: Final = ("PULUMI_OPTION_STACK", "PULUMI_STACK")
 # The simulator's network for the lab dev, and the one that its replaced router has.
 SIMULATED_NETWORKS: Final = ("10.213.1.", "10.214.1.")
 
@@ -28,15 +30,40 @@ def selected_lab() -> str:
         return ""
 
 
+def lab_variable() -> str:
+    """Returns the name of the environment variable that names the lab; empty if none does."""
+    if "STACK" in os.environ:
+        # Also if it is empty, which commands refuse: a script's `STACK=$LAB` means some lab.
+        return "STACK"
+    return next(filter(os.environ.get, PULUMI_VARIABLES), "")
+
+
+def is_named() -> bool:
+    """Returns whether the user has named a lab, in the environment or with `use`."""
+    return bool(lab_variable() or selected_lab())
+
+
 def default_lab() -> str:
-    """Returns the lab that a command uses without `--stack`."""
-    return os.environ.get("STACK", selected_lab() or _only_stack() or DEFAULT_STACK)
+    """Returns the lab that a command uses without `--stack`, unless :func:`undecided` has some.
+    The Makefile has the same order."""
+    if variable := lab_variable():
+        return os.environ[variable]
+    if selected := selected_lab():
+        return selected
+    stacks = _stacks_of_own_program()
+    return stacks[0] if len(stacks) == 1 else DEFAULT_STACK
 
 
-def _only_stack() -> str:
-    """Returns the Pulumi stack of an own program that has just one."""
-    files = stack_settings.files_in(lab_folder())
-    return files[0].stem.removeprefix("Pulumi.") if len(files) == 1 and is_own_program() else ""
+def undecided() -> list[str]:
+    """Returns the Pulumi stacks of an own program, if it has several and the user has named none.
+    Any of them may be Pulumi's selected stack, so `dev` would be a guess."""
+    stacks = [] if is_named() else _stacks_of_own_program()
+    return stacks if len(stacks) > 1 else []
+
+
+def _stacks_of_own_program() -> list[str]:
+    files = stack_settings.files_in(lab_folder()) if is_own_program() else []
+    return [file.stem.removeprefix("Pulumi.") for file in files]
 
 
 def is_simulated(lab: str) -> bool:
@@ -48,9 +75,3 @@ def is_simulated(lab: str) -> bool:
         return any(address.startswith(SIMULATED_NETWORKS) for address in addresses)
     # The file is missing or has a mistake. The simulator keeps this folder while the lab exists.
     return (lab_folder() / ".cloudlet" / "labs" / lab).is_dir()
-
-
-def default_lab_if_selected() -> str:
-    """Returns the default lab for `cloudlet pulumi` and ``python -m operations``. If no lab is
-    selected, this is `dev` even if the environment variable STACK is set, for compatibility."""
-    return default_lab() if selected_lab() else DEFAULT_STACK

@@ -4,7 +4,6 @@ import click
 
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command, echo
-from components.project.hints import DEFAULT_STACK
 
 
 @command(Section.LOAD, context_settings={"show_default": True})
@@ -13,10 +12,13 @@ from components.project.hints import DEFAULT_STACK
 @click.option("--folder", type=options.FILE, help="The folder for records and reports.")
 @click.option("--lab", metavar="NAME", help="The simulated lab that has the phones.")
 @options.phone_option("Cut off only this phone.")
+@options.yes
 @options.stack
 def run(stack: str, lab: str | None, **given: Any) -> int:
-    """Cut off each phone under load, and count the lost orders."""
-    simulated = stack if lab is None and stack == DEFAULT_STACK else lab or None
+    """Cut off each phone under load, and count the lost orders.
+
+    It asks before it disrupts real phones.
+    """
     return prepare.load_test().run_drill(
-        prepare.lab(stack, phone=given["phone"]), echo, simulated, **given
+        prepare.lab(stack, phone=given["phone"]), echo, lab, **given
     )

@@ -5,24 +5,36 @@ from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command
 from cloudlet.operations import passphrase
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.pulumi_run.launch import make_stack
+from cloudlet.pulumi_run.launch import select_stack
 from cloudlet.toolchain.environment import difference
 from cloudlet.toolchain.layout import current_layout
+from components.project import selection
+from components.project.own_program import is_own_program
 
 
 @command(Section.TOOLS)
-@options.stack
+@options.optional_stack
 def run(stack: str) -> None:
     """Print shell lines for using `pulumi` by hand.
 
-    Use them with `eval "$(cloudlet env)"`.
+    Use them with `eval "$(cloudlet env)"`. It also makes the lab Pulumi's selected stack.
     """
     # It installs nothing, because a shell would run the messages of an installation.
     prepare.folder()
     exported = {*os.environ}
     passphrase.ignore_public(PulumiStack.named(stack))
+    is_named = options.names_lab()
+    if is_named or not selection.undecided():
+        select_stack(stack)
+    # In the shell, these would win over the selected stack.
+    for name in selection.PULUMI_VARIABLES:
+        if os.environ.get(name) != stack:
+            os.environ.pop(name, None)
     for name in sorted(exported - {*os.environ}):
         print(f"unset {name}")
-    make_stack(stack)
-    for name, value in difference(current_layout(), os.environ, stack=stack).items():
+    variables = difference(current_layout(), os.environ, stack=stack)
+    if is_own_program() and not is_named:
+        # After a `pulumi stack init` in that shell, this default would pass for the user's choice.
+        del variables["STACK"]
+    for name, value in variables.items():
         print(f"export {name}={shlex.quote(value)}")

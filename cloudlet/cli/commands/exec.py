@@ -24,6 +24,11 @@ class _EndsAtCommand(click.Command):
             if not word.startswith("-") and not (place and before_dashes[place - 1] in valued)
         ]
         if len(plain) > 1:
+            if any(word.partition("=")[0] == "--stack" for word in before_dashes[plain[1] :]):
+                raise click.UsageError(
+                    "write --stack before the command that you run. If it is that command's own "
+                    "option, write -- before the command"
+                )
             args = [*args[: plain[1]], "--", *args[plain[1] :]]
         return super().parse_args(ctx, args)
 

@@ -17,7 +17,6 @@ _ANSWERS = [
 
 @command(Section.LAB, params=_ANSWERS)
 @click.argument("name")
-@click.option("--stack", hidden=True, expose_value=False, help="Ignored; kept for compatibility.")
 def run(name: str, **answers: str | None) -> None:
     """Ask a few questions, and write a lab's file for real phones."""
     from cloudlet.operations.configuration.new_lab import new_lab

@@ -173,7 +173,8 @@ def _from_file(file: Path, stack: str, volumes: str, *, images: bool, yes: bool)
         prepare.folder()
     opened = restore.open_backup(file)
     # On a new computer, no lab is selected yet.
-    selects = stack == DEFAULT_STACK and not PulumiStack.named(opened.backup.stack).file.exists()
+    is_default = stack == DEFAULT_STACK and not options.names_lab()
+    selects = is_default and not PulumiStack.named(opened.backup.stack).file.exists()
     if selects:
         stack = options.enter_lab(opened.backup.stack)
     restore.restore_folder(PulumiStack.named(stack), opened, echo, yes=yes, wanted=volumes)

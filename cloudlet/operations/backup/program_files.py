@@ -10,7 +10,7 @@ from components.project import user_files
 from components.project.folder import PROJECT_FILE, SOURCE, is_checkout
 
 # In cloudlet's checkout, these are beside the program.
-_OWN_PACKAGES = ("cloudlet", "components", "lab", "operations", "toolchain")
+_OWN_PACKAGES = ("cloudlet", "components", "lab")
 _DEPTH = 3
 
 

@@ -10,7 +10,8 @@ from cloudlet.toolchain.layout import current_layout
 from components.project import ignored_folders
 from components.project.folder import lab_folder
 from components.project.hints import hint
-from components.project.selection import DEFAULT_STACK, selected_lab, selection_file
+from components.project.own_program import is_own_program
+from components.project.selection import DEFAULT_STACK, lab_variable, selected_lab, selection_file
 
 _EXAMPLE = "lab"
 
@@ -40,7 +41,8 @@ def select(name: str) -> str:
         )
     file = selection_file()
     try:
-        if name == DEFAULT_STACK:
+        # An own program has no default among its stacks, so there `dev` is a choice like any other.
+        if name == DEFAULT_STACK and not (name in known and is_own_program()):
             file.unlink(missing_ok=True)
         else:
             ignored_folders.make_generated(file.parent)
@@ -58,12 +60,13 @@ def listing() -> list[str]:
 
 
 def override_warning() -> str:
-    """Returns a warning if the environment variable STACK overrides the selected lab; else ""."""
-    exported = os.environ.get("STACK")
+    """Returns a warning if an environment variable overrides the selected lab; else ""."""
+    variable = lab_variable()
+    exported = os.environ.get(variable)
     if exported in (None, selected_lab() or DEFAULT_STACK):
         return ""
     # For dev, `env` also sets the public passphrase, which would win over the keyring.
-    names = "STACK"
+    names = variable
     if os.environ.get(PASSPHRASES[1]) == str(current_layout().passphrase_file):
         names += f" {PASSPHRASES[1]}"
-    return f"warning: this shell has STACK={exported}, which wins; run `unset {names}`"
+    return f"warning: this shell has {variable}={exported}, which wins; run `unset {names}`"

@@ -1,11 +1,5 @@
-"""Formats the summary that `up` prints at its end: URLs, how to log in, and a table of phones.
+"""Formats the summary that `up` prints at its end: URLs, how to log in, and a table of phones."""
 
-``python -m operations.summary STACK`` reads ``pulumi stack output --json`` on standard input.
-"""
-
-import json
-import signal
-import sys
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
@@ -101,9 +95,3 @@ def _row(name: str, phone: Mapping[str, Any]) -> tuple[str, ...]:
         f"{facts['memoryMB']} MB",
         battery,
     )
-
-
-if __name__ == "__main__":
-    # Exits quietly if the pipe closes early, as with `head`.
-    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
-    print(*summary(json.load(sys.stdin), sys.argv[1]), sep="\n")

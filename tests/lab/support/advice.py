@@ -50,6 +50,8 @@ def run(lab: Lab, line: str) -> None:
             lab.up().ok()
         case ["make", "logs", service]:
             lab.operations("logs", service.partition("=")[2], "--no-follow").ok()
+        case ["make", "drill-reboot", phone]:
+            lab.operations("drill-reboot", "--yes", phone.partition("=")[2]).ok()
         case ["make", target, *variables]:
             lab.operations(target, *(it.partition("=")[2] for it in variables)).ok()
         case ["docker", *_] as words:

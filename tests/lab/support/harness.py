@@ -148,11 +148,6 @@ class Lab:
         file = f"PULUMI_OPTION_CONFIG_FILE={self.config}"
         return ["env", f"STACK={self.stack}", file, *cloudlet(*arguments)]
 
-    def tool(self, module: str, *arguments: str, seconds: float = 0) -> Run:
-        """A released entry, such as ``python -m load_test``."""
-        file = ["--config-file", str(self.config)]
-        return self._run([sys.executable, "-m", module, *file, *arguments], seconds)
-
     def export(self) -> str:
         """The state as it lies on the disk: secrets encrypted."""
         return self.pulumi("stack", "export").ok().output

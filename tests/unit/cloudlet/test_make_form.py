@@ -124,13 +124,10 @@ def test_both_forms_reach_the_same_command(line, same):
 @pytest.mark.parametrize(
     ("line", "name", "value"),
     [
-        ("exec web env STACK=school", "cmd", ("env", "STACK=school")),
+        ("exec web -- env STACK=school", "cmd", ("env", "STACK=school")),
         ("exec web -- PHONE=p -s", "cmd", ("PHONE=p", "-s")),
         ("exec up CMD=id", "cmd", ("CMD=id",)),
         ("shell shell CMD=1 env", "cmd", ("CMD=1", "env")),
-        ("shell phone-1 STACK=no-lab env", "cmd", ("STACK=no-lab", "env")),
-        ("shell phone-1 --stack dev env STACK=school", "cmd", ("env", "STACK=school")),
-        ("shell phone-1 --stack=dev env STACK=school", "cmd", ("env", "STACK=school")),
         ("shell phone-1 -- STACK=school env", "cmd", ("STACK=school", "env")),
         ("pulumi config set A=b", "arguments", ("config", "set", "A=b")),
         ("new-lab --ssid NAME=x school", "ssid", "NAME=x"),

@@ -20,7 +20,7 @@ from tests.unit.command_reference import PAGE, ROOT, WORDS
 ENTRIES = {
     "cloudlet": "root:cloudlet",
     "lab": "commands.lab:run",
-    **{name: f"entries:{name}" for name in ("operations", "load_test", "toolchain")},
+    "cloudlet.toolchain": "entries:toolchain",
 }
 SOURCES = [
     file for top in ("cloudlet", "components", "load_test") for file in (ROOT / top).rglob("*.py")
@@ -43,7 +43,6 @@ def parse(program, *words):
         seen.update(
             context.params, command=command.name, simulated=getattr(context.obj, "name", "")
         )
-        seen["config_file"] = os.environ.get("PULUMI_OPTION_CONFIG_FILE")
         return 0
 
     with patch.object(click.Command, "invoke", record), patch.dict(os.environ):
@@ -54,6 +53,7 @@ def parse(program, *words):
 @cache
 def forwarded(*words):
     """The commands that make runs. Each target prints its environment, for the adapter here."""
+    assert "clean" not in words, "its recipe would delete this checkout's .venv"
     skipped = ["-o", "ready", "-o", "ready-load", "-o", "check-arguments", "MADE=1"]
     skipped += ["CLOUDLET=sh -c 'exec env -0 TARGET=$$0'"]
     printed = subprocess.check_output(
@@ -165,7 +165,7 @@ def test_no_message_spells_a_variable_of_make_by_itself():
 def advised_by(page):
     """Lines of shell blocks, and commands in a sentence that have more than their name."""
     text = page.read_text()
-    start = r"(?:make|cloudlet|\S*python3? -m (?:cloudlet|lab|operations|load_test|toolchain)) "
+    start = r"(?:make|cloudlet|\S*python3? -m (?:cloudlet|lab)) "
     blocks = "".join(re.findall(r"^```sh\n(.*?)^```", text, re.MULTILINE | re.DOTALL))
     # The shell replaces a loop's variable before make sees it.
     for variable in re.findall(r"^for (\w+) in ", blocks, re.MULTILINE):
@@ -206,7 +206,7 @@ def test_each_command_in_the_manual_is_understood():
         ("adopt PHONE=p USB=u YES=1", "adopt p --cable u --yes"),
         ("identify PHONE=p", "identify p"),
         ("upgrade PHONE=p TIME=9 YES=1", "upgrade p --seconds 9 --yes"),
-        ("drill-reboot PHONE=p TIME=9", "drill-reboot p --seconds 9"),
+        ("drill-reboot PHONE=p TIME=9 YES=1", "drill-reboot p --seconds 9 --yes"),
         ("recover PHONE=p YES=1", "recover p --yes"),
         ("move VOLUME=v PHONE=p NO_COPY=1 YES=1", "move v p --no-copy --yes"),
         ("backup FILE='a \"b' VOLUMES=v YES=1", "backup --file 'a \"b' --volumes v --yes"),
@@ -218,7 +218,7 @@ def test_each_command_in_the_manual_is_understood():
         ("campaign OWNER=1 SEED=1,2 KEEP_GOING=1", "campaign --owner --seed 1,2 --keep-going"),
         ("new-lab NAME=n PHONES=2 ADDRESS=a SHOP=s", "new-lab n --phones 2 --address a --shop s"),
         ("new-lab NAME=n GATEWAY=g SSID=s FORGET=f", "new-lab n --gateway g --ssid s --forget f"),
-        ("new-lab NAME=n PHONE_USER=u KEY_FILE=k", "new-lab n --user u --key-file k --stack x"),
+        ("new-lab NAME=n PHONE_USER=u KEY_FILE=k", "new-lab n --user u --key-file k"),
     ],
 )
 @pytest.mark.integration
@@ -238,16 +238,8 @@ def test_released_variables_and_flags_mean_the_same(target, words):
         ("cloudlet completion fish", {"shell": "fish"}),
         ("cloudlet load", {"users": 300, "climb": 60, "time": 180, "tags": ()}),
         ("cloudlet up -h", {}),
-        ("operations status", {"stack": "dev"}),
-        ("operations --stack s --config-file f lock", {"stack": "s", "config_file": "f"}),
-        ("operations shell p -- ls -l", {"phone": "p", "cmd": ("ls", "-l")}),
-        ("load_test --stack s run --folder f", {"stack": "s", "folder": Path("f")}),
-        ("load_test drill --lab x", {"lab": "x", "users": 50, "tags": ("menu", "orders")}),
-        ("load_test ui", {"command": "load-ui", "stack": "dev"}),
-        ("toolchain env", {"stack": "dev"}),
-        ("toolchain env --stack s", {"stack": "s"}),
-        ("toolchain pulumi -- up --yes", {"arguments": ("up", "--yes")}),
-        *((f"toolchain {word}", {"command": word}) for word in ("ensure", "go")),
+        ("cloudlet drill --lab x", {"lab": "x", "users": 50, "tags": ("menu", "orders")}),
+        *((f"cloudlet.toolchain {word}", {"command": word}) for word in ("ensure", "go")),
         ("lab --name x up 2 --kind a --kind b", {"simulated": "x", "count": 2, "kind": ("a", "b")}),
         ("lab up --blank --images-for=f", {"count": 4, "blank": True, "images_for": Path("f")}),
         ("lab down --keep-images --only-own", {"keep_images": True, "only_own": True}),

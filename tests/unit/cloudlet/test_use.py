@@ -128,7 +128,7 @@ def test_a_campaign_does_not_deploy_to_the_selected_lab(run):
     ],
 )
 def test_pulumi_itself_gets_the_selected_lab(run, monkeypatch, typed, started):
-    monkeypatch.setattr(pulumi, "Launch", lambda words: Mock(arguments=words))
+    monkeypatch.setattr(pulumi, "Launch", lambda words, *_: Mock(arguments=words))
     monkeypatch.setattr(
         "os.execve",
         lambda _program, words, _: print(*words[1:]) or click.get_current_context().exit(),

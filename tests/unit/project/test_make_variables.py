@@ -131,7 +131,7 @@ def test_unrelated_variables_keep_working(target):
 
 
 def test_a_variable_of_another_target_in_the_same_run_is_no_typo():
-    assert not refusal("new-lab adopt NAME=a PHONES=3 PHONE=phone-1")
+    assert not refusal("new-lab adopt NAME=a STACK=a PHONES=3 PHONE=phone-1")
     assert not refusal("forward SERVICE=db PORT=1 PART=manual", level="2")
 
 

@@ -78,15 +78,15 @@ def checkout(tmp_path: Path) -> Checkout:
 
 def test_refresh_up_is_one_command(checkout: Checkout) -> None:
     assert checkout.make("refresh", "up", "VERBOSE=1").returncode == 0
-    assert checkout.asked == ["ready", "up --stack dev --verbose --refresh"]
+    assert checkout.asked == ["ready", "up --verbose --refresh"]
 
 
 @pytest.mark.parametrize(
     ("goals", "asked"),
     [
-        ("refresh ps up", ["refresh --stack dev --before-up", "ps --stack dev", "up --stack dev"]),
-        ("up refresh", ["up --stack dev", "refresh --stack dev --before-up"]),
-        ("refresh upgrade", ["refresh --stack dev", "upgrade --stack dev"]),
+        ("refresh ps up", ["refresh --before-up", "ps", "up"]),
+        ("up refresh", ["up", "refresh --before-up"]),
+        ("refresh upgrade", ["refresh", "upgrade"]),
     ],
 )
 def test_a_refresh_in_another_place_runs_by_itself(checkout: Checkout, goals, asked) -> None:
@@ -97,7 +97,7 @@ def test_a_refresh_in_another_place_runs_by_itself(checkout: Checkout, goals, as
 def test_a_refresh_that_failed_ends_make(checkout: Checkout) -> None:
     checkout.fails = ("refresh", 130)
     assert checkout.make("refresh", "ps", "up").returncode != 0
-    assert checkout.asked[1:] == ["refresh --stack dev --before-up"]
+    assert checkout.asked[1:] == ["refresh --before-up"]
 
 
 @pytest.mark.parametrize("goal", ["down", "clean"])
@@ -135,22 +135,22 @@ def test_clean_leaves_all_where_cloudlet_refuses(checkout: Checkout) -> None:
 
 def test_a_command_for_a_phone_reaches_it_as_it_was_typed(checkout: Checkout) -> None:
     assert checkout.make("shell", "PHONE=phone-2", "CMD=echo 'a  b' $HOME").returncode == 0
-    assert checkout.asked[1] == "shell --stack dev phone-2 -- sh -c echo 'a  b' $HOME"
+    assert checkout.asked[1] == "shell phone-2 -- sh -c echo 'a  b' $HOME"
 
 
 @pytest.mark.parametrize(
     ("typed", "asked"),
     [
-        ("secret GET=TOKEN", "secret get TOKEN --stack dev"),
-        ("secret SET=TOKEN", "secret set TOKEN --stack dev"),
+        ("secret GET=TOKEN", "secret get TOKEN"),
+        ("secret SET=TOKEN", "secret set TOKEN"),
         ("secret", "ready"),
         ("secret GET=A SET=B", "ready"),
-        ("status CHECK=1", "status --stack dev --check"),
-        ("ps", "ps --stack dev"),
-        ("cp FROM=-a TO=music:/ YES=1", "cp --stack dev --yes -- -a music:/"),
-        ("logs SERVICE=web TAIL=5 NO_FOLLOW=1", "logs --stack dev web --tail 5 --no-follow"),
-        ("exec SERVICE=web CMD=id", "exec --stack dev web -- sh -c id"),
-        ("forward SERVICE=db PORT=1:2", "forward --stack dev db 1:2"),
+        ("status CHECK=1", "status --check"),
+        ("ps", "ps"),
+        ("cp FROM=-a TO=music:/ YES=1", "cp --yes -- -a music:/"),
+        ("logs SERVICE=web TAIL=5 NO_FOLLOW=1", "logs web --tail 5 --no-follow"),
+        ("exec SERVICE=web CMD=id", "exec web -- sh -c id"),
+        ("forward SERVICE=db PORT=1:2", "forward db 1:2"),
     ],
 )
 def test_a_daily_target_only_forwards(checkout: Checkout, typed: str, asked: str) -> None:
@@ -292,7 +292,7 @@ def test_a_typo_does_not_start_the_whole_bench(checkout: Checkout, word: str) ->
 def test_update_takes_the_variables_of_a_users_own_makefile(checkout: Checkout) -> None:
     (checkout.folder / "own.mk").write_text("all:\n\t$(MAKE) update APP=notes\n")
     assert checkout.make("-f", "own.mk", "OWN=1").returncode == 0
-    assert checkout.asked[-1] == "update --stack dev notes"
+    assert checkout.asked[-1] == "update notes"
 
 
 def test_a_typo_does_not_turn_the_owners_campaign_on_your_own_lab(checkout: Checkout) -> None:
@@ -326,7 +326,7 @@ def test_a_value_with_a_single_dollar_arrives_as_it_was_typed(checkout: Checkout
 
 def test_a_value_may_name_a_variable_of_make(checkout: Checkout) -> None:
     checkout.make("backup", "FILE=$(STACK)-${STACK}")
-    assert checkout.asked[-1] == "backup --stack dev --file dev-dev"
+    assert checkout.asked[-1] == "backup --file dev-dev"
 
 
 def test_a_passphrase_with_a_dollar_still_opens_what_it_encrypted(checkout: Checkout) -> None:
@@ -345,12 +345,12 @@ def test_a_secret_does_not_go_into_dev_when_lab_names_another_lab(checkout: Chec
 
 def test_a_dollar_in_a_labs_name_selects_no_other_lab(checkout: Checkout) -> None:
     checkout.make("up", "STACK=dev$x")
-    assert "up --stack dev" not in checkout.asked
+    assert "up" not in checkout.asked
 
 
 def test_a_value_keeps_its_spaces_quotes_and_dollars(checkout: Checkout) -> None:
     checkout.make("backup", "FILE=a  'b\" $$c `d`")
-    assert checkout.asked[-1] == "backup --stack dev --file a  'b\" $c `d`"
+    assert checkout.asked[-1] == "backup --file a  'b\" $c `d`"
 
 
 @pytest.mark.parametrize(
@@ -390,7 +390,7 @@ def test_debug_reaches_every_command(checkout: Checkout, typed: str, value: str)
 def test_python_on_the_command_line_only_creates_the_environment(checkout: Checkout) -> None:
     (checkout.folder / "cloudlet/toolchain/bootstrap.sh").write_text('echo "$PYTHON" >>asked\n')
     assert checkout.make("lock", "PYTHON=/opt/python3.13").returncode == 0
-    assert checkout.asked == ["/opt/python3.13", "lock --stack dev"]
+    assert checkout.asked == ["/opt/python3.13", "lock"]
 
 
 def test_a_value_with_a_space_gets_the_advice_to_quote_it(checkout: Checkout) -> None:

@@ -78,7 +78,9 @@ def test_up_builds_a_go_service_for_the_phone_and_publishes_it_in_the_mesh(lab):
 
 def test_the_service_answers_again_after_a_reboot_and_nothing_has_drifted(lab):
     before = expected_greeting()
-    drill = lab.operations("drill-reboot", "phone-1", "--seconds", str(REBOOT_TIMEOUT_SECONDS))
+    drill = lab.operations(
+        "drill-reboot", "--yes", "phone-1", "--seconds", str(REBOOT_TIMEOUT_SECONDS)
+    )
     print(drill.ok().output)
     assert wait_for(greeting, ANSWER_TIMEOUT_SECONDS)
     assert greeting() == expected_greeting() != before

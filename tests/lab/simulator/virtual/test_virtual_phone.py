@@ -120,7 +120,7 @@ def test_it_returns_to_a_wifi_whose_handshake_broke(phone: Lab) -> None:
 
 
 def test_after_a_reboot_it_is_a_member_again_and_the_mesh_answers(phone: Lab) -> None:
-    phone.operations("drill-reboot", "phone-1", "--seconds", str(PATIENCE // 2)).ok()
+    phone.operations("drill-reboot", "--yes", "phone-1", "--seconds", str(PATIENCE // 2)).ok()
     assert wait_for(both_answer, PATIENCE / 2)
     phone.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 

@@ -76,5 +76,8 @@ def test_a_phone_that_was_off_the_wifi_finds_services_by_name_again(lab: Lab) ->
 # A manager with systemd and a volume, and a worker with OpenRC.
 @pytest.mark.parametrize("phone", ["phone-2", "phone-4"])
 def test_a_rebooted_phone_is_back_by_itself(lab: Lab, phone: str) -> None:
-    assert f"{phone} was back in the swarm" in lab.operations("drill-reboot", phone).ok().output
+    assert (
+        f"{phone} was back in the swarm"
+        in lab.operations("drill-reboot", "--yes", phone).ok().output
+    )
     assert wait_for(partial(is_back, lab, phone), 120), running(lab)

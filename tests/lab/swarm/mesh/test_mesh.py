@@ -240,7 +240,7 @@ def test_after_a_restart_of_the_firewall_the_phone_opens_its_ports_again(lab):
 
 
 def test_after_a_reboot_a_member_has_ip_vs_before_docker_and_the_mesh_answers(lab):
-    lab.operations("drill-reboot", "phone-2", "--seconds", str(2 * PATIENCE)).ok()
+    lab.operations("drill-reboot", "--yes", "phone-2", "--seconds", str(2 * PATIENCE)).ok()
     loaded = on("phone-2", "dmesg | grep 'ipvs loaded' | tr -d '[]'").split()[0]
     started = on("phone-2", "systemctl show docker --value -p InactiveExitTimestampMonotonic")
     assert float(loaded) < int(started) / 1e6

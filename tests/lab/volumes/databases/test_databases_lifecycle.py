@@ -81,7 +81,7 @@ def test_a_drain_names_the_services_that_stop_and_loses_no_write(databases):
 
 def test_a_reboot_loses_no_write(databases):
     for phone in WITH_DATA:
-        databases.operations("drill-reboot", phone).ok()
+        databases.operations("drill-reboot", "--yes", phone).ok()
     assert harmed(databases) == {}
 
 

@@ -40,7 +40,7 @@ def values(text: str) -> dict[str, str]:
 
 
 def test_the_lab_to_copy_is_not_stale() -> None:
-    """If this fails: python -m operations.lab_file."""
+    """If this fails: python -m cloudlet.operations.configuration.lab_file."""
     assert lab_file.FILE.read_text() == lab_file.text(lab_file.EXAMPLE)
 
 

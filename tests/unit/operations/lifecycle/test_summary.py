@@ -2,13 +2,7 @@
 
 from __future__ import annotations
 
-import json
-import os
-import subprocess
-import sys
 from pathlib import Path
-
-import pytest
 
 from cloudlet.operations.lifecycle.summary import summary
 
@@ -49,24 +43,3 @@ def test_pages_without_a_password_of_ours_name_none() -> None:
 
 def test_a_lab_without_stacks_has_no_pages_to_look_at() -> None:
     assert "Where to look" not in summary({"pages": {}, "phones": PHONES}, "lab")
-
-
-@pytest.mark.integration
-def test_who_reads_only_the_first_lines_gets_no_traceback() -> None:
-    """As in `make up | head`."""
-    outputs = json.dumps({"pages": {str(i): "x" * 1000 for i in range(200)}})
-    reader, writer = os.pipe()
-    os.close(reader)
-    try:
-        done = subprocess.run(
-            [sys.executable, "-m", "operations.summary", "dev"],
-            cwd=ROOT,
-            input=outputs,
-            stdout=writer,
-            stderr=subprocess.PIPE,
-            text=True,
-            check=False,
-        )
-    finally:
-        os.close(writer)
-    assert done.stderr == ""
