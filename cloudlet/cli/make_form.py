@@ -69,7 +69,9 @@ def explain_extra_variable(error: click.UsageError) -> click.ClickException:
     target = error.ctx.find_root().invoked_subcommand or ""
     if target in TARGETS:
         return MakeFormError(_one_form_advice(target))
-    return MakeFormError(_no_variables_advice(target))
+    return MakeFormError(
+        f"`cloudlet {target}` takes no variables; `cloudlet {target} --help` lists its options"
+    )
 
 
 def _variables(words: Sequence[str]) -> dict[str, str]:
@@ -85,15 +87,18 @@ def _refuse_late_variable(words: Sequence[str]) -> None:
     """Refuses a variable that a line in cloudlet's own form would take for an argument. With it,
     `shell phone-1 STACK=school -- reboot` would reboot a phone of the default lab."""
     leading = [word for word in takewhile(lambda word: word != "--", words) if word != "--debug"]
-    if not leading or _ASSIGNMENT.fullmatch(target := leading[0]):
+    if not leading or (target := leading[0]) not in (*TARGETS, "pulumi"):
         return
     options = [it.option for it in TARGETS.get(target, ()) if it.kind == "option"]
     for previous, word in pairwise(leading):
         is_value = previous.startswith("-") and previous in options
         if is_value or not _is_variable(target, word):
             continue
-        if target not in TARGETS:
-            raise MakeFormError(_no_variables_advice(target))
+        if target == "pulumi":
+            raise MakeFormError(
+                f"to choose the lab, write --stack {word.partition('=')[2] or '<lab>'}. If {word} "
+                "is for Pulumi, begin with `cloudlet pulumi --`"
+            )
         advice = _one_form_advice(target)
         if target in WITH_SHELL_LINE:
             advice += f". If {word} is for the command that you run, write it after --"
@@ -108,10 +113,6 @@ def _is_variable(target: str, word: str) -> bool:
         return True
     names = [variable.name for variable in TARGETS.get(target, ())]
     return match[1] in names and target not in _WITH_FREE_TEXT
-
-
-def _no_variables_advice(target: str) -> str:
-    return f"`cloudlet {target}` takes no variables; `cloudlet {target} --help` lists its options"
 
 
 def _one_form_advice(target: str) -> str:

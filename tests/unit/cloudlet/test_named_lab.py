@@ -164,6 +164,24 @@ def test_a_lab_in_the_wrong_place_runs_nothing(project, line):
     assert result(*line.split()) == REFUSED
 
 
+@pytest.mark.parametrize(
+    ("line", "advice"),
+    [
+        ("uup STACK=school", "Did you mean"),
+        ("test STACK=school", "run `make test` in a clone"),
+        ("pulumi up STACK=school", "write --stack school"),
+        ("pulumi up --config stack=a", "begin with `cloudlet pulumi --`"),
+    ],
+)
+def test_a_refused_line_with_a_lab_gets_the_advice_that_mends_it(capsys, line, advice):
+    assert result(*line.split()) == REFUSED
+    assert advice in capsys.readouterr().err
+
+
+def test_after_two_dashes_pulumi_gets_a_word_that_looks_like_a_lab():
+    assert result("pulumi", "--", "up", "-c", "stack=a")["arguments"] == ("up", "-c", "stack=a")
+
+
 @pytest.mark.parametrize("command", ["shell", "exec"])
 def test_after_two_dashes_a_lab_is_for_the_remote_command(command):
     values = result(command, "a", "--", "env", "STACK=school", "--stack", "home")
