@@ -22,9 +22,11 @@ def run(stack: str) -> None:
     # It installs nothing, because a shell would run the messages of an installation.
     prepare.folder()
     exported = {*os.environ}
-    passphrase.ignore_public(PulumiStack.named(stack))
-    is_named = options.names_lab()
-    if is_named or not selection.undecided():
+    lab = PulumiStack.named(stack)
+    passphrase.ignore_public(lab)
+    is_own_default = is_own_program() and not options.names_lab()
+    # Unless an own program has just one stack's file, its user's own selection is the better one.
+    if not is_own_default or (lab.file.exists() and not selection.undecided()):
         select_stack(stack)
     # In the shell, these would win over the selected stack.
     for name in selection.PULUMI_VARIABLES:
@@ -33,7 +35,7 @@ def run(stack: str) -> None:
     for name in sorted(exported - {*os.environ}):
         print(f"unset {name}")
     variables = difference(current_layout(), os.environ, stack=stack)
-    if is_own_program() and not is_named:
+    if is_own_default:
         # After a `pulumi stack init` in that shell, this default would pass for the user's choice.
         del variables["STACK"]
     for name, value in variables.items():

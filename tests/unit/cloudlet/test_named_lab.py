@@ -316,3 +316,25 @@ def test_env_leaves_an_own_programs_selection_unless_a_lab_is_named(selected, ca
     assert run("env") == 0
     assert "STACK" not in capsys.readouterr().out
     assert selected() == "school"
+
+
+@pytest.mark.integration
+@pytest.mark.usefixtures("own_program")
+def test_env_leaves_the_selection_of_an_own_program_without_stack_files(selected, project):
+    os.environ["HOME"] = str(Path.cwd())
+    run("env --stack school")
+    assert selected() == "school"
+    # As with Pulumi Cloud, or with stackConfigDir.
+    for file in project.glob("Pulumi.*.yaml"):
+        file.unlink()
+    assert run("env") == 0
+    assert selected() == "school"
+
+
+@pytest.mark.integration
+def test_env_selects_an_existing_stack_without_its_passphrase(selected):
+    run("env --stack school")
+    run("env --stack home")
+    del os.environ["PULUMI_CONFIG_PASSPHRASE"]
+    run("env --stack school")
+    assert selected() == "school"
