@@ -31,6 +31,7 @@ from .project.saved_state import of_type
 from .pulumi_compat import is_mocked, pass_on_aliases
 from .remote import pace
 from .remote.swarm_api import Access
+from .services import privileges
 from .services.provider_retries import retry_hooks
 from .storage.cluster import Cluster
 from .storage.declaration import DECLARATION, Declaration
@@ -347,6 +348,9 @@ def _node(name: str, member: Member) -> dict[str, pulumi.Input[Any]]:
         "availability": member.availability,
         "architecture": member.phone.facts["architecture"],
         "can_encrypt": member.phone.facts.apply(lambda facts: facts.get("can_encrypt") != "no"),
+        "has_old_docker": member.phone.facts.apply(
+            lambda facts: privileges.is_too_old(facts.get("docker_version", ""))
+        ),
     }
 
 

@@ -33,7 +33,8 @@ _REFUSED = {
     "entitlements": "cloudlet builds without privileges; remove this key",
     "extra_hosts": "cloudlet does not support this key; write addresses into the Dockerfile",
     "labels": "cloudlet does not support this key; write LABEL lines into the Dockerfile",
-    "network": "builds use your computer's network; remove this key",
+    "network": "builds use your computer's network; remove this key, and write RUN --network=none "
+    "in the Dockerfile for a command that must have none",
     "privileged": "cloudlet builds without privileges; remove this key",
     "ssh": "cloudlet does not support this key; use secrets for an SSH key, or download into the "
     "folder before the build",

@@ -85,8 +85,8 @@ def duration(node: YamlNode) -> int:
 
 
 def restart(node: YamlNode) -> RestartPolicy | None:
-    """Parses a service's ``restart``, which applies only without ``deploy.restart_policy``."""
-    condition, _, attempts = node.text().partition(":")
+    """Parses a service's ``restart``; ``None`` if it is invalid."""
+    condition, _, attempts = ("no" if node.value is False else node.text()).partition(":")
     count = int(attempts) if attempts.isascii() and attempts.isdigit() and len(attempts) < 9 else 0
     if attempts and not count:
         condition = ""
@@ -94,11 +94,8 @@ def restart(node: YamlNode) -> RestartPolicy | None:
         return RestartPolicy()
     if condition == "on-failure":
         return RestartPolicy(condition="on-failure", max_attempts=count)
-    if node.value is False or condition == "no":
-        node.warn(
-            "Swarm ignores this and restarts the task; write deploy.restart_policy.condition: none"
-        )
-        return None
+    if condition == "no" and not attempts:
+        return RestartPolicy(condition="none")
     node.problem(
         f'{node.shown} is unknown; write always, on-failure, on-failure:3, unless-stopped or "no"'
     )

@@ -1,7 +1,7 @@
 """Lists the keys of a service that Swarm supports, ignores or refuses.
 
-The ignored and refused keys are the Docker CLI's "unsupported", "deprecated" and "forbidden"
-properties, plus some from the Compose specification.
+A key may be ignored only if that exposes nothing; ``protections.py`` refuses the values that would.
+``tests/unit/compose/test_ignored_keys.py`` has the reason for each ignored key, at any depth.
 """
 
 from .report import use_compose
@@ -30,16 +30,20 @@ SERVICE_KEYS = frozenset(
         "isolation",
         "labels",
         "logging",
+        "network_mode",
         "networks",
         "oom_score_adj",
         "ports",
         "read_only",
         "restart",
         "secrets",
+        "security_opt",
+        "shm_size",
         "stdin_open",
         "stop_grace_period",
         "stop_signal",
         "sysctls",
+        "tmpfs",
         "tty",
         "ulimits",
         "user",
@@ -64,14 +68,10 @@ SERVICE_IGNORED = frozenset(
         "ipc",
         "links",
         "mac_address",
-        "network_mode",
         "pid",
         "privileged",
         "pull_policy",
         "pull_refresh_after",
-        "security_opt",
-        "shm_size",
-        "tmpfs",
         "userns_mode",
     }
 )
@@ -136,8 +136,6 @@ _TRANSLATED = (
 # What a service loses because Swarm ignores the key.
 SERVICE_LOSSES = {
     "links": "the names in this list lead to no service",
-    "network_mode": "the service uses the stack's network, and its traffic bypasses any VPN",
-    "tmpfs": "these folders are on the disk, or read-only",
 }
 
 TOP_KEYS = frozenset({"version", "services", "networks", "volumes", "secrets", "configs"})

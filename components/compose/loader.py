@@ -18,6 +18,7 @@ from .node import YamlNode
 from .origin import Origins
 from .phones_needed import phones_needed, same_word_size
 from .prefixes import check_environment
+from .protections import check_pulls
 from .replacement import replacements, without_replaced
 from .report import Report
 from .sections import (
@@ -37,6 +38,7 @@ from .translation.disk import Disk
 from .translation.filler import finish_fillers
 from .translation.imports import check_imports
 from .translation.run_time import as_at_run_time
+from .translation.stack_files import report_closed_ports, translate_stack_files
 from .translation.steps import translate
 from .yaml_text import Value, parse
 
@@ -84,7 +86,7 @@ def load_files(
     ``stack`` prefixes all names in Swarm. Only ``variables`` are interpolated, not the process
     environment; ``origins`` says where each is defined. ``read`` returns the content of an env
     file, secret or config by its path relative to the first file, or raises :class:`OSError`.
-    If ``builds`` is false, the key ``build`` is ignored, as by ``docker stack deploy``.
+    If ``builds`` is false, the key ``build`` is an error.
 
     Raises :class:`ComposeError` with all errors. No message contains the value of a secret
     variable. The result contains all values in plain text.
@@ -98,8 +100,13 @@ def load_files(
     check_versions(parts)
     replaced = replacements(parts)
     parts = without_replaced(parts, replaced)
-    spec = _stack(parts, parts, report, stack=stack, variables=variables, read=read, builds=builds)
-    return replace(spec, replaced=replaced)
+    translated, draft = translate_stack_files(parts, stack)
+    spec = _stack(
+        translated, parts, report, stack=stack, variables=variables, read=read, builds=builds
+    )
+    report_closed_ports(spec, translated, draft)
+    report.raise_problems()
+    return replace(spec, replaced=replaced, warnings=report.all_warnings(), notes=draft.notes())
 
 
 def load_compose(
@@ -196,6 +203,7 @@ def _stack(
                     "Swarm's services cannot use a bridge network, because it is on one phone "
                     "only; remove this line"
                 )
+    check_pulls(services, entries)
     check_cycles(services, entries)
     check_ends(services, entries)
     check_environment(services, entries)

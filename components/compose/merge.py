@@ -258,6 +258,7 @@ _SERVICE: Mapping[str, Rule] = {
     "oom_score_adj": _number,
     "read_only": _flag,
     "restart": _word,
+    "security_opt": _appended,
     "stdin_open": _flag,
     "stop_grace_period": _time,
     "stop_signal": _word,

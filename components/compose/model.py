@@ -311,6 +311,7 @@ class Service:
     schedule: Schedule | None = None
     stopped: bool = False
     """Whether the owner has stopped its stack. It is placed and checked as if it ran."""
+    no_new_privileges: bool = False
 
     @property
     def started_replicas(self) -> int:

@@ -7,6 +7,7 @@ from .collapse import collapse
 from .identifiers import NAMESPACE_LABEL, external_name, own_name
 from .model import Mount, MountType
 from .node import Fields, YamlNode, no_such
+from .protections import check_submounts, refuses_mount_option
 from .report import use_compose
 from .sections import IMPORT
 from .units import parse_size
@@ -97,7 +98,7 @@ def _short(node: YamlNode, known: Mapping[str, Volume]) -> Mount | None:
             propagation = option
         elif option in ("z", "Z", "cached", "delegated", "consistent"):
             node.warn(f"Swarm ignores the mount option {option}")
-        else:
+        elif not refuses_mount_option(node, option):
             node.warn(
                 f"Docker ignores the part after the second colon of {node.shown}; write ro, rw, "
                 f"nocopy or one of {', '.join(PROPAGATIONS)}"
@@ -147,6 +148,8 @@ def _long(node: YamlNode, known: Mapping[str, Volume]) -> Mount | None:
         ignored = {"create_host_path", "selinux", "recursive"}
         keys = {"propagation"}
         chosen = options.fields(keys, ignored=ignored, optional=keys) if options else Fields()
+        if options:
+            check_submounts(options)
         propagation = chosen.choice("propagation", PROPAGATIONS, None)
         return _bind(fields["source"], mount, propagation)
     if kind == "volume":

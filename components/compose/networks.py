@@ -7,6 +7,7 @@ from .identifiers import NAMESPACE_LABEL, external_name, own_name
 from .keys import NO_SUCH_KEY
 from .model import Attachment, Network
 from .node import Fields, YamlNode, no_such
+from .protections import check_network
 
 DEFAULT = "default"
 # The key of the network that `network_mode: host` becomes.
@@ -54,6 +55,7 @@ def _network(key: str, node: YamlNode, stack: str) -> Network:
         optional={"driver"},
     )
     outside = external_name(key, fields)
+    check_network(node, is_external=outside is not None)
     if outside is not None:
         for name in sorted(fields.keys() - {"external", "name"}):
             node.report.ignore(fields[name].path)

@@ -7,7 +7,6 @@ from typing import Literal
 from .collapse import collapse
 from .model import Port
 from .node import YamlNode
-from .report import use_compose
 
 Protocol = Literal["tcp", "udp", "sctp"]
 _PROTOCOLS: tuple[Protocol, ...] = ("tcp", "udp", "sctp")
@@ -17,17 +16,12 @@ _MANY_PORTS = 256
 
 
 def ports(nodes: Iterable[YamlNode | None]) -> tuple[Port, ...]:
-    """Parses a service's ports from all compose files, sorted by published port.
+    """Parses the ports that a service opens, from all compose files, sorted by published port.
 
     Ports without a published number come last, as in Swarm once it has assigned one. Any other
     order would appear as a change in the next preview.
     """
-    merged = collapse(
-        nodes,
-        placed,
-        key=lambda port: f"{port.published or 0}/{port.protocol}",
-        what="port of a published number",
-    )
+    merged = [(port, place) for port, place in _merged(nodes) if is_open(place)]
     places: dict[tuple[int, str], YamlNode] = {}
     for port, place in merged:
         if port.published is None:
@@ -42,6 +36,44 @@ def ports(nodes: Iterable[YamlNode | None]) -> tuple[Port, ...]:
             (port for port, _ in merged),
             key=lambda port: (port.published or 65_536, port.protocol, port.target),
         )
+    )
+
+
+def closed_ports(nodes: Iterable[YamlNode | None]) -> list[tuple[Port, YamlNode]]:
+    """Returns the ports that :func:`ports` leaves out, each with the node that declares it."""
+    merged = _merged(nodes)
+    opened = {port for port, place in merged if is_open(place)}
+    return [(port, place) for port, place in merged if port not in opened]
+
+
+def is_open(item: YamlNode) -> bool:
+    """Returns whether an item of ``ports`` is for all addresses. Swarm can publish a port in no
+    other way, so one for a loopback address stays closed, and any other address is an error."""
+    place = item.entries().get("host_ip") if item.is_mapping else item
+    if place is None:
+        return True
+    written = place.scalar() if item.is_mapping else "".join(place.scalar().rsplit(":", 2)[:-2])
+    if not written:
+        return True
+    address = _address(written)
+    if address is None:
+        how = "is not an IP address; write 127.0.0.1, or remove this key"
+        how = how if item.is_mapping else f"must start with an IP address; {_HOW}"
+        place.problem(f"{place.shown} {how}")
+    elif not (address.is_unspecified or address.is_loopback):
+        place.problem(
+            "Swarm cannot publish a port on one address only; remove the address to open the port "
+            "to the lab's network, or write 127.0.0.1 to keep it closed"
+        )
+    return address is not None and address.is_unspecified
+
+
+def _merged(nodes: Iterable[YamlNode | None]) -> list[tuple[Port, YamlNode]]:
+    return collapse(
+        nodes,
+        placed,
+        key=lambda port: f"{port.published or 0}/{port.protocol}",
+        what="port of a published number",
     )
 
 
@@ -65,13 +97,9 @@ def placed(node: YamlNode) -> Iterator[tuple[Port, YamlNode]]:
 
 def _long(node: YamlNode) -> Port:
     fields = node.fields(
-        {"target", "published", "protocol", "mode"},
+        {"target", "published", "protocol", "mode", "host_ip"},
         optional={"protocol", "mode"},
         ignored={"name", "app_protocol"},
-        refused={
-            "host_ip": "Swarm publishes ports on all addresses; remove this key, and close the "
-            "port in the firewall"
-        },
     )
     if "target" not in fields:
         node.problem("has no target; write target: with the port inside the container")
@@ -93,7 +121,7 @@ def _short(node: YamlNode) -> list[Port]:
         return []
     # From the right, because an IPv6 address has colons of its own.
     host_side, _, container_side = text.rpartition(":")
-    address, _, published = host_side.rpartition(":")
+    published = host_side.rpartition(":")[2]
     target, _, protocol_name = container_side.partition("/")
 
     pairs = _port_pairs(published, target)
@@ -101,14 +129,6 @@ def _short(node: YamlNode) -> list[Port]:
     if not pairs or protocol not in _PROTOCOLS:
         node.problem(f"{node.shown} is not a port; {_HOW}")
         return []
-    if address and not _is_address(address):
-        node.problem(f"{node.shown} must start with an IP address; {_HOW}")
-        return []
-    if address and not ipaddress.ip_address(address.strip("[]")).is_unspecified:
-        node.warn(
-            "Swarm publishes this port on all addresses, not only on this one; to keep a port of "
-            f"127.0.0.1 closed, {use_compose()}"
-        )
     return [
         Port(target=inside, published=outside or None, protocol=protocol)
         for outside, inside in pairs
@@ -142,9 +162,9 @@ def _range(text: str, minimum: int) -> range | None:
     return range(start, stop + 1) if minimum <= start <= stop <= 65_535 else None
 
 
-def _is_address(text: str) -> bool:
+def _address(text: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address | None:
+    is_bracketed = text.startswith("[") and text.endswith("]")
     try:
-        ipaddress.ip_address(text[1:-1] if text.startswith("[") and text.endswith("]") else text)
+        return ipaddress.ip_address(text[1:-1] if is_bracketed else text)
     except ValueError:
-        return False
-    return True
+        return None

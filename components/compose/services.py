@@ -2,7 +2,7 @@
 
 import ipaddress
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from components.project.plan_data import PLACEHOLDER
 from components.project.program_terms import by_form
@@ -36,6 +36,7 @@ from .mounts import Volume, mounts
 from .networks import HOST_MODE, attachments
 from .node import Fields, YamlNode
 from .ports import ports, warn_if_many
+from .protections import check_namespaces, no_new_privileges
 from .report import use_compose
 from .schedules import as_job, schedule_node
 from .spelling import misspelt
@@ -75,8 +76,10 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
     layers = _layers(nodes)
     fields = Fields(merged(layers))
     _warn_of_lost_keys(nodes)
+    for written in nodes:
+        check_namespaces(written)
 
-    built = _build(layers, fields, around)
+    built = _build(fields, around)
     image = _image(nodes, fields, f"{around.stack}-{name}" if built else "")
     deploy_node = fields.get("deploy", node.at("deploy", None))
     deployed = deploy(deploy_node)
@@ -94,9 +97,6 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
 
     added, dropped = capabilities(fields)
     schedule = schedule_node(nodes)
-    if schedule and "restart" in fields and fields["restart"].value in ("no", False):
-        del fields["restart"]
-    legacy_restart = fields.read("restart", restart, None)
     needed = fields.read(
         "depends_on", lambda needs: depends_on(needs, around.services), Dependencies()
     )
@@ -122,6 +122,7 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
         stop_grace_period=fields.read("stop_grace_period", duration, _DEFAULT_GRACE),
         init=fields.read("init", YamlNode.boolean, None),
         read_only=fields.read("read_only", YamlNode.boolean, False),
+        no_new_privileges=fields.read("security_opt", no_new_privileges, False),
         cap_add=added,
         cap_drop=dropped,
         sysctls=fields.string_map("sysctls"),
@@ -141,7 +142,7 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
         replicas=deployed.replicas,
         update=deployed.update,
         rollback=deployed.rollback,
-        restart=deployed.restart or legacy_restart or RestartPolicy(),
+        restart=_restart(fields, deploy_node, deployed.restart),
         resources=deployed.resources,
         placement=deployed.placement,
         endpoint_mode=deployed.endpoint_mode,
@@ -175,6 +176,18 @@ def _layers(nodes: Sequence[YamlNode]) -> list[Fields]:
     ]
 
 
+def _restart(fields: Fields, deploy_node: YamlNode, policy: RestartPolicy | None) -> RestartPolicy:
+    """Returns ``policy``, which is ``deploy.restart_policy``, or else the one of ``restart``."""
+    short = fields.read("restart", restart, None) or RestartPolicy()
+    if policy is None:
+        return short
+    condition = deploy_node.entries()["restart_policy"].entries().get("condition")
+    # Swarm's default condition would repeat a task that must run once.
+    if short.condition == "none" and not (condition and condition.value):
+        return replace(policy, condition="none")
+    return policy
+
+
 def _warn_of_lost_keys(nodes: Sequence[YamlNode]) -> None:
     for node in nodes:
         for key, entry in node.entries().items():
@@ -199,7 +212,7 @@ def _networking(
     if not is_on_host:
         warn_if_many(declared, node)
     # Compose publishes nothing with `network_mode: host`.
-    has_host_mode = is_on_host and node.report.compose and attached[0].network == HOST_MODE
+    has_host_mode = is_on_host and attached[0].network == HOST_MODE
     return _Networking(
         attachments=attached,
         declared_ports=declared,
@@ -216,15 +229,22 @@ def _check_endpoint_mode(mode: str | None, published: Sequence[Port], fields: Fi
         )
 
 
-def _build(
-    layers: Sequence[Mapping[str, YamlNode]], fields: Mapping[str, YamlNode], around: FileContext
-) -> Build | None:
-    if "build" in fields and around.builds:
+def _build(fields: Mapping[str, YamlNode], around: FileContext) -> Build | None:
+    if "build" not in fields:
+        return None
+    if around.builds:
         return build(fields["build"], around.variables, around.secrets)
-    for layer in layers:
-        # docker stack deploy does not use it either.
-        if "build" in layer and "image" in fields:
-            layer["build"].report.ignore(layer["build"].path)
+    add_registry = by_form(
+        lab="write `cloudlet:registry: {phone: phone-1}` into the lab's file",
+        program="pass registry= to the Stack",
+        of="Stack",
+    )
+    # Without the build, the phones would pull the name under `image`, which anybody may own.
+    instead = "remove this key" if "image" in fields else "write image: with its name here"
+    fields["build"].problem(
+        f"the phones need a registry from which they pull the image; {add_registry}, or push "
+        f"the image yourself and {instead}"
+    )
     return None
 
 
@@ -244,17 +264,7 @@ def _image(nodes: Sequence[YamlNode], fields: Mapping[str, YamlNode], of_build: 
         return image
     if of_build:
         return of_build
-    if "build" in fields:
-        add_registry = by_form(
-            lab="write `cloudlet:registry: {phone: phone-1}` into the lab's file",
-            program="pass registry= to the Stack",
-            of="Stack",
-        )
-        fields["build"].problem(
-            f"the phones need a registry from which they pull the image; {add_registry}, or push "
-            "the image yourself and write image: with its name here"
-        )
-    else:
+    if "build" not in fields:
         nodes[0].report.problem(nodes[0].path, "has no image; write image: with its name")
     return ""
 

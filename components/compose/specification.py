@@ -98,14 +98,12 @@ def _report(error: ValidationError, part: Part) -> None:
 
 def _is_tolerated(error: ValidationError, node: YamlNode) -> bool:
     # A key without a value counts as missing.
-    if node.value is None:
+    if node.value is None or (node.value is False and node.path.endswith(".restart")):
         return True
     if not node.report.compose:
         return False
     # Compose checks after it has merged the files and removed repeated items.
-    if error.validator in ("uniqueItems", "required"):
-        return True
-    return node.value is False and node.path.endswith(".restart")
+    return error.validator in ("uniqueItems", "required")
 
 
 def _problems(error: ValidationError, node: YamlNode) -> Iterable[tuple[str, str]]:

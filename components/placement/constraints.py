@@ -29,6 +29,8 @@ class Node:
     architecture: str = ""
     facts: Mapping[str, str] = field(default_factory=dict[str, str])
     can_encrypt: bool = True
+    has_old_docker: bool = False
+    """Whether its Docker is known to ignore ``no-new-privileges``."""
 
 
 def candidates(placement: Placement, nodes: Iterable[Node]) -> list[Node] | None:

@@ -84,6 +84,10 @@ class ConfigReference(TypedDict):
     File: FileTarget
 
 
+class PrivilegesSpec(TypedDict, total=False):
+    NoNewPrivileges: bool
+
+
 class ContainerSpec(TypedDict, total=False):
     Image: Required[str]
     Labels: dict[str, str]
@@ -112,6 +116,7 @@ class ContainerSpec(TypedDict, total=False):
     CapabilityDrop: list[str]
     Ulimits: list[UlimitSpec]
     OomScoreAdj: int
+    Privileges: PrivilegesSpec
 
 
 class DiscreteResource(TypedDict):

@@ -26,6 +26,7 @@ from components.remote.swarm_objects import (
     PlacementSpec,
     PlatformSpec,
     PortSpec,
+    PrivilegesSpec,
     ReplicatedJobMode,
     ResourceAmounts,
     ResourcesSpec,
@@ -195,6 +196,7 @@ def _container(service: Service, image: Any, around: ServiceReferences) -> Conta
             for limit in sorted(service.ulimits, key=lambda limit: limit.name)
         ],
         OomScoreAdj=service.oom_score_adj,
+        Privileges=_omit_empty(PrivilegesSpec(NoNewPrivileges=service.no_new_privileges)),
     )
     container = _omit_empty(container)
     # 0 and false are meaningful for these two fields, so they are not omitted.

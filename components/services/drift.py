@@ -36,6 +36,7 @@ PLACES: Mapping[str, tuple[str, ...]] = {
     "tty": (*_CONTAINER, "TTY"),
     "stdin_open": (*_CONTAINER, "OpenStdin"),
     "read_only": (*_CONTAINER, "ReadOnly"),
+    "security_opt": (*_CONTAINER, "Privileges", "NoNewPrivileges"),
     "cap_add": (*_CONTAINER, "CapabilityAdd"),
     "cap_drop": (*_CONTAINER, "CapabilityDrop"),
     "sysctls": (*_CONTAINER, "Sysctls"),

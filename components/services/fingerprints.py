@@ -49,6 +49,7 @@ _KEYS = {
     "labels": "deploy.labels",
     "mode": "deploy.mode",
     "mounts": "volumes",
+    "no_new_privileges": "security_opt",
     "placement": "deploy.placement",
     "resources": "deploy.resources",
     "restart": "deploy.restart_policy",
@@ -102,7 +103,8 @@ def first_spec_digest(service: Service, contents: Iterable[str]) -> str:
     """
     is_idle = service.schedule or service.stopped
     is_pinned = service.pinned_volumes or service.pinned_folders
-    if is_idle or service.guard_port or is_pinned or service.default_sysctls:
+    is_guarded = service.guard_port or service.no_new_privileges
+    if is_idle or is_guarded or is_pinned or service.default_sysctls:
         return spec_digest(service, contents)
     return _spec_digest(service, contents, _first_fields)
 

@@ -8,7 +8,7 @@ from components.remote.engine_api import Engine, EngineError, auth_headers
 from components.remote.swarm_api import CONFLICT_PAUSES, inspect_service
 from components.remote.swarm_objects import ModeSpec, ServiceObject, ServiceSpec
 
-from . import disks, job_runs, jobs, marks, task_history
+from . import disks, job_runs, jobs, marks, privileges, task_history
 from .docker_spec import constraints_of
 from .drift import changed_keys
 
@@ -21,6 +21,7 @@ def update_service(
     ``login`` is the ``X-Registry-Auth`` header for pulls. If it is empty, the old login stays.
     With ``restarts``, Swarm replaces the tasks even if they match the spec.
     """
+    privileges.check(manager, spec)
     sent: ServiceSpec | None = None
     for is_last in attempts(CONFLICT_PAUSES):
         running = inspect_service(manager, service)
@@ -100,6 +101,7 @@ def _host_ports(spec: ServiceSpec) -> set[tuple[str, int, int]]:
 
 def create_service(manager: Engine, spec: ServiceSpec, login: str) -> str:
     """Creates a service and returns its id."""
+    privileges.check(manager, spec)
     spec = disks.guarded(manager, spec).copy()
     mark = marks.of_service(spec["Name"], next(iter(spec["Mode"])))
     spec["Labels"] = spec["Labels"] | {MARK_LABEL: mark}

@@ -118,6 +118,11 @@ def _service_labels(_key: str, values: Mapping[str, str], show: Show) -> Setting
     yield from _map("deploy.labels", written, show)
 
 
+def _security(key: str, is_on: bool, _show: Show) -> Settings:
+    if is_on:
+        yield key, "no-new-privileges"
+
+
 def _ulimits(key: str, limits: list[UlimitSpec], _show: Show) -> Settings:
     for limit in limits:
         yield f"{key}.{limit['Name']}", f"soft {limit['Soft']}, hard {limit['Hard']}"
@@ -244,6 +249,7 @@ _FORMATS: Final[Mapping[str, Callable[[str, Any, Show], Settings]]] = {
     "environment": _environment,
     "labels": _map,
     "stop_grace_period": _duration,
+    "security_opt": _security,
     "sysctls": _map,
     "ulimits": _ulimits,
     "dns": _dns,

@@ -21,7 +21,7 @@ from components.project import identities, repeats
 from components.project.errors import CloudletError
 from components.project.identities import Saved
 from components.project.saved_state import of_type
-from components.services import orphans
+from components.services import orphans, privileges
 from components.unrecorded import sweep
 from components.unrecorded.ledger import LedgerProps
 
@@ -33,6 +33,7 @@ class _ServiceProps(TypedDict):
     built: NotRequired[bool]
     same_word_size: NotRequired[bool]
     encrypted_network: NotRequired[str]
+    no_new_privileges: NotRequired[bool]
 
 
 class _Props(TypedDict):
@@ -109,10 +110,14 @@ def encrypted_network(service: Service, spec: StackSpec) -> dict[str, str]:
 
 def problems(props: _Props) -> list[str]:
     """Returns an error for each service whose image lacks a platform of its phones, that must not
-    mix 32-bit and 64-bit phones but would, or whose phones cannot encrypt its network. Skips values
-    that a preview does not know."""
+    mix 32-bit and 64-bit phones but would, or whose phones cannot encrypt its network or forbid new
+    privileges. Skips values that a preview does not know."""
     nodes = _nodes(props)
-    errors = [*_word_size_problems(props), *_encryption_problems(props)]
+    errors = [
+        *_word_size_problems(props),
+        *_encryption_problems(props),
+        *_privilege_problems(props),
+    ]
     for key, service, platforms in _with_known_platforms(props):
         placement, built = _placement(service), service.get("built", False)
         if why := incompatibility(service["image"], platforms, placement, nodes, built=built):
@@ -174,6 +179,13 @@ def _encryption_problems(props: _Props) -> Iterator[str]:
                     "overlay network, so no task would start there; remove the option, or keep "
                     "the service on other phones with a constraint"
                 )
+
+
+def _privilege_problems(props: _Props) -> Iterator[str]:
+    old = [node.name for node in _nodes(props) if node.has_old_docker]
+    for name, service in _services(props).items():
+        if old and service.get("no_new_privileges"):
+            yield f"stacks.{props['stack']}: services.{name}: {privileges.refusal(old)}"
 
 
 def _with_known_platforms(props: _Props) -> Iterator[tuple[str, _ServiceProps, list[str]]]:

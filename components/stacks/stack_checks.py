@@ -53,6 +53,7 @@ def _compatibility(scope: StackScope, images: Images) -> Compatibility:
                 "constraints": list(service.placement.constraints),
                 "built": service.build is not None,
                 **({"same_word_size": True} if key in spec.same_word_size else {}),
+                **({"no_new_privileges": True} if service.no_new_privileges else {}),
                 **encrypted_network(service, spec),
             }
             for key, service in spec.services.items()

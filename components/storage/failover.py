@@ -42,8 +42,11 @@ def make(
     common = {"phones": swarm.hosts, **swarm.access.to_inputs()}
     inputs = {
         "places": dict(ssh_places),
-        # Failover does not depend on this fact, so a refresh that finds it must plan no update.
-        "nodes": [{key: node[key] for key in node if key != "can_encrypt"} for node in swarm.nodes],
+        # Failover does not depend on these facts, so a refresh that finds one must plan no update.
+        "nodes": [
+            {key: node[key] for key in node if key not in ("can_encrypt", "has_old_docker")}
+            for node in swarm.nodes
+        ],
         "stacks": stacks,
         # This token already lets its holder become a manager, so deriving keys from it adds no
         # risk.

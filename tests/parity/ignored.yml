@@ -2,15 +2,12 @@
 services:
   web:
     image: shop/plain:1
-    build: .
     container_name: web
     expose: ["80"]
     links: [other]
     privileged: true
-    security_opt: ["no-new-privileges:true"]
-    shm_size: 64M
+    security_opt: ["seccomp:unconfined"]
     userns_mode: host
-    tmpfs: /run
     ipc: host
     cgroup_parent: /lab
     mac_address: 02:42:ac:11:00:02

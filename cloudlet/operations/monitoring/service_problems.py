@@ -27,10 +27,7 @@ _ROLLBACK_LAG_SECONDS = 10
 # Swarm reports a rollback until the next update, which may be months later. The phones forget their
 # oldest failures, so the first known one may be hours after the true first.
 _ROLLBACK_BLAME_SECONDS = 24 * 3600
-_RUN_ONCE = (
-    'If it should run only once, write restart: "no" in a stack with compose:, or '
-    "deploy.restart_policy.condition: on-failure"
-)
+_RUN_ONCE = 'If it should run only once, write restart: "no" or restart: on-failure'
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -10,6 +10,7 @@ from components.compose.report import one_line
 
 from .nodes import Keys
 
+SWARMS_SETTINGS = "keys that become Swarm's settings"
 _MAX_LISTED = 8
 
 
@@ -48,6 +49,14 @@ class Draft:
         known[key] = node
         if section == "services":
             self.services[key] = node.entries()
+
+    def close(self, service: str, port: Port, item: YamlNode) -> None:
+        """Records that a port is not published, because ``item`` has a loopback address."""
+        self.closed_ports[port] = item
+        self.note(
+            "ports for 127.0.0.1 that stay closed; services in the same network reach them",
+            f"{service}:{port.target}",
+        )
 
     def note(self, headline: str, item: str) -> None:
         """Records a Compose-to-Swarm change for the preview, grouped under ``headline``."""

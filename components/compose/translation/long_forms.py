@@ -6,6 +6,7 @@ from components.compose.build import REMOTE
 from components.compose.data_folders import ROLE, FolderRole
 from components.compose.mounts import PROPAGATIONS
 from components.compose.node import YamlNode
+from components.compose.protections import refuses_mount_option
 from components.compose.sections import IMPORT
 from components.compose.yaml_text import go_text
 
@@ -136,8 +137,9 @@ def _short_mount(node: YamlNode) -> YamlNode:
             "cloudlet ignores a role in the short syntax; write the mount with type: bind, "
             f"source:, target: and {ROLE}: {role}"
         )
-    elif {*options} - {"", *_MOUNT_OPTIONS, *PROPAGATIONS}:
-        node.warn("Docker ignores an option here; for read-only, write ro")
+    for option in sorted({*options} - {"", *_MOUNT_OPTIONS, *PROPAGATIONS, *FolderRole}):
+        if not refuses_mount_option(node, option):
+            node.warn("Docker ignores an option here; for read-only, write ro")
     is_bind = parts[0].startswith((".", "/", "~"))
     propagation = next((option for option in options if option in PROPAGATIONS), None)
     return mapping(

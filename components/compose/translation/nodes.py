@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from typing import TypeAlias
 
@@ -11,6 +12,7 @@ from components.compose.yaml_text import Value
 
 # The keys of one service, or the entries of one section.
 Keys: TypeAlias = dict[str, YamlNode]
+_OCTAL = re.compile(r"(?:0o?)?[0-7]{1,4}")
 
 
 def node_like(like: YamlNode, value: Value | Keys | list[YamlNode]) -> YamlNode:
@@ -81,6 +83,14 @@ def without(node: YamlNode, path: tuple[str, ...]) -> YamlNode:
     else:
         inner[path[0]] = without(inner[path[0]], path[1:])
     return node_like(node, inner)
+
+
+def octal(node: YamlNode) -> YamlNode:
+    """Returns a copy of a mapping in which a ``mode`` that is an octal string is a number."""
+    mode = node.entries().get("mode") if node.is_mapping else None
+    if mode is None or not mode.is_text or not _OCTAL.fullmatch(mode.text()):
+        return node
+    return node_like(node, node.entries() | {"mode": node_like(mode, int(mode.text(), 8))})
 
 
 def ignore(keys: Keys, *names: str) -> None:

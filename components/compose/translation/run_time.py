@@ -33,9 +33,8 @@ def as_at_run_time(spec: StackSpec, draft: Draft) -> StackSpec:
     services = {key: service for key, service in spec.services.items() if key not in draft.fillers}
     texts = {key: settings_of(service, spec) for key, service in services.items()}
     awaited = {name for service in services.values() for name in service.depends_on_done}
+    check_closed_ports(spec, draft)
     for key, service in services.items():
-        if is_on_host(service, spec):
-            _check_closed_ports(key, texts[key], draft)
         services[key] = _with_container_names(service, texts.values(), draft)
 
     adapted = dict(spec.services)
@@ -183,7 +182,14 @@ def _with_container_names(service: Service, texts: Iterable[str], draft: Draft) 
     return replace(service, attachments=joined)
 
 
-def _check_closed_ports(name: str, text: str, draft: Draft) -> None:
+def check_closed_ports(spec: StackSpec, draft: Draft) -> None:
+    """Reports the ports for 127.0.0.1 that a service in the host network would have reached."""
+    for name, service in spec.services.items():
+        if is_on_host(service, spec):
+            _check_calls(name, settings_of(service, spec), draft)
+
+
+def _check_calls(name: str, text: str, draft: Draft) -> None:
     for port, place in draft.closed_ports.items():
         message = (
             f"Swarm cannot publish a port on 127.0.0.1 only, so {name} cannot reach it from its "

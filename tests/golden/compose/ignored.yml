@@ -1,7 +1,6 @@
 services:
   web:
     image: shop
-    build: {context: .}
     cgroup_parent: shop
     cgroupns_mode: host
     container_name: web
@@ -11,13 +10,10 @@ services:
     ipc: host
     links: [db]
     mac_address: "02:42:ac:11:00:02"
-    network_mode: host
     oom_score_adj: -500
     pid: host
     privileged: true
-    security_opt: ["no-new-privileges:true"]
-    shm_size: 64m
-    tmpfs: [/run]
+    security_opt: ["seccomp:unconfined"]
     userns_mode: host
   db:
     image: shop

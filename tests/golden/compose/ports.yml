@@ -24,7 +24,7 @@ services:
   on_one_address:
     image: shop
     ports:
-      - "127.0.0.1:8090:80"
+      - "0.0.0.0:8090:80"
       - "[::1]:8091:80"
   same_port_on_hosts:
     image: shop

@@ -12,7 +12,6 @@ services:
       - tagged:/tagged:z
   long:
     image: shop
-    tmpfs: /ignored
     volumes:
       - type: volume
         source: data

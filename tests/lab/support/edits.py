@@ -112,7 +112,11 @@ LEFT_OUT: Mapping[str, str] = {
     "devices": "Swarm cannot set it",
     "dns_opt": "Docker refuses it",
     "isolation": "is for Windows only",
+    "network_mode": "Docker ignores it",
     "oom_score_adj": "Docker refuses or ignores it, which depends on its version",
+    "security_opt": "Docker ignores it",
+    "shm_size": "Docker ignores it",
+    "tmpfs": "Docker ignores it",
 }
 # The files beside the compose file.
 FILES = {"one": "A=1", "two": "A=2"}

@@ -160,10 +160,10 @@ def test_a_mistake_is_reported_with_its_place(build: Any, told: str) -> None:
     assert problems({"build": build}) == [f"0.yml: {told}"]
 
 
-def test_without_a_registry_a_build_is_ignored_as_by_docker_stack_deploy() -> None:
-    spec = stack({"build": {"context": ".", "ssh": ["default"]}, "image": "web"}, builds=False)
-    assert spec.services["web"].build is None
-    assert spec.warnings == ("0.yml: Swarm ignores services.web.build",)
+def test_without_a_registry_no_image_is_pulled_in_place_of_a_build() -> None:
+    (line,) = problems({"build": ".", "image": "web"}, builds=False)
+    assert line.startswith("0.yml: services.web.build: the phones need a registry")
+    assert line.endswith("push the image yourself and remove this key")
 
 
 def test_without_a_registry_a_build_without_an_image_is_a_mistake() -> None:
@@ -198,8 +198,6 @@ def test_a_secret_that_only_builds_need_comes_to_no_phone() -> None:
     build = {"build": {"secrets": ["npm"]}}
     assert set(stack(build, secrets=SECRETS).secrets) == {"theirs"}
     assert set(stack(build | {"secrets": ["npm"]}, secrets=SECRETS).secrets) == {"npm", "theirs"}
-    ignored = stack(build | {"image": "web"}, builds=False, secrets=SECRETS)
-    assert set(ignored.secrets) == {"npm", "theirs"}, "as by docker stack deploy"
 
 
 @pytest.mark.parametrize(

@@ -186,7 +186,7 @@ def test_a_bridge_network_is_refused_if_a_service_uses_it(network: str, joined: 
 
 
 def test_a_mount_with_an_option_that_docker_ignores_is_a_mount() -> None:
-    spec = stack("services: {web: {image: shop, volumes: ['/a:/b:readonly']}}")
+    spec = stack("services: {web: {image: shop, volumes: ['/a:/b:U']}}")
     assert [mount.read_only for mount in spec.services["web"].mounts] == [False]
     assert "Docker ignores the part after the second colon" in spec.warnings[0]
 

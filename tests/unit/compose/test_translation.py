@@ -221,7 +221,7 @@ def test_a_path_of_windows_does_not_become_an_empty_volume(path: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("mount", "words"), [("./data:/d:readonly", "write ro"), ("./htlm:/h:ro", "correct the path")]
+    ("mount", "words"), [("./data:/d:U", "write ro"), ("./htlm:/h:ro", "correct the path")]
 )
 def test_a_misspelt_mount_is_a_warning(mount: str, words: str) -> None:
     (line,) = ours(app(f"volumes: ['{mount}']")).warnings

@@ -66,9 +66,9 @@
     services:
       web:
         image: shop
-        ports: [{target: 80, host_ip: 127.0.0.1}]
+        ports: [{target: 80, host_ip: 192.168.8.11}]
   problems:
-    - "services.web.ports[0].host_ip: Swarm publishes ports on all addresses; remove this key, and close the port in the firewall"
+    - "services.web.ports[0].host_ip: Swarm cannot publish a port on one address only; remove the address to open the port to the lab's network, or write 127.0.0.1 to keep it closed"
 
 - about: a long port with an unknown mode
   file: |

@@ -50,6 +50,7 @@ REFUSED = (
     "is on your computer, not on the phones",
     "write $$ for a plain dollar sign",
     "write the path of a file beside this one",
+    "the phones need a registry",
 )
 
 
@@ -72,9 +73,12 @@ def readable(corpus: Corpus, name: str) -> StackSpec | None:
 def is_for_this_lab(spec: StackSpec) -> bool:
     """Phones here have images of Docker Hub only, and Docker's own driver of volumes.
 
-    No Docker starts a container that is in the network host and in others.
+    No Docker starts a container that is in the network host and in others. A stack with notes, or
+    with no-new-privileges, has keys that cloudlet obeys and Docker drops.
     """
     services = spec.services.values()
+    if spec.notes or any(service.no_new_privileges for service in services):
+        return False
     return not any(
         registry_of(service.image)
         or {"host"} < {spec.networks[each.network].name for each in service.attachments}
