@@ -25,7 +25,7 @@ services:
     image: shop
     ports:
       - "0.0.0.0:8090:80"
-      - "[::1]:8091:80"
+      - "[::]:8091:80"
   same_port_on_hosts:
     image: shop
     ports:

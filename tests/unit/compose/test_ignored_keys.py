@@ -11,7 +11,9 @@ from functools import cache, partial
 
 import pytest
 
-from components.compose import ComposeError, load, load_compose, published, specification
+from components.compose import ComposeError, load, load_compose, loader, published, specification
+from components.compose.translation import project
+from components.compose.yaml_text import parse
 from components.mounted_folders.app_folder import AppFolder
 from tests.unit.compose_strategies import SERVICE_PARTS, places
 
@@ -148,6 +150,11 @@ def document(path, value):
     return json.dumps(whole)
 
 
+def quick_parse(text, **keys):
+    """Reading the thousands of JSON files as YAML would take most of the time."""
+    return json.loads(text) if text.startswith("{") else parse(text, **keys)
+
+
 def stack(form, folder, text):
     """Returns what would be deployed, or the errors as text."""
     disk = AppFolder(folder, folder)
@@ -194,6 +201,8 @@ def ignored_keys(form, folder, section):
 def test_only_keys_that_protect_nothing_are_ignored(form, section, tmp_path, monkeypatch):
     # Without the schema, an ignored key takes any sample, and cannot pass as a refused one.
     monkeypatch.setattr(specification, "check", lambda _: None)
+    for module in (loader, project):
+        monkeypatch.setattr(module, "parse", quick_parse)
     for name in ("one", "two"):
         (tmp_path / name).write_text(f"{name}=7")
     decided = {key for key in IGNORED[form] if key.startswith(f"{section}.")}

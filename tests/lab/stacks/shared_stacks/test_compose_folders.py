@@ -43,6 +43,7 @@ services:
   store:
     image: busybox:1
     container_name: notes-store
+    security_opt: [no-new-privileges]
     restart: always
     init: true
     env_file: .env
@@ -124,6 +125,10 @@ class TestComposeFolders:
         # The phone's firewall drops what Docker has not published.
         with pytest.raises(OSError, match="timed out"):
             http(8888, "/a")
+
+    def test_only_the_service_that_says_so_gains_no_privileges(self, lab, notes):
+        flag = "grep NoNewPrivs /proc/1/status | cut -f 2"
+        assert [inside(lab, notes, name, flag) for name in ("store", "web")] == ["1", "0"]
 
     def test_services_share_a_folder_below_run_and_get_the_sqlite_file(self, lab, sqlite):
         assert inside(lab, sqlite, "web", "ls /s; head -c 6 /data/notes.db") == "ready\nSQLite"
