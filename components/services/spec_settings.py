@@ -120,7 +120,7 @@ def _service_labels(_key: str, values: Mapping[str, str], show: Show) -> Setting
 
 def _security(key: str, is_on: bool, _show: Show) -> Settings:
     if is_on:
-        yield key, "no-new-privileges"
+        yield key, "no-new-privileges=true"
 
 
 def _ulimits(key: str, limits: list[UlimitSpec], _show: Show) -> Settings:

@@ -53,7 +53,7 @@ KEYS = {
     "tty: @": FLAG,
     "stdin_open: @": FLAG,
     "read_only: @": FLAG,
-    "security_opt: [@]": one_of("no-new-privileges", None),
+    "security_opt: [no-new-privileges=@]": FLAG,
     "cap_add: [@]": one_of("CAP_NET_ADMIN", "CAP_SYS_NICE"),
     "cap_drop: [@]": one_of("CAP_NET_RAW", "CAP_CHOWN"),
     "sysctls: {net.core.somaxconn: @}": COUNT,
