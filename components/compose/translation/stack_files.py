@@ -12,7 +12,7 @@ from .draft import Draft
 from .in_memory import translate_memory
 from .network_mode import translate_network_mode
 from .nodes import entries, node_like
-from .run_time import check_closed_ports
+from .run_time import check_closed_ports, is_on_host
 
 
 def translate_stack_files(parts: Sequence[Part], stack: str) -> tuple[list[Part], Draft]:
@@ -43,6 +43,9 @@ def translate_stack_files(parts: Sequence[Part], stack: str) -> tuple[list[Part]
 def report_closed_ports(spec: StackSpec, parts: Sequence[Part], draft: Draft) -> None:
     """Notes the ports that ``spec``, loaded from the translated ``parts``, does not publish."""
     for name, nodes in appearances(parts, "services").items():
+        # In its phone's own network, a service does listen on the loopback address.
+        if is_on_host(spec.services[name], spec):
+            continue
         lists = (node.entries().get("ports") for node in nodes)
         for port, item in closed_ports(ports for ports in lists if ports and ports.is_list):
             draft.close(name, port, item)

@@ -43,7 +43,7 @@ def test_a_port_for_a_loopback_address_stays_closed(load, port, mode):
     spec = load(f"network_mode: {mode}, ports: [{port}, '0.0.0.0:80:80']")
     web = spec.services["web"]
     assert (*web.ports, *(web.host_ports or ())) == (Port(target=80, published=80),)
-    assert mode == "host" or "stay closed" in "".join(spec.notes)
+    assert ("stay closed" in "".join(spec.notes)) == (mode != "host")
 
 
 def test_a_later_file_closes_a_port_or_opens_it():
@@ -56,6 +56,11 @@ def test_a_call_to_a_closed_port_from_the_phones_network_is_refused(load):
     other = "  db: {image: db, ports: ['127.0.0.1:81:80']}"
     with pytest.raises(ComposeError, match="remove network_mode from web"):
         load("network_mode: host, command: call localhost:81", other)
+
+
+def test_a_service_in_the_phones_network_may_call_its_own_loopback_port(load):
+    spec = load("network_mode: host, ports: ['127.0.0.1:81:81'], command: call localhost:81")
+    assert spec.warnings == ()
 
 
 def test_a_service_without_a_network_is_alone_and_publishes_nothing(load):
