@@ -37,7 +37,9 @@ def translate_settings(draft: Draft) -> None:
     for name, service in draft.services.items():
         for key in _HARMLESS:
             service.pop(key, None)
-        if "pull_policy" in service and not forbids_pull(service["pull_policy"]):
+        if "pull_policy" in service and (
+            "build" in service or not forbids_pull(service["pull_policy"])
+        ):
             del service["pull_policy"]
         warn_of_device_access(service)
         ignore(service, *_TUNING, "privileged")

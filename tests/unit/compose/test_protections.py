@@ -195,3 +195,8 @@ def test_a_value_that_protects_nothing_changes_nothing(load, web, top):
 def test_a_built_image_is_never_pulled_from_elsewhere(load):
     spec = load("pull_policy: never", "  builder: {image: web, build: ., pull_policy: build}")
     assert spec.services["web"].build
+
+
+def test_compose_does_not_warn_of_a_pull_policy_that_its_build_obeys(tmp_path):
+    (tmp_path / "compose.yaml").write_text(document("build: ., pull_policy: build"))
+    assert ours(tmp_path).warnings == ()
