@@ -281,6 +281,8 @@ class Service:
     depends_on_outside: tuple[str, ...] = ()
     host_ports: tuple[Port, ...] | None = None
     """The ``ports`` of a service in the host network, which only the phones' firewalls use."""
+    has_no_network: bool = field(default=False, compare=False)
+    """Whether its file says ``network_mode: none``; excluded from the fingerprint."""
     proxied_ports: tuple[int, ...] = field(default=(), compare=False)
     """The container's ports to which hostnames lead; excluded from the fingerprint."""
     called_hostnames: tuple[str, ...] = field(default=(), compare=False)

@@ -136,6 +136,7 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
         attachments=networking.attachments,
         ports=networking.published_ports,
         host_ports=networking.host_ports,
+        has_no_network=networking.has_no_network,
         secrets=references([layer.get("secrets") for layer in layers], "secret", around.secrets),
         configs=references([layer.get("configs") for layer in layers], "config", around.configs),
         mode=deployed.mode,
@@ -201,6 +202,7 @@ class _Networking:
     declared_ports: tuple[Port, ...]
     published_ports: tuple[Port, ...]
     host_ports: tuple[Port, ...] | None
+    has_no_network: bool
 
 
 def _networking(
@@ -213,11 +215,13 @@ def _networking(
         warn_if_many(declared, node)
     # Compose publishes nothing with `network_mode: host`.
     has_host_mode = is_on_host and attached[0].network == HOST_MODE
+    has_mode = "networks" in fields and fields["networks"].path.endswith(".network_mode")
     return _Networking(
         attachments=attached,
         declared_ports=declared,
         published_ports=() if has_host_mode else declared,
         host_ports=declared if is_on_host and "ports" in fields else None,
+        has_no_network=has_mode and not is_on_host,
     )
 
 

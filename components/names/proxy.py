@@ -284,6 +284,8 @@ def unknown_service(service: str, known: Sequence[str]) -> str:
 
 def _target_error(target: Target, stack: StackSpec, service: Service, *, shared: bool) -> str:
     name, ports = target.service, _tcp_ports(service)
+    if service.has_no_network:
+        return f"{name} has network_mode: none; remove that key, or this hostname"
     if len(network_of(stack)) > LONGEST_SERVICE and not shared:
         return f"the name {network_of(stack)} is too long for a network; shorten the stack's name"
     if target.port is None and len({port.target for port in ports}) != 1:

@@ -69,6 +69,12 @@ def test_a_named_port_is_closed_and_all_else_stays(tmp_path: Path, routing: str)
     assert named.warnings == ()
 
 
+@pytest.mark.parametrize("form", ["file", "compose"])
+def test_a_service_without_a_network_gets_no_hostname(tmp_path: Path, form: str) -> None:
+    with pytest.raises(pulumi.RunError, match="wiki_web has network_mode: none"):
+        read(tmp_path, "network_mode: none", stacks={"wiki": {form: "wiki.yml"}})
+
+
 def test_the_proxys_service_is_the_same_for_all_names(tmp_path: Path) -> None:
     more = read(tmp_path, names={"wiki": "wiki_web:80", "notes": "notes_web"})
     assert more.stacks[proxy.STACK] == read(tmp_path).stacks[proxy.STACK]
