@@ -281,6 +281,9 @@ class Service:
     depends_on_outside: tuple[str, ...] = ()
     host_ports: tuple[Port, ...] | None = None
     """The ``ports`` of a service in the host network, which only the phones' firewalls use."""
+    closed_ports: tuple[Port, ...] = field(default=(), compare=False)
+    """The ``ports`` that stay unpublished, but that a hostname may lead to; excluded from the
+    fingerprint."""
     has_no_network: bool = field(default=False, compare=False)
     """Whether its file says ``network_mode: none``; excluded from the fingerprint."""
     proxied_ports: tuple[int, ...] = field(default=(), compare=False)

@@ -1,7 +1,7 @@
 """Reads networks, and how each service joins them."""
 
 import ipaddress
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from .identifiers import NAMESPACE_LABEL, external_name, own_name
 from .keys import NO_SUCH_KEY
@@ -130,6 +130,12 @@ def attachments(
             Attachment(network=DEFAULT, aliases=_aliases((), service, known[DEFAULT].name))
         )
     return tuple(sorted(joined, key=lambda attachment: known[attachment.network].name))
+
+
+def is_cut_off(joined: Sequence[Attachment], known: Mapping[str, Network]) -> bool:
+    """Returns whether a service has only internal networks. Compose then publishes none of its
+    ports, while Swarm's routing mesh would publish all."""
+    return bool(joined) and all(known[attachment.network].internal for attachment in joined)
 
 
 def _attachment(key: str, place: YamlNode, service: str, name: str) -> Attachment:

@@ -33,9 +33,9 @@ from .model import (
     Ulimit,
 )
 from .mounts import Volume, mounts
-from .networks import HOST_MODE, attachments
+from .networks import HOST_MODE, attachments, is_cut_off
 from .node import Fields, YamlNode
-from .ports import ports, warn_if_many
+from .ports import closed_ports, ports, warn_if_many
 from .protections import check_namespaces, no_new_privileges
 from .report import use_compose
 from .schedules import as_job, schedule_node
@@ -136,6 +136,7 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
         attachments=networking.attachments,
         ports=networking.published_ports,
         host_ports=networking.host_ports,
+        closed_ports=networking.closed_ports,
         has_no_network=networking.has_no_network,
         secrets=references([layer.get("secrets") for layer in layers], "secret", around.secrets),
         configs=references([layer.get("configs") for layer in layers], "config", around.configs),
@@ -202,6 +203,7 @@ class _Networking:
     declared_ports: tuple[Port, ...]
     published_ports: tuple[Port, ...]
     host_ports: tuple[Port, ...] | None
+    closed_ports: tuple[Port, ...]
     has_no_network: bool
 
 
@@ -210,7 +212,10 @@ def _networking(
 ) -> _Networking:
     attached = attachments(fields.get("networks"), name, around.networks)
     is_on_host = any(around.networks[attachment.network].name == "host" for attachment in attached)
-    declared = ports([layer.get("ports") for layer in layers])
+    lists = [layer.get("ports") for layer in layers]
+    declared = ports(lists)
+    on_loopback = tuple(port for port, _ in closed_ports(lists))
+    is_internal = is_cut_off(attached, around.networks)
     if not is_on_host:
         warn_if_many(declared, node)
     # Compose publishes nothing with `network_mode: host`.
@@ -219,8 +224,9 @@ def _networking(
     return _Networking(
         attachments=attached,
         declared_ports=declared,
-        published_ports=() if has_host_mode else declared,
+        published_ports=() if has_host_mode or is_internal else declared,
         host_ports=declared if is_on_host and "ports" in fields else None,
+        closed_ports=(*declared, *on_loopback) if is_internal else on_loopback,
         has_no_network=has_mode and not is_on_host,
     )
 

@@ -299,6 +299,11 @@ def _target_error(target: Target, stack: StackSpec, service: Service, *, shared:
             f"{target.port} is the published port of {name}; write the container's port, as in "
             f"{name}:{inner[0]}"
         )
+    if target.keep_port and {*_tcp_ports(service, target.port)} & {*service.closed_ports}:
+        return (
+            f"keepPort cannot open a port that the file of {name} closes with 127.0.0.1 or with "
+            "internal networks; remove keepPort, or open the port in that file"
+        )
     if target.keep_port and all(
         port.published in PORTS for port in _tcp_ports(service, target.port)
     ):
@@ -361,7 +366,7 @@ def _without_ports(service: Service, named: Sequence[Route]) -> Service:
 
 
 def _tcp_ports(service: Service, target: int | None = None) -> list[Port]:
-    ports = service.host_ports or service.ports
+    ports = service.host_ports or (*service.ports, *service.closed_ports)
     return [port for port in ports if port.protocol == "tcp" and target in (None, port.target)]
 
 

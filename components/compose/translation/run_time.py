@@ -18,6 +18,7 @@ from components.compose.model import (
     StackSpec,
     with_defaults,
 )
+from components.compose.networks import is_cut_off
 from components.compose.units import SECOND
 
 from .draft import Draft
@@ -183,8 +184,13 @@ def _with_container_names(service: Service, texts: Iterable[str], draft: Draft) 
 
 
 def check_closed_ports(spec: StackSpec, draft: Draft) -> None:
-    """Reports the ports for 127.0.0.1 that a service in the host network would have reached."""
+    """Notes the ports that internal networks close, and reports the ports for 127.0.0.1 that a
+    service in the host network would have reached."""
     for name, service in spec.services.items():
+        if service.closed_ports and is_cut_off(service.attachments, spec.networks):
+            draft.note(
+                "services whose ports stay closed, as they have only internal networks", name
+            )
         if is_on_host(service, spec):
             _check_calls(name, settings_of(service, spec), draft)
 

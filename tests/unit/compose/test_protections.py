@@ -63,6 +63,13 @@ def test_a_service_in_the_phones_network_may_call_its_own_loopback_port(load):
     assert spec.warnings == ()
 
 
+@pytest.mark.parametrize(("joined", "published"), [("back", []), ("back, default", [8080])])
+def test_a_service_with_only_internal_networks_publishes_nothing(load, joined, published):
+    spec = load(f"networks: [{joined}], ports: ['8080:80']", "networks: {back: {internal: true}}")
+    assert [port.published for port in spec.services["web"].ports] == published
+    assert ("only internal networks" in "".join(spec.notes)) == (not published)
+
+
 def test_a_service_without_a_network_is_alone_and_publishes_nothing(load):
     spec = load("network_mode: none, ports: ['80:80']", "  db: {image: db}")
     (attachment,) = spec.services["web"].attachments

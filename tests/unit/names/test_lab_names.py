@@ -75,6 +75,24 @@ def test_a_service_without_a_network_gets_no_hostname(tmp_path: Path, form: str)
         read(tmp_path, "network_mode: none", stacks={"wiki": {form: "wiki.yml"}})
 
 
+@pytest.mark.parametrize(("address", "networks"), [("127.0.0.1:", "default"), ("", "back")])
+def test_a_hostname_takes_over_a_closed_port_like_an_open_one(
+    tmp_path: Path, address: str, networks: str
+) -> None:
+    def lab(address: str, target: object = "wiki_web") -> inputs.LabArgs:
+        page = "deploy: {labels: {cloudlet.page.81: Wiki}}"
+        web = f"ports: ['{address}81:80'], networks: [{networks}], {page}"
+        return read(tmp_path, web, "networks: {back: {internal: true}}", names={"wiki": target})
+
+    closed = lab(address)
+    web = closed.stacks["wiki"].services["web"]
+    assert (web.ports, web.proxied_ports) == ((), (80,))
+    assert "Wiki" in closed.names.pages
+    assert spec_digest(web, []) == spec_digest(lab("").stacks["wiki"].services["web"], [])
+    with pytest.raises(pulumi.RunError, match="keepPort cannot open"):
+        lab(address, {"service": "wiki_web", "keepPort": True})
+
+
 def test_the_proxys_service_is_the_same_for_all_names(tmp_path: Path) -> None:
     more = read(tmp_path, names={"wiki": "wiki_web:80", "notes": "notes_web"})
     assert more.stacks[proxy.STACK] == read(tmp_path).stacks[proxy.STACK]

@@ -167,7 +167,7 @@ def test_the_keys_reach_every_field_of_a_service():
     # These steer `up`, and are no part of the service that runs. A build shows as a new image.
     of_up = {"depends_on_done", "depends_on_outside", "depends_on_started", "may_end", "as_compose"}
     of_up |= {"proxied_ports", "called_hostnames", "written_start_period", "depends_on_restart"}
-    of_up |= {"has_no_network"}
+    of_up |= {"has_no_network", "closed_ports"}
     unset = {"healthcheck", "logging", "mounts", "ports", "secrets", "configs", "ulimits"}
     assert constant - of_cloudlet - of_up - unset == {
         *("name", "build", "secret_marks", "update.no_delay", "rollback.no_delay"),
