@@ -38,7 +38,7 @@ _HOST_PORT = "host-mode port"
 # The error for a task that exits with 0 although the service is not declared as a one-time task.
 ENDS = (
     "the service exits with 0, and Swarm starts it again each time; if the service should end, "
-    'write deploy.restart_policy.condition: on-failure, or restart: "no" in a stack with compose:'
+    'write deploy.restart_policy.condition: on-failure, or restart: "no"'
 )
 # Swarm rejects a task with this error, for example after its node is demoted.
 _NO_LONGER_FITS = "no longer meets constraints"
