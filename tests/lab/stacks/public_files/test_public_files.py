@@ -51,6 +51,10 @@ REFUSED = (
     "write $$ for a plain dollar sign",
     "write the path of a file beside this one",
     "the phones need a registry",
+    "Swarm cannot publish a port on one address only",
+    "Swarm cannot put a service into the network of a different container",
+    "does not go together with networks",
+    "cloudlet cannot apply",
 )
 
 
@@ -74,10 +78,10 @@ def is_for_this_lab(spec: StackSpec) -> bool:
     """Phones here have images of Docker Hub only, and Docker's own driver of volumes.
 
     No Docker starts a container that is in the network host and in others. A stack with notes, or
-    with no-new-privileges, has keys that cloudlet obeys and Docker drops.
+    with no-new-privileges or a service that never restarts, may have keys that only cloudlet obeys.
     """
     services = spec.services.values()
-    if spec.notes or any(service.no_new_privileges for service in services):
+    if spec.notes or any(it.no_new_privileges or it.restart.condition == "none" for it in services):
         return False
     return not any(
         registry_of(service.image)
