@@ -281,6 +281,11 @@ class Service:
     depends_on_outside: tuple[str, ...] = ()
     host_ports: tuple[Port, ...] | None = None
     """The ``ports`` of a service in the host network, which only the phones' firewalls use."""
+    closed_ports: tuple[Port, ...] = field(default=(), compare=False)
+    """The ``ports`` that stay unpublished, but that a hostname may lead to; excluded from the
+    fingerprint."""
+    has_no_network: bool = field(default=False, compare=False)
+    """Whether its file says ``network_mode: none``; excluded from the fingerprint."""
     proxied_ports: tuple[int, ...] = field(default=(), compare=False)
     """The container's ports to which hostnames lead; excluded from the fingerprint."""
     called_hostnames: tuple[str, ...] = field(default=(), compare=False)
@@ -311,6 +316,7 @@ class Service:
     schedule: Schedule | None = None
     stopped: bool = False
     """Whether the owner has stopped its stack. It is placed and checked as if it ran."""
+    no_new_privileges: bool = False
 
     @property
     def started_replicas(self) -> int:

@@ -1,12 +1,13 @@
 """Reads networks, and how each service joins them."""
 
 import ipaddress
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from .identifiers import NAMESPACE_LABEL, external_name, own_name
 from .keys import NO_SUCH_KEY
 from .model import Attachment, Network
 from .node import Fields, YamlNode, no_such
+from .protections import check_network
 
 DEFAULT = "default"
 # The key of the network that `network_mode: host` becomes.
@@ -54,6 +55,7 @@ def _network(key: str, node: YamlNode, stack: str) -> Network:
         optional={"driver"},
     )
     outside = external_name(key, fields)
+    check_network(node, is_external=outside is not None)
     if outside is not None:
         for name in sorted(fields.keys() - {"external", "name"}):
             node.report.ignore(fields[name].path)
@@ -128,6 +130,12 @@ def attachments(
             Attachment(network=DEFAULT, aliases=_aliases((), service, known[DEFAULT].name))
         )
     return tuple(sorted(joined, key=lambda attachment: known[attachment.network].name))
+
+
+def is_cut_off(joined: Sequence[Attachment], known: Mapping[str, Network]) -> bool:
+    """Returns whether a service has only internal networks. Compose then publishes none of its
+    ports, while Swarm's routing mesh would publish all."""
+    return bool(joined) and all(known[attachment.network].internal for attachment in joined)
 
 
 def _attachment(key: str, place: YamlNode, service: str, name: str) -> Attachment:

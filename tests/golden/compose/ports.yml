@@ -24,8 +24,8 @@ services:
   on_one_address:
     image: shop
     ports:
-      - "127.0.0.1:8090:80"
-      - "[::1]:8091:80"
+      - "0.0.0.0:8090:80"
+      - "[::]:8091:80"
   same_port_on_hosts:
     image: shop
     ports:
