@@ -80,6 +80,15 @@ def ignore_public(stack: PulumiStack) -> None:
             os.environ.pop(name, None)
 
 
+def is_public(stack: PulumiStack) -> bool:
+    """Returns whether the public passphrase would decrypt a new secret of the lab."""
+    if _salt(stack):
+        return _has_public(stack)
+    if lab_key.read(stack.file).is_service:
+        return False
+    return is_simulated(stack.name) or public_passphrase.is_in(os.environ)
+
+
 def _has_public(stack: PulumiStack) -> bool:
     """Returns whether the lab is encrypted with the public passphrase. A salt that has passed is
     recorded, because the check takes a second."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -11,6 +11,7 @@ from pathlib import Path
 from cloudlet import shipped_files
 from components import compose, config
 from components.compose import StackSpec
+from components.compose.report import one_line
 from components.compose.service_defaults import as_stopped, with_limits, with_timezone
 from components.images import lab_images
 from components.images.lab_images import private_files
@@ -159,6 +160,8 @@ def load(
         spec = source.load(builds=builds)
     except compose.ComposeError as error:
         raise compose.ComposeError(tuple(map(advice, error.problems))) from None
+    if stack.lab_secrets is None and spec.shadowing:
+        _refuse_shadowing(stack.name, spec, used_secrets(lab, stack, root, lab.secrets, last))
     if isinstance(source.folder, sandbox.SandboxFolder):
         source.folder.check_builds(spec)
     spec = _with_imports(spec, stack.imports)
@@ -169,6 +172,25 @@ def load(
     if stack.stopped:
         spec = as_stopped(spec)
     return replace(spec, warnings=tuple(map(advice, spec.warnings)))
+
+
+def _refuse_shadowing(stack: str, spec: StackSpec, used: Sequence[str]) -> None:
+    """Refuses a stack that gets a lab-wide secret, unasked, in place of its own. Neither value is
+    safe to choose, because a database keeps the one with which it first started."""
+    others = [name for name in used if name not in spec.shadowing]
+    own = f"[{', '.join(others)}]" if others else "false"
+    problems = tuple(
+        one_line(
+            f"{file}: {name} differs from the lab's secret of that name, which would replace it. "
+            f"If {stack} has run with the lab's secret, its data needs that one: write labSecrets: "
+            f"[{', '.join(used)}] under stacks.{stack}. For this file's value, write labSecrets: "
+            f"{own}"
+        )
+        for name, file in spec.shadowing.items()
+        if name in used
+    )
+    if problems:
+        raise compose.ComposeError(problems)
 
 
 def _with_imports(spec: StackSpec, imports: Iterable[str]) -> StackSpec:

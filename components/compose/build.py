@@ -4,9 +4,12 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from components.project import typed_passwords
+
 from .image_references import familiar
 from .model import Build, Content, Service
 from .node import YamlNode, no_such, one_of
+from .origin import Inserted
 from .spelling import nearest
 
 _KEYS = frozenset(
@@ -38,6 +41,10 @@ _REFUSED = {
     "ssh": "cloudlet does not support this key; use secrets for an SSH key, or download into the "
     "folder before the build",
 }
+SECRET_ARGUMENT = (
+    "contains a secret, and an image keeps its arguments for anyone who pulls it; use "
+    "build.secrets. If the value is no secret, write it as plain text under the stack's variables"
+)
 _PLATFORM = re.compile(r"linux/([^/]+)(?:/([^/]+))?")
 # Linux architectures as Go and Docker name them, with their variants.
 _PROCESSORS: Mapping[str, tuple[str, ...]] = {
@@ -149,7 +156,20 @@ def _args(node: YamlNode, variables: Mapping[str, str]) -> dict[str, str]:
         elif name in variables:
             arguments[name] = variables[name]
             value.report.mark_variable(value.path, name, arguments[name])
+        inserted = value.report.inserted.get((value.report.source, value.path), ())
+        if any(_is_credential(secret, name) for secret in inserted):
+            value.report.problem(value.path, SECRET_ARGUMENT)
     return arguments
+
+
+def _is_credential(secret: Inserted, argument: str) -> bool:
+    """Whether a variable must stay out of an image. An env file also has ordinary settings."""
+    return (
+        secret.is_encrypted
+        or typed_passwords.is_credential_name(secret.variable)
+        or typed_passwords.is_credential_name(argument)
+        or typed_passwords.has_url_password(secret.value)
+    )
 
 
 def _secrets(node: YamlNode, known: Mapping[str, Content]) -> dict[str, Content]:

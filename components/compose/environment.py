@@ -44,7 +44,12 @@ def environment(
     for layer in layers:
         of_layer = _from_files(layer["env_file"], variables, read) if "env_file" in layer else {}
         if "environment" in layer:
-            of_layer |= _written(layer["environment"], variables, merged)
+            written = _written(layer["environment"], variables, merged)
+            for name in written.keys() & of_layer.keys():
+                (own, file), (value, _) = of_layer[name], written[name]
+                if value == variables.get(name):
+                    file.report.of(_path(file)).note_shadowing(name, own, variables)
+            of_layer |= written
         for name, (value, place) in of_layer.items():
             if "\0" in value:
                 place.problem("contains a NUL character; remove it")
@@ -53,6 +58,10 @@ def environment(
             else:
                 place.warn(KEPT)
     return dict(sorted(merged.items()))
+
+
+def _path(file: YamlNode) -> str:
+    return (file.entries()["path"] if file.is_mapping else file).bare
 
 
 def _written(

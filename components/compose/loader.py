@@ -26,6 +26,7 @@ from .sections import (
     check_key_positions,
     check_versions,
     last_entries,
+    refuse_empty_credentials,
     without_extensions,
 )
 from .services import FileContext, service
@@ -98,6 +99,7 @@ def load_files(
     check_versions(parts)
     replaced = replacements(parts)
     parts = without_replaced(parts, replaced)
+    refuse_empty_credentials(node for part in parts for node in part.values())
     spec = _stack(parts, parts, report, stack=stack, variables=variables, read=read, builds=builds)
     return replace(spec, replaced=replaced)
 
@@ -227,6 +229,7 @@ def _stack(
         unset_variables=tuple(report.unset),
         secret_values=frozenset(_secrets_beside_services(parts, services.values())),
         secret_files=frozenset(report.secret_files),
+        shadowing=report.shadowing,
         secret_places=places,
     )
 

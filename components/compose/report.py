@@ -110,6 +110,19 @@ class Report:
     inserted: dict[tuple[str, str], set[Inserted]] = field(
         default_factory=dict[tuple[str, str], set[Inserted]]
     )
+    # The unset variables that would leave a credential empty, by the value's file and path. Each
+    # has the defined variable that was probably meant, or "".
+    empty_credentials: dict[tuple[str, str], dict[str, str]] = field(
+        default_factory=dict[tuple[str, str], dict[str, str]]
+    )
+    # The lab-wide secrets that replace a different value of an env file, each with that file.
+    shadowing: dict[str, str] = field(default_factory=dict[str, str])
+
+    def note_shadowing(self, name: str, own: str, variables: Mapping[str, str]) -> None:
+        """Records it if a lab-wide secret replaces ``own``, this file's value of ``name``."""
+        origin = self.origins.get(name)
+        if origin and origin.is_shared and own not in ("", variables.get(name, own)):
+            self.shadowing.setdefault(name, self.source)
 
     def mark(self, path: str, value: str, *, is_encrypted: bool = False, name: str = "") -> None:
         """Records that the value at ``path`` contains the secret ``value``."""

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from . import origin
+from components.project.typed_passwords import is_credential_name
+
+from . import empty_credentials, origin
 from .interpolate import Missing, TemplateError
 from .report import VARIABLE_PLACES, Report, as_secret, join
 from .spelling import misspelt_variable
@@ -51,16 +53,19 @@ def _fill(
     path: str,
     report: Report,
     places: dict[Missing, list[str]],
+    *,
+    follows: str = "",
 ) -> Value:
+    """``follows`` is the value's key in a mapping, or the option before it in a list."""
     if isinstance(value, dict):
         return {
-            key: _fill(item, variables, join(path, key), report, places)
+            key: _fill(item, variables, join(path, key), report, places, follows=key)
             for key, item in value.items()
         }
     if isinstance(value, list):
         return [
-            _fill(item, variables, f"{path}[{index}]", report, places)
-            for index, item in enumerate(value)
+            _fill(item, variables, f"{path}[{index}]", report, places, follows=_option(before))
+            for index, (before, item) in enumerate(zip([None, *value], value, strict=False))
         ]
     if not isinstance(value, str) or "$" not in value:
         return value
@@ -75,10 +80,15 @@ def _fill(
             places.setdefault(missing, []).append(path)
         text, broken, unset = Text(result.text), bool(result.missing), result.unset
         used = result.used
+        empty = empty_credentials.among(
+            result, value, variables, key=follows, compose=report.compose
+        )
         for variable in unset:
             report.without_value(variable.name, bare=variable.bare)
             if near := misspelt_variable(variable.name, variables):
                 report.warn(path, f"variable {variable.name} is not defined; did you mean {near}?")
+            if variable.name in empty or (near and is_credential_name(near)):
+                report.empty_credentials.setdefault((report.source, path), {})[variable.name] = near
     text.keys = origin.keys(used, report.origins)
     text.shown = str(text) if used and origin.may_show(used, report.origins) else value
     text.broken, text.used = broken, used
@@ -86,6 +96,10 @@ def _fill(
     report.used.update(used)
     text.unset = tuple(variable.name for variable in unset)
     return text
+
+
+def _option(word: Value) -> str:
+    return word if isinstance(word, str) and word.startswith("-") and "=" not in word else ""
 
 
 def variables_wanted(value: Value) -> frozenset[str]:

@@ -3,7 +3,6 @@
 import hashlib
 import json
 import os
-import re
 import stat
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
@@ -12,6 +11,7 @@ from pathlib import Path
 from components.compose import Build
 from components.project import user_files
 from components.project.errors import CloudletError
+from components.project.secret_names import is_secret_file
 from components.project.slow_hash import slow_hash
 
 from .dockerfile import mistake
@@ -22,7 +22,6 @@ _FORMAT = "2"
 # Has a lab's state and keys.
 _STATE_FOLDER = ".cloudlet"
 _USUAL_UMASKS = (0o022, 0o002, 0o027, 0o007, 0o077, 0o000)
-_SECRET_NAME = re.compile(r"\.env(\.local)?|id_(rsa|ecdsa|ed25519)|\.netrc|\.git-credentials")
 
 
 class ContextError(CloudletError):
@@ -32,7 +31,8 @@ class ContextError(CloudletError):
 @dataclass(frozen=True, kw_only=True)
 class PrivateFiles:
     """Files that do not belong into an image. No build gets ``keys``, or ``of_lab``, which have
-    encrypted keys, or change during `update`. A build may need ``secrets``, so it gets those."""
+    encrypted keys, or change during `update`. It gets one of the ``secrets``, or a file with the
+    name of one, only if its ``.dockerignore`` has that file's path after a ``!``."""
 
     keys: Collection[Path] = ()
     of_lab: Collection[Path] = ()
@@ -59,8 +59,8 @@ class Context:
     """The number of files that other users may not read, such as that of a container."""
     withheld: tuple[str, ...] = ()
     """Lines that the builder adds to the ``.dockerignore``."""
-    exposed: tuple[str, ...] = ()
-    """The lines that would keep its secret files out."""
+    secret_files: tuple[str, ...] = ()
+    """Those of the ``withheld`` lines that name a stack's env file or secret file."""
     rebuilt: int = 0
     """When `update` last gave the image a fresh base, by the lock file."""
 
@@ -100,7 +100,7 @@ def find(build: Build, beside: Path, private: PrivateFiles | None = None) -> Con
 
 
 def paths(context: Context) -> list[Path]:
-    """Returns the files and folders that a build gets. Raises OSError."""
+    """Returns the files and folders that the ``.dockerignore`` leaves. Raises OSError."""
     return [path for _, path in _entries(context.folder, _ignored(context.ignore))]
 
 
@@ -130,7 +130,17 @@ def _survey(
 ) -> Context:
     recipe = _content(dockerfile)
     keys, of_lab = _inside(folder, private.keys), _inside(folder, private.of_lab)
-    files = {path: file for path, file in _entries(folder, _ignored(ignore)) if path not in keys}
+    patterns, named = _ignored(ignore), _inside(folder, private.secrets)
+    files = {path: file for path, file in _entries(folder, patterns) if path not in keys}
+    secrets = {
+        path
+        for path, file in files.items()
+        if (path in named or is_secret_file(file.name))
+        and file != dockerfile
+        and stat.S_ISREG(file.lstat().st_mode)
+        and not patterns.asks_for(path)
+    }
+    files = {path: file for path, file in files.items() if path not in secrets}
     modes = {path: file.lstat().st_mode for path, file in files.items()}
     contents = {path: _content_of(file, modes[path]) for path, file in files.items()}
     head = [_FORMAT, build.dockerfile, build.target, _hash_args(build.args), *sorted(build.secrets)]
@@ -147,7 +157,6 @@ def _survey(
     # The first `update` may create the lock file's folder.
     skipped = of_lab | {path.rpartition("/")[0] for path in of_lab}
     counted = {path: mode for path, mode in usual[0].items() if path not in skipped}
-    secrets = _inside(folder, private.secrets)
     return Context(
         folder=folder,
         dockerfile=dockerfile,
@@ -155,12 +164,8 @@ def _survey(
         digest=digest(counted, *["pull"] * build.pull, *["no_cache"] * build.no_cache),
         former=tuple(sorted({*map(digest, [modes, *usual])})),
         unreadable=sum(not modes[path] & stat.S_IROTH for path in counted),
-        withheld=(f"**/{_STATE_FOLDER}", *map(literal, sorted(keys | of_lab))),
-        exposed=tuple(
-            literal(path)
-            for path, file in sorted(files.items())
-            if stat.S_ISREG(modes[path]) and (path in secrets or _SECRET_NAME.fullmatch(file.name))
-        ),
+        withheld=(f"**/{_STATE_FOLDER}", *map(literal, sorted(keys | of_lab | secrets))),
+        secret_files=tuple(map(literal, sorted(secrets))),
     )
 
 

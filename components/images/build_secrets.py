@@ -1,11 +1,17 @@
-"""Warns if the arguments of a build contain a secret of the lab. Does no I/O."""
+"""Finds the secrets in a build's arguments by their values; the loader does so by their sources.
+
+Does no I/O.
+"""
 
 import re
 from collections.abc import Collection, Iterable, Iterator
 
 from components.compose import StackSpec
+from components.compose.build import SECRET_ARGUMENT
 from components.compose.secret_marks import marked_values
 
+# A shorter secret, such as `postgres`, may be a part of an argument by chance.
+_UNMISTAKABLE_LENGTH = 12
 # Builders, their libraries or the system read these variables. Secret build arguments are also
 # passed through the environment, so they must have other names.
 _BUILDER_VARIABLE = re.compile(
@@ -25,23 +31,21 @@ def secrets_in(texts: Iterable[str], secrets: Collection[str]) -> list[str]:
 
 
 def problems(spec: StackSpec, secrets: Collection[str]) -> list[str]:
-    """Returns an error for each build argument that contains a secret and has the name of an
-    environment variable that the image builder itself reads, such as PATH."""
+    """Returns an error for each build argument that contains one of the lab's ``secrets``, as
+    through a line of ``.env``. So it does for one with a hidden value, if the image builder itself
+    reads an environment variable of that name, such as PATH."""
     marked = marked_values(spec.services.values(), "build")
+    certain = {it for it in secrets if len(it) >= _UNMISTAKABLE_LENGTH or it in marked}
+    refused = dict(_secret_arguments(spec, certain))
     return [
-        f"{key} contains a secret, which cloudlet gives the builder as an environment variable. "
-        f"But {name} is a setting of the builder itself; rename the ARG, or use build.secrets"
-        for key, name in _secret_arguments(spec, {*secrets, *marked})
-        if _BUILDER_VARIABLE.fullmatch(name)
-    ]
-
-
-def warnings(spec: StackSpec, secrets: Collection[str]) -> list[str]:
-    """Returns a warning for each build argument that contains a secret."""
-    return [
-        f"{key} contains a secret, and everyone on the lab's network can read an image's "
-        "arguments; use build.secrets instead"
-        for key, _ in _secret_arguments(spec, secrets)
+        *(f"{key} {SECRET_ARGUMENT}" for key in refused),
+        *(
+            f"{key} contains a secret, which cloudlet gives the builder as an environment "
+            f"variable. But {name} is a setting of the builder itself; rename the ARG, or use "
+            "build.secrets"
+            for key, name in _secret_arguments(spec, {*secrets, *spec.secret_values, *marked})
+            if _BUILDER_VARIABLE.fullmatch(name) and key not in refused
+        ),
     ]
 
 

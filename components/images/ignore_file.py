@@ -30,6 +30,7 @@ class IgnoreError(ValueError, CloudletError):
 class _Pattern:
     expression: re.Pattern[str]
     is_exception: bool
+    text: str
 
 
 @dataclass(frozen=True)
@@ -42,6 +43,10 @@ class IgnorePatterns:
     def has_exceptions(self) -> bool:
         """Whether a ``!`` pattern may include a file inside an ignored folder."""
         return any(pattern.is_exception for pattern in self.patterns)
+
+    def asks_for(self, path: str) -> bool:
+        """Returns whether a ``!`` pattern names this very path, without a wildcard."""
+        return any(it.is_exception and it.text in (path, literal(path)) for it in self.patterns)
 
     def match(self, path: str, above: PatternMatches = ()) -> tuple[bool, PatternMatches]:
         """Returns whether ``path``, which is relative to the build context, is ignored.
@@ -76,7 +81,8 @@ def parse(text: str) -> IgnorePatterns:
                 )
             # No file in the context can have this name.
             if pattern not in (".", "/"):
-                patterns.append(_Pattern(_compile(pattern.removeprefix("!")), is_exception))
+                text = pattern.removeprefix("!")
+                patterns.append(_Pattern(_compile(text), is_exception, text))
         except IgnoreError as error:
             raise IgnoreError(f'line {number}: "{one_line(written)}" {error}') from None
     return IgnorePatterns(tuple(patterns))

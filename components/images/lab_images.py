@@ -91,18 +91,19 @@ def contexts(
 
 
 def warnings(contexts_by_stack: Mapping[str, Mapping[str, Context]]) -> Iterator[str]:
-    """Yields a warning for each stack whose build contexts have secret files."""
+    """Yields a warning for each stack whose builds lack files that Docker would give them."""
     for stack, stack_contexts in contexts_by_stack.items():
         places = {
-            f"{', '.join(context.exposed)} into "
+            f"{', '.join(context.secret_files)} into "
             f"{context.ignore or context.folder / '.dockerignore'}"
             for context in stack_contexts.values()
-            if context.exposed
+            if context.secret_files
         }
         if places:
             yield one_line(
-                f"stacks.{stack}: a build can copy secret files into its image, which everyone on "
-                f"the lab's network can pull; write, each on a line, {'; '.join(sorted(places))}"
+                f"stacks.{stack}: cloudlet keeps secret files out of its builds; to confirm that, "
+                f"write, each on a line, {'; '.join(sorted(places))}. Put a ! before a file that "
+                "has no secret, and that the image needs"
             )
 
 

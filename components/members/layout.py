@@ -80,7 +80,7 @@ class SwarmLayout:
         yield from compose.conflicts(specs, on_one_phone=self.ingress.routing == "host")
         for spec in specs.values():
             yield from self.reserved.taken_by(spec)
-            yield from build_secrets.problems(spec, secrets | spec.secret_values)
+            yield from build_secrets.problems(spec, secrets)
         if self.registry:
             yield from self.reserved.taken_by_registry(self.registry.ports)
             for spec in specs.values():
@@ -89,7 +89,7 @@ class SwarmLayout:
     def errors(self, placed: Mapping[str, StackSpec]) -> Iterator[str]:
         yield from diagnostics.errors(placed.values(), self.ingress, self.nodes)
 
-    def warnings(self, placed: Mapping[str, StackSpec], secrets: frozenset[str]) -> Iterator[str]:
+    def warnings(self, placed: Mapping[str, StackSpec]) -> Iterator[str]:
         yield from unshared_folders(placed)
         yield from host_network.warnings(placed)
         yield from host_network.collisions(placed, self.nodes, self.reserved.owners)
@@ -97,5 +97,4 @@ class SwarmLayout:
         for spec in placed.values():
             yield from spec.warnings
             yield from zone_warnings(spec)
-            yield from build_secrets.warnings(spec, secrets)
             yield from diagnostics.warnings(spec, self.ingress, self.nodes)

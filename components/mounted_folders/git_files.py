@@ -44,6 +44,17 @@ def committed(folder: Path) -> set[tuple[str, str]]:
     return {(path, raw.split()[3]) for raw, path in zip(words[::2], words[1::2], strict=False)}
 
 
+def is_committed(file: Path) -> bool:
+    """Returns whether a tracked file has the same content in HEAD, in the index and on disk."""
+    status = ("--literal-pathspecs", "status", "--porcelain", "-z", "--", file.name)
+    return not _words(file.parent, *status)
+
+
+def untrack(file: Path) -> None:
+    """Removes a file from git's index, and leaves it on disk."""
+    _words(file.parent, "--literal-pathspecs", "rm", "--cached", "--force", "--", file.name)
+
+
 def _listed(path: Path, *options: str) -> frozenset[str]:
     folder = path if path.is_dir() else _existing_parent(path)
     if not _is_in_repository(folder):

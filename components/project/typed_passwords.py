@@ -14,6 +14,13 @@ _NAME: Final = re.compile(
     r"|(?<![a-z])(?:db)?(?:pass|pwd?|salt))$",
     re.IGNORECASE,
 )
+# Other keys, and the endings of a credential's variants, as in TOKEN_2.
+_KEY: Final = re.compile(r"(?i)[a-z0-9][_-]key$")
+_VARIANT: Final = re.compile(r"(?i)[_-](?:hash|base64|b64|hex)$|[_-]?[0-9]{1,3}$")
+_NO_CREDENTIAL: Final = re.compile(
+    r"(?i)(?<![a-z])(?:pub|public|publishable|allow|enable|disable|require|use)[_-]"
+    r"|(?<![a-z])(?:site|host|cache|sort|routing|partition|primary)[_-]key$"
+)
 _SWITCH: Final = re.compile(r"(?i)|[01]|yes|no|true|false|on|off")
 # Passwords may contain / and @. A port with a path, as in http://host:80/@me, is none.
 _IN_URL: Final = re.compile(r"(://[^\s/@:]*:)(?!\d+/)\S+(?=@)")
@@ -25,6 +32,18 @@ _VALUE: Final = re.compile(r""""[^"]*"|'[^']*'|[^\s&]*""")
 def is_password(name: str, value: str) -> bool:
     """Returns whether a variable, label or option of this name seems to hold a password."""
     return bool(_NAME.search(name)) and not _SWITCH.fullmatch(value)
+
+
+def is_credential_name(name: str) -> bool:
+    """Returns whether a variable or option of this name holds a password, a key or a token, and
+    neither a public key nor a switch, such as ``ALLOW_EMPTY_PASSWORD``."""
+    stem = _VARIANT.sub("", name)
+    return bool(_NAME.search(stem) or _KEY.search(stem)) and not _NO_CREDENTIAL.search(stem)
+
+
+def has_url_password(text: str) -> bool:
+    """Returns whether ``text`` has a URL with a password."""
+    return bool(_IN_URL.search(text))
 
 
 def follows_option(previous: str, word: str) -> bool:

@@ -105,7 +105,7 @@ def load_stacks(
         *routed.warnings,
         *imports.warnings,
         *protection.warnings(placed, around.stores),
-        *layout.warnings(placed, secrets),
+        *layout.warnings(placed),
     ]
     specs = diagnostics.with_notes(host_network.with_notes(placed), layout.nodes)
     if around.shares_dns_port:

@@ -23,7 +23,7 @@ from components.compose.translation.renaming import swarm_name
 from components.config.names import PATH
 from components.names import name_variables
 
-from . import corrections, helpers, source, trusted_proxies
+from . import corrections, helpers, optional_keys, source, trusted_proxies
 
 COMPOSE_FILE = "compose.yaml"
 _REFERENCE = re.compile(r"\$\{([^${}]+)\}")
@@ -91,6 +91,7 @@ def convert(
     mounts = _mounted_files(settings.config, marks, correction.dropped)
     for name, value in _implied_variables(compose, variables, stack).items():
         environment.setdefault(name, value)
+    environment |= optional_keys.left_empty(template, compose, environment)
 
     corrected_values, added_files = corrections.additions(correction, pool)
     environment = {

@@ -23,7 +23,7 @@ from components.images import lab_images
 from components.project.hints import hint, option_hint
 from components.services import stack_order
 
-from . import libraries, name_logins, removed_stacks, stack_secrets
+from . import libraries, name_logins, removed_stacks, secret_files, stack_secrets
 from .lab_edit import LabEdit
 
 
@@ -39,7 +39,8 @@ def add(
     """Validates compose files, and adds them to the lab's configuration file. Contacts no phone.
 
     ``paths`` is a folder, or compose files. Without a ``name``, the stack is named after its
-    folder. If there are mistakes, writes nothing and raises OperationError with a line for each.
+    folder. Makes git ignore its secret files. If there are mistakes, leaves the lab's file as it
+    is, and raises OperationError with a line for each.
     """
     paths = [Path(os.path.abspath(os.path.expanduser(path))) for path in paths]  # noqa: PTH100, PTH111
     files = compose_files(paths[0])
@@ -57,6 +58,9 @@ def add(
             else:
                 for line in stack_secrets.separate(edit, name):
                     show(line)
+        # Before the check, because what git ignores decides the roles of mounted folders.
+        for line in secret_files.keep_out_of_git(edit, name):
+            show(line)
         spec, privileges = check(edit, name, show)
         # Git ignores these folders, so only the lab's file tells other computers of them.
         if imports := [

@@ -14,7 +14,7 @@ from components.compose.spelling import misspelt, nearest
 from components.project.hints import SECRET_SETTINGS as SETTINGS
 from components.project.hints import hint
 
-from . import backup_passwords
+from . import backup_passwords, public_lab
 
 _VARIABLE = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _OF_STACK = re.compile(
@@ -101,6 +101,7 @@ def store(stack: PulumiStack, name: str) -> str:
     """Encrypts a value from a prompt or a pipe into the lab's configuration file, as the secret
     ``name``. Returns a message for the user."""
     if name == _OLD_BACKUP_PASSWORD:
+        public_lab.refuse_real_secret(stack, name)
         return _add_old_backup_password(stack)
     path = path_of(name)
     if _PREVIOUS.fullmatch(name):
@@ -110,6 +111,7 @@ def store(stack: PulumiStack, name: str) -> str:
     if written and name.startswith("namePasswords."):
         _check_name(name.removeprefix("namePasswords."), _keys(written, "names"))
 
+    public_lab.refuse_real_secret(stack, name)
     value = _read_value(name)
     remark = _remark(name, written)
     # Pulumi itself strips one trailing newline, such as that of `echo`.

@@ -1,5 +1,6 @@
 """Manages the secrets that belong to one stack, and which lab-wide secrets it can see."""
 
+from collections.abc import Mapping
 from dataclasses import replace
 
 from cloudlet.operations import last_deployed
@@ -76,13 +77,20 @@ def add_previous(edit: LabEdit, name: str, value: str) -> str:
 def separate(edit: LabEdit, name: str) -> list[str]:
     """Hides the lab-wide secrets from the new stack ``name``, and returns messages for the user.
 
-    A secret that only this stack uses stays visible, because the user has set it for this stack.
+    A secret that only this stack uses stays visible, because the user has set it for this stack,
+    unless the stack's env file has a value of its own.
     """
     lab, root = edit.lab(), edit.root
     last = last_deployed.of_stack(edit.stack, lab)
     wanted = stack_files.used_secrets(
         lab, replace(lab.stacks[name], lab_secrets=None), root, lab.secrets, last
     )
+    seeing = replace(lab.stacks[name], lab_secrets=tuple(wanted))
+    own: Mapping[str, str] = {}
+    if wanted:
+        own = stack_files.load(lab, seeing, root, builds=True, last=last).shadowing
+    shadowing = [secret for secret in wanted if secret in own]
+    wanted = [secret for secret in wanted if secret not in own]
     # The scheduled backups of volumes use these credentials for their S3 bucket.
     taken = {secret for secret in wanted if secret.startswith("AWS_") and lab.backup}
     for other in lab.stacks.keys() - {name}:
@@ -90,6 +98,11 @@ def separate(edit: LabEdit, name: str) -> list[str]:
     kept = [secret for secret in wanted if secret not in taken]
     edit.set(("stacks", name, "labSecrets"), kept or False)
     return [
+        *(
+            f"{name} keeps its own {secret} of {own[secret]}; for the lab's secret, write {secret} "
+            f"under stacks.{name}.labSecrets"
+            for secret in shadowing
+        ),
         *(f"{name} gets secrets.{secret}, which no other stack uses" for secret in kept),
         *(
             f"warning: {name} does not get secrets.{secret}, because the lab already uses it; run "

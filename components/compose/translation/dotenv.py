@@ -7,6 +7,7 @@ would change a password.
 import re
 from collections.abc import Mapping
 
+from components.compose import empty_credentials
 from components.compose.interpolate import TemplateError
 from components.compose.report import Report
 from components.project.hints import set_secret
@@ -49,7 +50,7 @@ def parse_env(
                 "save the file with Unix line ends",
             )
         if name[2]:
-            values[name[1]] = _value(value[0], known, place, report)
+            values[name[1]] = _value(name[1], value[0], known, values, place, report)
             known[name[1]] = variables.get(name[1], values[name[1]])
         elif name[1] in variables:
             values[name[1]] = variables[name[1]]
@@ -80,7 +81,14 @@ def parse_raw(text: str, variables: Mapping[str, str]) -> dict[str, str]:
     }
 
 
-def _value(written: str, known: Mapping[str, str], place: str, report: Report) -> str:
+def _value(
+    name: str,
+    written: str,
+    known: Mapping[str, str],
+    above: Mapping[str, str],
+    place: str,
+    report: Report,
+) -> str:
     if written.startswith("'"):
         return _ESCAPE.sub(lambda escape: "'" if escape[1] == "'" else escape[0], written[1:-1])
     if written.startswith('"'):
@@ -95,7 +103,15 @@ def _value(written: str, known: Mapping[str, str], place: str, report: Report) -
         return ""
     if result.missing:
         report.problem(place, "needs a variable that has no value; define it in a line above")
-    if result.unset:
+    for used in above.keys() & result.used:
+        report.note_shadowing(used, above[used], known)
+    if empty_credentials.among(result, template, known, key=name, compose=True):
+        report.problem(
+            place,
+            f"{name} uses a variable that has no value, so a password, key or token would be "
+            f"empty; define that variable, or write ${{NAME:-}} if it may be empty; {plain}",
+        )
+    elif result.unset:
         report.warn(place, f"uses a variable that has no value, so that part is empty; {plain}")
     if len(result.text) > _MAX_LENGTH:
         report.problem(place, f"is longer than {_MAX_LENGTH} characters; put the value into a file")

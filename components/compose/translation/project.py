@@ -92,6 +92,9 @@ class Project:
             content = self.text(file, required=required) or ""
             assigned = parse_env(content, outer.variables, report, values)
             warn_of_overridden(assigned, outer.variables, report)
+            report.secret_files.add(file.text())
+            for name, value in assigned.items():
+                report.note_shadowing(name, value, outer.variables)
             values |= assigned
             for name in assigned.keys() - outer.variables.keys():
                 origins[name] = Origin(key=f"{name} in {report.source}", in_env_file=True)

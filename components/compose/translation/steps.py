@@ -1,12 +1,12 @@
 """Runs the steps that translate ``docker compose`` files into one stack file for Swarm."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from components.compose.data_folders import KnownFolder
 from components.compose.node import YamlNode
 from components.compose.report import Report
-from components.compose.sections import Part
+from components.compose.sections import Part, refuse_empty_credentials
 from components.project.program_terms import stack_setting
 
 from .commands import split_commands
@@ -72,11 +72,15 @@ def translate(
         known_folders=known_folders or {},
         objects={section: entries(whole, section) for section in _OBJECTS},
     )
+    report.secret_files.update(_secret_files(draft))
     _choose_services(draft, scope.variables.get("COMPOSE_PROFILES", ""))
     for name, service in draft.services.items():
         remove_repeats(service)
         inherit(service, project.scopes["services", name])
     for_contents = _used_contents(draft, project) | dict(scope.variables)
+    # Only now, because a value that is overridden, or of an inactive profile, reaches no phone.
+    for keys in (*draft.services.values(), *draft.objects.values()):
+        refuse_empty_credentials(keys.values())
     for name, service in draft.services.items():
         service_scope = project.scopes["services", name]
         read_env_files(service, places[name], service_scope, project)
@@ -94,6 +98,15 @@ def translate(
         for section, definitions in {"services": services, **draft.objects}.items()
     }
     return Translation(part=part, variables=for_contents, project=project, draft=draft)
+
+
+def _secret_files(draft: Draft) -> Iterator[str]:
+    """Yields the env files and the files of secrets, also those of inactive profiles."""
+    for service in draft.services.values():
+        yield from (text(file.entries(), "path") for file in items(service, "env_file"))
+    for secret in draft.objects["secrets"].values():
+        if secret.is_mapping and (file := text(secret.entries(), "file")):
+            yield file
 
 
 def _choose_services(draft: Draft, profiles: str) -> None:

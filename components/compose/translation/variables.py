@@ -1,6 +1,6 @@
 """Completes a service's environment, labels and build arguments from variables and env files."""
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 
 from components.compose.node import YamlNode
 from components.compose.templates import literal
@@ -31,12 +31,11 @@ def _inherited(node: YamlNode, scope: Scope) -> YamlNode:
 
 def read_env_files(service: Keys, place: YamlNode, scope: Scope, project: Project) -> None:
     """Reads a service's ``env_file`` and ``label_file`` into its environment and labels."""
-    paths = (text(file.entries(), "path") for file in items(service, "env_file"))
-    scope.report.secret_files.update(paths, scope.env_files)
     written = entries(service, "environment")
     known = {name: node.scalar() for name, node in written.items() if node.value is not None}
+    replaced = {name for name, value in known.items() if value == scope.variables.get(name)}
     from_files = _from_files(
-        items(service, "env_file"), {**known, **scope.variables}, scope, project
+        items(service, "env_file"), {**known, **scope.variables}, scope, project, replaced
     )
     environment = {
         name: node if node.value is None else node_like(node, literal(node.scalar()))
@@ -54,8 +53,13 @@ def read_env_files(service: Keys, place: YamlNode, scope: Scope, project: Projec
 
 
 def _from_files(
-    files: list[YamlNode], variables: Mapping[str, str], scope: Scope, project: Project
+    files: list[YamlNode],
+    variables: Mapping[str, str],
+    scope: Scope,
+    project: Project,
+    replaced: Container[str] = (),
 ) -> Keys:
+    """``replaced`` names the entries to which ``environment`` gives the variable of that name."""
     assigned: Keys = {}
     for file in files:
         keys = file.entries()
@@ -72,6 +76,8 @@ def _from_files(
             values = parse_env(content, variables, report, earlier)
         warn_of_overridden(values, scope.variables, report)
         for name, value in values.items():
+            if name in replaced:
+                report.note_shadowing(name, value, scope.variables)
             assigned[name] = node_like(
                 file, scope.variables[name] if _lab_wins(name, path, scope) else value
             )

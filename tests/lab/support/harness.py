@@ -90,6 +90,7 @@ class Lab:
         self.environment = shell | {
             "PULUMI_BACKEND_URL": (folder / "state").as_uri(),
             "PULUMI_CONFIG_PASSPHRASE_FILE": str(ROOT / "lab" / "passphrase"),
+            "CLOUDLET_MADE_UP_SECRETS": "1",
             "CLOUDLET_BACKUP_PASSPHRASE": BACKUP_PASSPHRASE,
             "CLOUDLET_SELECTION_FILE": str(folder / "selected-lab"),
             # A shared lab's files are in this ignored folder, which would change their roles.

@@ -35,6 +35,7 @@ class Installed:
             "PATH": f"{self.environment / 'bin'}{os.pathsep}{os.environ['PATH']}",
             "HOME": str(self.home),
             "PULUMI_CONFIG_PASSPHRASE_FILE": str(ROOT / "lab" / "passphrase"),
+            "CLOUDLET_MADE_UP_SECRETS": "1",
         }
         started = time.monotonic()
         done = subprocess.run(

@@ -88,4 +88,5 @@ def test_the_manuals_files_get_no_warning(tmp_path, page):
     files = re.findall(r"```yaml\nservices:\n(.*?)```", text, re.DOTALL)
     assert files
     for file in files:
-        assert "services." not in warned(read(tmp_path, more=file))
+        stack = {"variables": {"TS_AUTHKEY": "key"}}
+        assert "services." not in warned(read(tmp_path, more=file, stack=stack))

@@ -154,17 +154,18 @@ def with_variables(value: str, *names: str) -> StackSpec:
     )
 
 
-@pytest.mark.parametrize("value", ["${DB_PASWORD}", "$DB_PASSWROD", "${db_password}"])
+@pytest.mark.parametrize("value", ["${DB_HOSTNME}", "$DB_HOSTNAEM", "${db_hostname}"])
 def test_a_misspelt_variable_gets_the_name_of_the_defined_one(value: str) -> None:
-    assert with_variables(value, "DB_USER", "DB_PASSWORD").warnings[-1] == (
+    assert with_variables(value, "DB_USER", "DB_HOSTNAME").warnings[-1] == (
         f"shop.yml: services.web.environment.A: variable {value.strip('${}')} is not defined; "
-        "did you mean DB_PASSWORD?"
+        "did you mean DB_HOSTNAME?"
     )
 
 
-def test_a_misspelt_required_variable_gets_the_name_of_the_defined_one() -> None:
-    with pytest.raises(ComposeError, match="not defined; did you mean DB_PASSWORD\\? Otherwise"):
-        with_variables("${DB_PASWORD:?}", "DB_PASSWORD")
+@pytest.mark.parametrize("value", ["${DB_PASWORD:?}", "$DB_PASSWROD", "${db_password}"])
+def test_a_misspelt_required_variable_or_password_is_refused_with_the_name(value: str) -> None:
+    with pytest.raises(ComposeError, match="; did you mean DB_PASSWORD\\? Otherwise"):
+        with_variables(value, "DB_PASSWORD")
 
 
 @pytest.mark.parametrize(
@@ -178,8 +179,11 @@ def test_a_misspelt_required_variable_gets_the_name_of_the_defined_one() -> None
     ],
 )
 def test_a_related_variable_is_not_taken_for_a_typo(used: str, defined: str) -> None:
-    (warning,) = with_variables(f"${{{used}}}", defined).warnings
-    assert "did you mean" not in warning
+    try:
+        (message,) = with_variables(f"${{{used}}}", defined).warnings
+    except ComposeError as error:
+        (message,) = error.problems
+    assert "did you mean" not in message
 
 
 @pytest.mark.parametrize("key", ["autoUpdate", "auto_update"])

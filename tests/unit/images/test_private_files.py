@@ -18,7 +18,8 @@ def test_the_plan_names_secret_files_until_they_are_ignored(tmp_path, key):
     for name in (".env", ".env.example", "web.vars", "token"):
         (tmp_path / name).write_text("A=password\n")
     assert "line, .env, token, web.vars into .dockerignore" in warned(lab())
-    (tmp_path / ".dockerignore").write_text(".env\ntoken\nweb.vars\n")
+    (tmp_path / ".dockerignore").write_text(".env\ntoken\n!web.vars\n")
+    assert "web.vars" not in lab().contexts["app"]["web"].withheld
     assert "secret files" not in warned(lab())
     assert "no/key" in lab().contexts["app"]["web"].withheld
 

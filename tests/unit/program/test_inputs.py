@@ -140,8 +140,6 @@ def test_a_wrong_variable_is_shown_unless_pulumi_keeps_it_secret(
 
 def test_a_misspelt_secret_is_reported_with_the_variable_that_lacks_a_value(root: Path) -> None:
     line = "secrets.TOKN: no compose file uses it; did you mean TOKEN?"
-    assert line in read(root, secrets='{"TOKN": "hunter2"}').warnings
-    (root / "stacks" / "shop.yml").write_text("services: {web: {image: 'a:${TOKEN:?}'}}")
     with pytest.raises(pulumi.RunError, match="variable TOKEN is not defined") as caught:
         read(root, secrets='{"TOKN": "hunter2"}')
     assert str(caught.value).splitlines()[0] == line
@@ -378,19 +376,14 @@ def test_what_a_service_is_built_from_is_found_beside_its_file(root: Path) -> No
     assert (str(context.folder), str(context.dockerfile)) == ("stacks", "stacks/Dockerfile")
 
 
-def test_a_secret_in_an_argument_of_a_build_is_a_warning(root: Path) -> None:
+def test_a_secret_in_an_argument_of_a_build_is_refused(root: Path) -> None:
     hello(root)
     file = root / "stacks" / "shop.yml"
     file.write_text("services: {web: {build: {args: {TOKEN: '${TOKEN}'}}}}")
     (root / "stacks" / "Dockerfile").write_text("FROM busybox")
-    (told,) = [line for line in read(root, registry=REGISTRY).warnings if "args.TOKEN" in line]
-    assert told.endswith("use build.secrets instead")
-    assert "top-secret-token" not in told
-    file.write_text("services: {web: {build: {args: {LD_PRELOAD: '${TOKEN}'}}}}")
-    with pytest.raises(
-        pulumi.RunError, match=r"services\.web\.build\.args\.LD_PRELOAD contains a sec"
-    ):
+    with pytest.raises(pulumi.RunError, match=r"args\.TOKEN: contains a secret") as caught:
         read(root, registry=REGISTRY)
+    assert "top-secret-token" not in str(caught.value)
 
 
 def test_a_dockerfile_that_is_missing_is_reported_with_its_place(root: Path) -> None:

@@ -90,11 +90,9 @@ def test_a_registry_without_another_source_is_a_cache_of_docker_hub() -> None:
     assert lab().one("registry").inputs["upstream"] == "https://registry-1.docker.io"
 
 
-def test_an_argument_that_is_secret_is_marked_so() -> None:
-    recorder = lab("{context: ., args: {TOKEN: '${TOKEN}'}}")
-    assert "args" in recorder.one("hello-web-build").secret
-
-    assert recorder.one("hello-web-build").inputs["hidden"] == [TOKEN]
+def test_an_argument_that_is_secret_is_refused() -> None:
+    with pytest.raises(pulumi.RunError, match=r"build\.args\.TOKEN contains a secret"):
+        lab("{context: ., args: {TOKEN: '${TOKEN}'}}")
 
 
 def test_a_secret_of_a_build_is_marked_so_and_never_shown() -> None:

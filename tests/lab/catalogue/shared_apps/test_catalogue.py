@@ -28,7 +28,7 @@ services:
     restart: always
     command: httpd -f
     ports: ["8000:80"]
-    environment: {SEEN: "${ADMIN_PASSWORD}${KEY}"}
+    environment: {SEEN: "${ADMIN_PASSWORD:-}${KEY:-}"}
 """
 
 

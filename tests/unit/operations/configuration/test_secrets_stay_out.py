@@ -1,0 +1,260 @@
+"""Planted passwords reach neither git nor an image, and no service gets an empty or foreign one."""
+
+import subprocess
+from pathlib import Path
+
+import pytest
+from catalogue_samples import FileLab, encrypted
+
+from cloudlet.operations import passphrase
+from cloudlet.operations.configuration import lab_secrets, public_lab, stack_secrets
+from cloudlet.operations.errors import OperationError
+from components.compose import ComposeError
+from components.images import build_context, builder, lab_images
+from components.project import stack_settings
+
+PLANTED = "planted-7f3a9c41"
+OF_LAB = "of-the-lab-51be08aa"
+COMPOSE = """
+services:
+  web:
+    build: {context: ., args: [VERSION]}
+    env_file: settings/web vars
+    environment: {PASSWORD: "${DB_PASSWORD}"}
+    secrets: [token]
+  tools: {image: tools, profiles: [tools], env_file: tools.vars, secrets: [admin]}
+secrets: {token: {file: "keys/token[1]"}, admin: {file: keys/admin}}
+"""
+SECRET_FILES = (
+    *("settings/web vars", "tools.vars", "keys/token[1]", "keys/admin"),
+    *(".env.production", "api/.env", "deploy/id_ed25519"),
+)
+
+
+@pytest.fixture
+def lab(tmp_path, monkeypatch):
+    monkeypatch.setattr(stack_secrets, "ROOT", tmp_path)
+    monkeypatch.setenv("GIT_CONFIG_GLOBAL", "/dev/null")
+    secrets = {"POSTGRES_PASSWORD": encrypted(OF_LAB), "PIN": encrypted("4711")}
+    return FileLab.at(tmp_path, secrets=secrets, registry={"phone": "phone-1"})
+
+
+def write(lab, files):
+    for name, text in {"Dockerfile": "FROM scratch\nCOPY . .\n", **files}.items():
+        (file := lab.root / "notes" / name).parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(text)
+
+
+def plant(lab):
+    files = {"compose.yaml": COMPOSE, ".env": f"DB_PASSWORD={PLANTED}\nVERSION=3\n"}
+    files |= {".env.example": "DB_PASSWORD=\n", ".gitignore": "*.log"}
+    write(lab, files | dict.fromkeys(SECRET_FILES, f"KEY={PLANTED}\n"))
+
+
+def git(lab, *words):
+    command = ["git", "-c", "user.name=a", "-c", "user.email=a@example.org", *words]
+    return subprocess.run(command, cwd=lab.root, check=True, capture_output=True, text=True).stdout
+
+
+def by_hand(lab, web, files=None, key="compose", more=""):
+    """Writes the stack notes into the lab's file without `add`, so it sees all lab secrets."""
+    compose = f"services:\n  web: {{image: web, {web}}}\n{more}"
+    write(lab, {"compose.yaml": compose, **(files or {})})
+    lab.set_all({f"cloudlet:stacks.notes.{key}": "notes/compose.yaml"})
+
+
+def context_of(lab):
+    contexts = lab_images.lab_contexts(lab.lab(), lab.stacks().specs, lab.root, {})
+    return contexts["notes"]["web"]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("before", [(), ("init",), ("init", "add .")])
+def test_git_add_takes_no_planted_password(lab, before):
+    plant(lab)
+    for command in before:
+        git(lab, *command.split())
+    assert "git now ignores notes/.env" in lab.add_path("notes")
+    git(lab, "init")
+    git(lab, "add", ".")
+    assert PLANTED not in git(lab, "diff", "--cached")
+    assert {"notes/.env.example", "notes/compose.yaml"} <= {*git(lab, "ls-files").split()}
+    assert "git " not in lab.add_path("notes")
+    assert (lab.root / "notes/.gitignore").read_text().count("/.env\n") == 1
+
+
+@pytest.mark.integration
+def test_git_add_takes_no_env_file_that_is_written_later_or_linked(lab):
+    write(lab, {"compose.yaml": "services: {web: {image: web, env_file: link}}"})
+    (lab.root / "real").write_text(f"KEY={PLANTED}")
+    (lab.root / "notes/link").symlink_to("../real")
+    git(lab, "init")
+    lab.add_path("notes")
+    write(lab, {".env": f"KEY={PLANTED}"})
+    git(lab, "add", ".")
+    assert PLANTED not in git(lab, "diff", "--cached")
+
+
+@pytest.mark.integration
+def test_a_committed_env_file_stays_tracked_until_it_has_new_content(lab):
+    by_hand(lab, "", {".env": "DB_PASSWORD=\n"})
+    for command in ("init", "add .", "commit -m first"):
+        git(lab, *command.split())
+    assert "notes/.env is committed already" in lab.add_path("notes/compose.yaml")
+    assert "notes/.env" in git(lab, "ls-files")
+    write(lab, {".env": f"DB_PASSWORD={PLANTED}\n"})
+    assert "git no longer tracks notes/.env" in lab.add_path("notes/compose.yaml")
+    git(lab, "add", ".")
+    assert PLANTED not in git(lab, "diff", "--cached")
+    assert PLANTED in (lab.root / "notes/.env").read_text()
+
+
+@pytest.mark.parametrize("ignore", ["", "*\n!*\n", "!**/.env*\n"])
+def test_a_build_gets_no_planted_password(lab, ignore):
+    plant(lab)
+    write(lab, {".dockerignore": ignore})
+    lab.add_path("notes")
+    context = context_of(lab)
+    folder = lab.root / context.folder
+    request = builder.BuildRequest(
+        folder=folder, dockerfile=folder / "Dockerfile", platforms=[], withheld=context.withheld
+    )
+    builder._write_ignore(used := lab.root / "used", folder / ".dockerignore", request)
+    sent = build_context.paths(
+        build_context.Context(folder=folder, dockerfile=Path(), ignore=used, digest="")
+    )
+    assert folder / ".env.example" in sent
+    assert [file for file in sent if file.is_file() and PLANTED in file.read_text()] == []
+    assert lab.stacks().specs["notes"].services["web"].build.args == {"VERSION": "3"}
+    write(lab, {"api/.env": "KEY=another"})
+    assert context_of(lab).digest == context.digest
+
+
+@pytest.mark.parametrize(
+    ("key", "args"),
+    [
+        *((key, it) for key in ("file", "compose") for it in ("[PIN]", "{A: 'x${PIN}'}")),
+        *(("compose", f"{{A: '${{{it}}}'}}") for it in ("NPM_TOKEN", "URL", "INDIRECT")),
+        ("compose", "[NPM_TOKEN]"),
+        ("compose", "{API_KEY: '${OTHER}'}"),
+    ],
+)
+def test_a_secret_in_a_build_argument_is_refused(lab, key, args):
+    env = f"NPM_TOKEN={PLANTED}\nOTHER={PLANTED}\nURL=https://me:{PLANTED}@host\nINDIRECT=${{PIN}}"
+    by_hand(lab, f"build: {{context: ., args: {args}}}", {".env": env}, key)
+    with pytest.raises(ComposeError, match=r"build\.args.* contains a secret, and") as caught:
+        lab.stacks()
+    assert PLANTED not in str(caught.value)
+
+
+@pytest.mark.parametrize("key", ["file", "compose"])
+@pytest.mark.parametrize(
+    "web",
+    [
+        "environment: {POSTGRES_PASSWORD: '${DB_PASSWORD}'}",
+        "environment: {ADMIN_TOKEN: '${GONE}'}",
+        "environment: ['SECRET_KEY_BASE=${GONE}${TOO}']",
+        "environment: {A: '${NONE:-$STRIPE_KEY}'}",
+        "environment: {URL: 'postgres://me:${GONE}@db/notes'}",
+        "environment: {URL: 'host=db password=${GONE} user=me'}",
+        "command: 'redis-server --requirepass \"${GONE}\"'",
+        "command: [redis-server, --requirepass, '${GONE}']",
+    ],
+)
+def test_an_unset_variable_becomes_no_empty_credential(lab, key, web):
+    by_hand(lab, web, key=key)
+    with pytest.raises(ComposeError, match="a password, key or token would be empty"):
+        lab.stacks()
+
+
+@pytest.mark.parametrize("line", ["PASSWORD=$ecret", "URL=amqp://me:${GONE}@mq", "A=${API_TOKEN}"])
+def test_an_env_file_makes_no_empty_credential(lab, line):
+    by_hand(lab, "env_file: web.vars", {"web.vars": line})
+    with pytest.raises(ComposeError, match=r"web\.vars: line 1: .* would be empty") as caught:
+        lab.stacks()
+    assert "ecret" not in str(caught.value)
+
+
+@pytest.mark.parametrize("key", ["file", "compose"])
+def test_other_unset_variables_and_a_written_default_are_empty(lab, key):
+    names = ("TZ", "TOKEN_EXPIRY", "PASSWORD_FILE", "ALLOW_EMPTY_PASSWORD", "SSH_PUBLIC_KEY")
+    values = {name: f"${{{name}}}" for name in names} | {"SMTP_PASSWORD": "${SMTP_PASSWORD:-}"}
+    by_hand(lab, f"environment: {values}", key=key)
+    assert lab.environment("notes") == dict.fromkeys(values, "")
+
+
+def test_a_service_of_an_inactive_profile_needs_no_password(lab):
+    by_hand(lab, "", more="  db: {image: db, profiles: [db], environment: {A: '${DB_PASSWORD}'}}")
+    assert lab.stacks().specs["notes"].services.keys() == {"web"}
+
+
+@pytest.mark.parametrize(
+    ("key", "web", "file"),
+    [
+        ("compose", "environment: {POSTGRES_PASSWORD: '${POSTGRES_PASSWORD}'}", ".env"),
+        ("compose", "environment: [POSTGRES_PASSWORD], env_file: db.vars", "db.vars"),
+        ("file", "environment: [POSTGRES_PASSWORD], env_file: db.vars", "db.vars"),
+    ],
+)
+def test_a_lab_secret_replaces_an_own_one_only_if_it_is_listed(lab, key, web, file):
+    by_hand(lab, f"{web}, hostname: 'a${{PIN}}'", {file: f"POSTGRES_PASSWORD={PLANTED}"}, key)
+    advice = r"write labSecrets: \[(PIN, POSTGRES_PASSWORD|POSTGRES_PASSWORD, PIN)\] under stacks"
+    with pytest.raises(ComposeError, match=rf"{advice}.*labSecrets: \[PIN\]$"):
+        lab.stacks()
+    # An existing database has the lab's password.
+    lab.set_all({"cloudlet:stacks.notes.labSecrets[0]": "POSTGRES_PASSWORD"})
+    assert lab.environment("notes") == {"POSTGRES_PASSWORD": OF_LAB}
+
+
+@pytest.mark.parametrize(
+    ("web", "own", "value"),
+    [
+        ("environment: [POSTGRES_PASSWORD]", "", OF_LAB),
+        ("environment: [POSTGRES_PASSWORD]", OF_LAB, OF_LAB),
+        ("env_file: .env", PLANTED, PLANTED),
+    ],
+)
+def test_a_lab_secret_that_replaces_nothing_is_no_mistake(lab, web, own, value):
+    by_hand(lab, web, {".env": f"POSTGRES_PASSWORD={own}"})
+    assert lab.environment("notes") == {"POSTGRES_PASSWORD": value}
+
+
+def test_an_added_folder_keeps_its_own_password(lab):
+    compose = "services: {web: {image: web, environment: [POSTGRES_PASSWORD]}}"
+    write(lab, {"compose.yaml": compose, ".env": f"POSTGRES_PASSWORD={PLANTED}"})
+    assert "notes keeps its own POSTGRES_PASSWORD" in lab.add_path("notes")
+    assert lab.environment("notes") == {"POSTGRES_PASSWORD": PLANTED}
+
+
+@pytest.fixture
+def public(lab, monkeypatch):
+    """Gives the lab's file the salt of the simulated lab."""
+    shipped = stack_settings.yaml_or_none(Path(__file__).parents[4] / "Pulumi.dev.yaml")
+    monkeypatch.setattr(passphrase, "_salt", lambda _: shipped["encryptionsalt"])
+    monkeypatch.delenv(public_lab.MADE_UP, raising=False)
+
+
+@pytest.mark.usefixtures("public")
+def test_the_simulated_lab_stores_invented_passwords_but_no_real_credential(
+    lab, set_secret, monkeypatch
+):
+    monkeypatch.setattr(public_lab, "is_simulated", lambda _: True)
+    before = lab.file.read_text()
+    for name in (
+        *("dnsToken", "logins.ghcr.io.password", "certificate", "wifiPassword", "ALERTS_TO"),
+        *("tunnel.TUNNEL_TOKEN", "notes.SMTP_PASSWORD", "AWS_SECRET_ACCESS_KEY", "CLIENT_SECRET"),
+    ):
+        with pytest.raises(OperationError, match="store it in a lab of your own"):
+            set_secret(name, PLANTED)
+    assert lab.file.read_text() == before
+    for name in ("wiki.WIKI_PASSWORD", "PORTAINER_AGENT_SECRET", "backupPassword"):
+        set_secret(name, PLANTED)
+    monkeypatch.setenv(public_lab.MADE_UP, "1")
+    set_secret("dnsToken", "made-up")
+    assert lab_secrets.get(lab, "dnsToken") == "made-up"
+
+
+@pytest.mark.usefixtures("public")
+def test_a_real_lab_stores_nothing_under_the_public_passphrase(set_secret):
+    with pytest.raises(OperationError, match="first run `make passphrase CHANGE=1"):
+        set_secret("wiki.WIKI_PASSWORD", PLANTED)
