@@ -45,14 +45,15 @@ def committed(folder: Path) -> set[tuple[str, str]]:
 
 
 def is_committed(file: Path) -> bool:
-    """Returns whether a tracked file has the same content in HEAD, in the index and on disk."""
+    """Returns whether the file has the same content in HEAD, in the index and on disk."""
     status = ("--literal-pathspecs", "status", "--porcelain", "-z", "--", file.name)
-    return not _words(file.parent, *status)
+    return bool(tracked(file)) and not _words(file.parent, *status)
 
 
 def untrack(file: Path) -> None:
     """Removes a file from git's index, and leaves it on disk."""
-    _words(file.parent, "--literal-pathspecs", "rm", "--cached", "--force", "--", file.name)
+    if tracked(file):
+        _words(file.parent, "--literal-pathspecs", "rm", "--cached", "--force", "--", file.name)
 
 
 def _listed(path: Path, *options: str) -> frozenset[str]:

@@ -15,11 +15,11 @@ _NAME: Final = re.compile(
     re.IGNORECASE,
 )
 # Other keys, and the endings of a credential's variants, as in TOKEN_2.
-_KEY: Final = re.compile(r"(?i)[a-z0-9][_-]key$")
+_KEY: Final = re.compile(r"(?i)(?<![a-z])(?:key|psk)$")
 _VARIANT: Final = re.compile(r"(?i)[_-](?:hash|base64|b64|hex)$|[_-]?[0-9]{1,3}$")
 _NO_CREDENTIAL: Final = re.compile(
-    r"(?i)(?<![a-z])(?:pub|public|publishable|allow|enable|disable|require|use)[_-]"
-    r"|(?<![a-z])(?:site|host|cache|sort|routing|partition|primary)[_-]key$"
+    r"(?i)(?<![a-z])(?:pub|public|publishable|allow|enable|disable|use)[_-]"
+    r"|(?<![a-z])(?:site|cache|sort|routing|partition)[_-]key$"
 )
 _SWITCH: Final = re.compile(r"(?i)|[01]|yes|no|true|false|on|off")
 # Passwords may contain / and @. A port with a path, as in http://host:80/@me, is none.

@@ -152,6 +152,7 @@ def test_a_secret_in_a_build_argument_is_refused(lab, key, args):
     "web",
     [
         "environment: {POSTGRES_PASSWORD: '${DB_PASSWORD}'}",
+        "environment: {A: '${ENCRYPTION_PRIMARY_KEY}'}",
         "environment: {ADMIN_TOKEN: '${GONE}'}",
         "environment: ['SECRET_KEY_BASE=${GONE}${TOO}']",
         "environment: {A: '${NONE:-$STRIPE_KEY}'}",
@@ -231,7 +232,6 @@ def public(lab, monkeypatch):
     """Gives the lab's file the salt of the simulated lab."""
     shipped = stack_settings.yaml_or_none(Path(__file__).parents[4] / "Pulumi.dev.yaml")
     monkeypatch.setattr(passphrase, "_salt", lambda _: shipped["encryptionsalt"])
-    monkeypatch.delenv(public_lab.MADE_UP, raising=False)
 
 
 @pytest.mark.usefixtures("public")
