@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import posixpath
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
@@ -13,6 +14,7 @@ from components import compose, config
 from components.compose import StackSpec
 from components.compose.report import one_line
 from components.compose.service_defaults import as_stopped, with_limits, with_timezone
+from components.config.paths import portable
 from components.images import lab_images
 from components.images.lab_images import private_files
 from components.images.lock_file import LockFile
@@ -25,7 +27,7 @@ from components.mounted_folders.stack_source import StackSource, text_of
 from components.names.hostnames import Hostnames
 from components.placement import dns_port
 from components.placement.constraints import Node
-from components.project import stack_settings
+from components.project import run_options, stack_settings
 from components.project.folder import PROJECT_FILE
 from components.stacks.loading import LabStacks, Surroundings, WantedStack, load_stacks
 
@@ -154,12 +156,23 @@ def load(
     last: LastDeployment = NOTHING,
 ) -> StackSpec:
     """Loads a Docker stack with its default resource limits and time zone. Raises ComposeError."""
-    source = source_of(lab, stack, root, last)
+    return load_from(source_of(lab, stack, root, last), lab, stack, builds=builds)
+
+
+def load_from(
+    source: StackSource, lab: config.LabConfig, stack: config.StackConfig, *, builds: bool
+) -> StackSpec:
+    """Like :func:`load`, for a caller that then asks ``source`` which files were read."""
+    root, last = source.root, source.last
     advice = partial(stack_variables.with_own_secrets, stack=stack)
+    lacking = _lacking_files(stack, root)
     try:
         spec = source.load(builds=builds)
     except compose.ComposeError as error:
-        raise compose.ComposeError(tuple(map(advice, error.problems))) from None
+        raise compose.ComposeError((*lacking, *map(advice, error.problems))) from None
+    # A preview changes nothing, and CI has only what git has.
+    if lacking and not run_options.current().previews_command:
+        raise compose.ComposeError(lacking)
     if stack.lab_secrets is None and spec.shadowing:
         _refuse_shadowing(stack.name, spec, used_secrets(lab, stack, root, lab.secrets, last))
     if isinstance(source.folder, sandbox.SandboxFolder):
@@ -171,7 +184,21 @@ def load(
         spec = with_timezone(spec, lab.timezone)
     if stack.stopped:
         spec = as_stopped(spec)
-    return replace(spec, warnings=tuple(map(advice, spec.warnings)))
+    return replace(spec, warnings=(*lacking, *map(advice, spec.warnings)))
+
+
+def _lacking_files(stack: config.StackConfig, root: Path) -> tuple[str, ...]:
+    """Returns a message for each absent file of ``localFiles``. Compose would do without it, and
+    give a database's client the default of ``${PASSWORD:-secret}``."""
+    return tuple(
+        one_line(
+            f"stacks.{stack.name}.localFiles: this computer lacks {portable(file, root)}, so the "
+            f"stack would get different values; copy it from a computer that deploys {stack.name}. "
+            "If the stack no longer needs it, remove it from this list"
+        )
+        for file in stack.local_files
+        if not os.path.exists(file)  # noqa: PTH110  never raises
+    )
 
 
 def _refuse_shadowing(stack: str, spec: StackSpec, used: Sequence[str]) -> None:

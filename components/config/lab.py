@@ -100,6 +100,7 @@ class StackConfig:
     hold: tuple[str, ...] = ()
     auto_update: bool = False
     imports: tuple[str, ...] = ()
+    local_files: tuple[Path, ...] = ()
     stopped: bool = False
 
 

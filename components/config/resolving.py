@@ -77,6 +77,7 @@ def resolve(written: Configuration, root: Path, *, plain: dict[str, frozenset[st
                     hold=tuple(stack.hold),
                     auto_update=stack.auto_update,
                     imports=tuple(stack.imports),
+                    local_files=tuple(from_root(root, file) for file in stack.local_files),
                     stopped=stack.stopped,
                 )
                 for name, stack in sorted(written.stacks.items())

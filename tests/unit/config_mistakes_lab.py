@@ -233,8 +233,8 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
     "variable that is not under variables": (
         {"stacks/web/REPLICAS": 2},
         "stacks.web.REPLICAS: unknown key; the keys here are allow, autoUpdate, compose, failover, "
-        "failoverSize, file, files, hold, imports, labSecrets, limits, sandbox, stopped, "
-        "variables; for a name of your own, write variables: {REPLICAS: …}",
+        "failoverSize, file, files, hold, imports, labSecrets, limits, localFiles, sandbox, "
+        "stopped, variables; for a name of your own, write variables: {REPLICAS: …}",
     ),
     "unknown key of a phone's ssh": (
         {"phones/phone-1/ssh": {"host": "127.0.0.1", "prot": 1}},

@@ -84,7 +84,7 @@ def restore(
         left_out = _FILES if paths[1:] else ()
         whole = {"compose": edit.written_paths(paths)} if paths[1:] else {}
     if not is_same:
-        left_out, whole = (*_FILES, *_TRUST), {}
+        left_out, whole = (*_FILES, *_TRUST, "localFiles"), {}
     settings = {key: value for key, value in record.stack.items() if key not in left_out}
     names = record.names if is_same else {}
     if taken := sorted(names.keys() & edit.get("names").keys()):

@@ -25,12 +25,17 @@ _UNSEARCHED = {".git", ".cloudlet", ".venv", "node_modules", "site-packages", "v
 
 def keep_out_of_git(edit: LabEdit, name: str) -> list[str]:
     """Makes git ignore the secret files of the stack ``name``, and returns messages for the user.
+    Lists those that the stack reads under ``localFiles``, for the computers that lack them.
 
     Raises ComposeError for a mistake in the stack, and OperationError if git would take a file.
     """
     lines: list[str] = []
     ignored: list[str] = []
-    for file in sorted(_files(edit, name)):
+    files, read = _files(edit, name)
+    if needed := {str(edit.written_paths([file])) for file in read}:
+        listed = edit.get("stacks", name).get("localFiles") or ()
+        edit.set(("stacks", name, "localFiles"), sorted({*listed, *needed}))
+    for file in sorted(files):
         shown = portable(file, edit.root)
         if not file.exists():
             # The user may write a .env later.
@@ -67,27 +72,31 @@ def keep_out_of_git(edit: LabEdit, name: str) -> list[str]:
     return [*map(one_line, lines)]
 
 
-def _files(edit: LabEdit, name: str) -> set[Path]:
+def _files(edit: LabEdit, name: str) -> tuple[set[Path], set[Path]]:
+    """Returns the stack's secret files, and the paths by which its compose files read them."""
     lab, root = edit.lab(), edit.root.resolve()
     stack = lab.stacks[name]
     # The files of a template have only placeholders.
     if origin.of_file(stack.files[0]):
-        return set()
+        return set(), set()
     last = last_deployed.of_stack(edit.stack, lab)
-    spec = stack_files.load(lab, stack, edit.root, builds=True, last=last)
+    source = stack_files.source_of(lab, stack, edit.root, last)
+    spec = stack_files.load_from(source, lab, stack, builds=True)
     folder = stack.files[0].parent.resolve()
     # The project's own folder also has the files of other stacks.
     data = {Path(data.source).resolve() for data in spec.data_folders if data.source}
     found = () if root.is_relative_to(folder) else _by_name(folder, data)
     # Git stores a link, and not the content of its target.
     files = {Path(os.path.realpath(folder / file)) for file in (*spec.secret_files, *found)}
-    return {
+    files = {
         file
         for file in files
         if file.parent.is_dir()
         and not file.is_dir()
         and (file.is_relative_to(folder) or file.is_relative_to(root))
     }
+    read = {Path(os.path.normpath(file)) for file in source.folder.opened}
+    return files, {file for file in read if file.is_file() and file.resolve() in files}
 
 
 def _by_name(folder: Path, data: set[Path]) -> Iterator[Path]:

@@ -85,6 +85,11 @@ class WrittenStack(Written):
         default_factory=list[str],
         description="the data folders without which the stack does not start, as in [./data]",
     )
+    local_files: list[str] = Field(
+        default_factory=list[str],
+        description="the files outside git that a computer needs to deploy the stack, as in "
+        "[apps/notes/.env]",
+    )
     stopped: bool = Field(
         default=False, description="whether the stack runs no task. Its data and secrets stay"
     )

@@ -110,6 +110,7 @@ CHANGES = {
     "stacks.a.compose": Change("other.yml", SERVICE, ROOT),
     "stacks.a.variables.a": Change("x", SERVICE),
     "stacks.a.labSecrets": Change(False, SERVICE, {"secrets.a": "first-password"}),
+    "stacks.a.localFiles": Change(["absent.env"], REFUSAL),
     "stacks.a.sandbox": Change(True, REFUSAL, ROOT),
     "stacks.a.allow": Change(["/var/run/docker.sock"], REFUSAL, ROOT | {"stacks.a.sandbox": True}),
     "stacks.a.limits.memory": Change("64M", SERVICE),

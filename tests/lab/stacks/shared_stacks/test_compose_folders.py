@@ -78,6 +78,7 @@ def notes(lab, own_stack):
         (folder / name).write_text(text)
     lab.operations("add", str(folder)).ok()
     added = {"compose": str(folder.relative_to(ROOT)), "labSecrets": False}
+    added["localFiles"] = [f"{added['compose']}/.env"]
     assert lab.value("stacks") == {folder.name: added}
     return folder
 

@@ -11,7 +11,7 @@ from cloudlet.operations.configuration import lab_secrets, public_lab, stack_sec
 from cloudlet.operations.errors import OperationError
 from components.compose import ComposeError
 from components.images import build_context, builder, lab_images
-from components.project import stack_settings
+from components.project import run_options, stack_settings
 
 PLANTED = "planted-7f3a9c41"
 OF_LAB = "of-the-lab-51be08aa"
@@ -107,6 +107,30 @@ def test_a_committed_env_file_stays_tracked_until_it_has_new_content(lab):
     git(lab, "add", ".")
     assert PLANTED not in git(lab, "diff", "--cached")
     assert PLANTED in (lab.root / "notes/.env").read_text()
+
+
+@pytest.mark.parametrize(
+    ("web", "file"),
+    [
+        ("environment: {A: '${PASSWORD:-secret}'}", ".env"),
+        ("env_file: [{path: more.vars, required: false}]", "more.vars"),
+        ("volumes: ['./conf/app.env:/etc/app.env:ro']", "conf/app.env"),
+    ],
+)
+def test_a_computer_without_an_ignored_file_deploys_no_defaults(lab, monkeypatch, web, file):
+    compose = f"services: {{web: {{image: web, {web}}}}}"
+    write(lab, {"compose.yaml": compose, file: f"PASSWORD={PLANTED}", ".envrc": "unused"})
+    lab.add_path("notes")
+    assert lab.written["stacks"]["notes"]["localFiles"] == [f"notes/{file}"]
+    (lab.root / "notes" / file).unlink()
+    lacks = f"this computer lacks notes/{file}"
+    for command in (lab.stacks, lambda: lab.add_path("notes")):
+        with pytest.raises((ComposeError, OperationError), match=lacks):
+            command()
+    # CI previews without the file.
+    options = run_options.RunOptions(previews_command=True)
+    monkeypatch.setattr(run_options, "current", lambda: options)
+    assert lacks in "".join(lab.stacks().warnings)
 
 
 @pytest.mark.parametrize("ignore", ["", "*\n!*\n", "!**/.env*\n"])
