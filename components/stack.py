@@ -10,7 +10,7 @@ import pulumi_docker as docker
 
 from .compose import StackSpec
 from .compose.build import users_by_build
-from .images import image_lock
+from .images import build_secrets, image_lock
 from .images.build_context import Context
 from .images.image_lock import Lock
 from .images.registry import Registry
@@ -124,6 +124,9 @@ class Stack(pulumi.ComponentResource):
     ) -> None:
         check_one_form(args, StackArgs, keywords)
         args = args or StackArgs(**stack_fields(name, keywords))
+        # A spec that a program has loaded itself has passed no such check.
+        if refused := build_secrets.problems(args.spec, args.secret_values):
+            raise pulumi.RunError("\n".join(refused))
         super().__init__("cloudlet:index:Stack", name, None, opts)
         pass_on_aliases(self)
         record_transforms(self, opts)

@@ -14,7 +14,7 @@ from components.compose.secret_marks import marked_values
 from components.images import image_lock
 from components.images.architecture import platforms_to_build
 from components.images.build_context import Context
-from components.images.build_secrets import problems, secrets_in
+from components.images.build_secrets import secrets_in
 from components.images.built_image import BuiltImage, BuiltImageArgs
 from components.images.cached_image import CachedImage
 from components.images.image import Image
@@ -50,9 +50,6 @@ class Images:
         self._registry, self._registry_auth = registry, registry_auth
         self.references: dict[str, pulumi.Input[str]] = {}
         self.platforms: dict[str, pulumi.Input[list[str]]] = {}
-        # A spec that a program has loaded itself has passed no such check.
-        if refused := problems(scope.spec, scope.secret_values):
-            raise pulumi.RunError("\n".join(refused))
         builds = users_by_build(scope.spec.services)
         self._builds = {key: self._built(key, users) for key, users in builds.items()}
         for key, service in scope.spec.services.items():

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -29,9 +30,9 @@ CONTEXT = Context(
 )
 
 
-def lab(build: str = ".", service: str = "", names: str = "one") -> Recorder:
+def lab(build: str = ".", service: str = "", names: str = "one", hidden: str = "") -> Recorder:
     """A lab of ``names`` with a registry on the first, and a stack with one service, which is built
-    unless another ``service`` is given."""
+    unless another ``service`` is given. ``hidden`` is a value from an env file."""
 
     def program() -> None:
         phones = {name: Phone(name, phone_args(name)) for name in names.split()}
@@ -54,7 +55,7 @@ def lab(build: str = ".", service: str = "", names: str = "one") -> Recorder:
         Stack(
             "hello",
             StackArgs(
-                spec=spec,
+                spec=replace(spec, secret_values=frozenset({hidden} - {""})),
                 swarm=swarm,
                 docker_provider=provider("entry", access=swarm.access, after=swarm),
                 secret_values=frozenset({TOKEN}),
@@ -93,6 +94,12 @@ def test_a_registry_without_another_source_is_a_cache_of_docker_hub() -> None:
 def test_an_argument_that_is_secret_is_refused() -> None:
     with pytest.raises(pulumi.RunError, match=r"build\.args\.TOKEN contains a secret"):
         lab("{context: ., args: {TOKEN: '${TOKEN}'}}")
+
+
+def test_an_argument_may_share_a_setting_of_an_env_file_with_an_image() -> None:
+    base = "registry.example.org/base:3"
+    built = lab(f"{{context: ., args: {{BASE: '{base}'}}}}", hidden=base).one("hello-web-build")
+    assert built.inputs["args"]
 
 
 def test_a_secret_of_a_build_is_marked_so_and_never_shown() -> None:
