@@ -8,6 +8,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
 from cloudlet.operations import prompts
+from cloudlet.operations.configuration import public_lab
+from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.project.hints import hint
 from components.remote.logins import connect
@@ -91,7 +93,7 @@ def offer_new_password(
     stores each phone's actual password in the lab's Pulumi configuration file."""
     if not hosts:
         return
-    wanted = _new_passwords(settings, [host.name for host in hosts], yes=yes)
+    wanted = _new_passwords(stack, settings, [host.name for host in hosts], echo, yes=yes)
     for host in hosts:
         password = _replace(host, wanted[host.name], echo)
         if password != settings.for_phone(host.name).phone_password:
@@ -105,7 +107,12 @@ def offer_new_password(
 
 
 def _new_passwords(
-    settings: ContactSettings, phones: Sequence[str], *, yes: bool
+    stack: PulumiStack,
+    settings: ContactSettings,
+    phones: Sequence[str],
+    echo: Callable[[str], None],
+    *,
+    yes: bool,
 ) -> dict[str, str]:
     """Maps each phone to its new password, or to "" if it keeps the default password."""
     passwords = {phone: _private_password(settings, phone) for phone in phones}
@@ -117,6 +124,12 @@ def _new_passwords(
     if not (yes or prompts.agrees(question)):
         return dict.fromkeys(phones, "")
     if all(passwords.values()) or not sys.stdin.isatty():
+        return passwords
+    try:
+        public_lab.refuse_real_secret(stack, f"phonePasswords.{phones[0]}")
+    except OperationError as refusal:
+        # The phone is adopted by now, and the rest of the command must still run.
+        echo(f"warning: {refusal}")
         return passwords
     typed = prompts.typed_secret("the new password", twice=True)
     return {phone: password or typed for phone, password in passwords.items()}

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from cloudlet.operations import prompts
+from cloudlet.operations import passphrase, prompts
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.phones import adopt, cables, contact_settings, stock_image
 from cloudlet.operations.pulumi_cli import PulumiStack
@@ -346,6 +346,14 @@ def test_a_lab_with_the_public_password_asks_for_a_new_one(stock):
     stock.phones = {"phone-3": {"ssh": {"user": "user"}}}
     assert "drawer" not in stock.adopt()
     assert (stock.login, stock.secrets) == (("user", "drawer"), {OWN_PASSWORD: "drawer"})
+
+
+def test_no_typed_password_is_stored_under_the_public_passphrase(stock, monkeypatch):
+    monkeypatch.setattr(passphrase, "is_public", lambda _: True)
+    stock.values["password"] = "147147"
+    stock.typed = ["yes", "drawer", "drawer"]
+    assert "first run `make passphrase CHANGE=1" in stock.adopt()
+    assert (stock.login, stock.secrets) == (PUBLIC, {})
 
 
 def test_the_public_password_is_tried_only_on_the_cable(stock):
