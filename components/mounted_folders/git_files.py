@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 from pathlib import Path
+from typing import Literal
 
 from components.compose.translation.disk import GitError
 
@@ -44,10 +45,12 @@ def committed(folder: Path) -> set[tuple[str, str]]:
     return {(path, raw.split()[3]) for raw, path in zip(words[::2], words[1::2], strict=False)}
 
 
-def is_committed(file: Path) -> bool:
-    """Returns whether the file has the same content in HEAD, in the index and on disk."""
-    status = ("--literal-pathspecs", "status", "--porcelain", "-z", "--", file.name)
-    return bool(tracked(file)) and not _words(file.parent, *status)
+def change_of(file: Path) -> Literal["added", "changed", ""]:
+    """Returns how a tracked file, in the index or on disk, differs from HEAD; "" if it does not."""
+    status = ("--literal-pathspecs", "status", "--porcelain", "--no-renames", "-z", "--", file.name)
+    if not (lines := _words(file.parent, *status)):
+        return ""
+    return "added" if "A" in lines[0][:2] else "changed"
 
 
 def untrack(file: Path) -> None:

@@ -59,21 +59,25 @@ def add(
                 for line in stack_secrets.separate(edit, name):
                     show(line)
         # Before the check, because what git ignores decides the roles of mounted folders.
-        for line in secret_files.keep_out_of_git(edit, name):
-            show(line)
-        spec, privileges = check(edit, name, show)
-        # Git ignores these folders, so only the lab's file tells other computers of them.
-        if imports := [
-            folder.path for folder in spec.data_folders if folder.source and not folder.is_required
-        ]:
-            before = edit.lab().stacks[name].imports
-            edit.set(("stacks", name, "imports"), sorted({*before, *imports}))
-        # A script cannot answer a prompt, so it gets only warnings for the user's own folder.
-        if privileges and not sys.stdin.isatty() and not edit.get("stacks", name).get("sandbox"):
-            show("\n".join(f"warning: {privilege.meaning}" for privilege in privileges))
-        else:
-            ask(name, privileges, yes=yes)
+        with secret_files.kept_out_of_git(edit, name, show):
+            _accept(edit, name, show, yes=yes)
     show(last_line(edit, name))
+
+
+def _accept(edit: LabEdit, name: str, show: Callable[[str], None], *, yes: bool) -> None:
+    """Checks the stack, records its data folders, and asks for its privileges."""
+    spec, privileges = check(edit, name, show)
+    # Git ignores these folders, so only the lab's file tells other computers of them.
+    if imports := [
+        folder.path for folder in spec.data_folders if folder.source and not folder.is_required
+    ]:
+        before = edit.lab().stacks[name].imports
+        edit.set(("stacks", name, "imports"), sorted({*before, *imports}))
+    # A script cannot answer a prompt, so it gets only warnings for the user's own folder.
+    if privileges and not sys.stdin.isatty() and not edit.get("stacks", name).get("sandbox"):
+        show("\n".join(f"warning: {privilege.meaning}" for privilege in privileges))
+    else:
+        ask(name, privileges, yes=yes)
 
 
 def last_line(edit: LabEdit, name: str) -> str:

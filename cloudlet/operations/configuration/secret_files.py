@@ -3,8 +3,8 @@
 import os
 import re
 import shlex
-from collections.abc import Iterator
-from contextlib import suppress
+from collections.abc import Callable, Generator, Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from cloudlet.operations import last_deployed
@@ -13,6 +13,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.program import stack_files
 from components.compose.report import one_line
 from components.compose.translation.disk import GitError
+from components.config.fields import compose_files
 from components.config.paths import portable
 from components.mounted_folders import git_files
 from components.project.secret_names import is_secret_file
@@ -23,53 +24,72 @@ from .lab_edit import LabEdit
 _UNSEARCHED = {".git", ".cloudlet", ".venv", "node_modules", "site-packages", "vendor"}
 
 
-def keep_out_of_git(edit: LabEdit, name: str) -> list[str]:
-    """Makes git ignore the secret files of the stack ``name``, and returns messages for the user.
-    Lists those that the stack reads under ``localFiles``, for the computers that lack them.
+@contextmanager
+def kept_out_of_git(edit: LabEdit, name: str, show: Callable[[str], None]) -> Generator[None]:
+    """Makes git ignore the secret files of the stack ``name``, and lists those that the stack reads
+    under ``localFiles``. Changes git's index only if the ``with`` block raises no error.
 
     Raises ComposeError for a mistake in the stack, and OperationError if git would take a file.
     """
-    lines: list[str] = []
-    ignored: list[str] = []
     files, read = _files(edit, name)
     if needed := {str(edit.written_paths([file])) for file in read}:
         listed = edit.get("stacks", name).get("localFiles") or ()
         edit.set(("stacks", name, "localFiles"), sorted({*listed, *needed}))
+    ignored: list[str] = []
+    tracked: list[Path] = []
     for file in sorted(files):
-        shown = portable(file, edit.root)
         if not file.exists():
             # The user may write a .env later.
             with suppress(OSError, GitError):
                 _ignore(file)
             continue
-        try:
+        with _explaining(shown := portable(file, edit.root)):
             is_new = _ignore(file)
-            if not git_files.tracked(file):
-                ignored += [shown] * is_new
-            elif git_files.is_committed(file):
-                lines.append(
-                    f"warning: {shown} is committed already; if it has a password, run "
-                    f"`git rm --cached {shlex.quote(shown)}`, and change the password"
-                )
-            else:
-                # A .gitignore has no effect on a file in the index.
-                git_files.untrack(file)
-                lines.append(f"git no longer tracks {shown}, so no commit takes its new content")
+            if git_files.tracked(file):
+                tracked.append(file)
+            elif is_new:
                 ignored.append(shown)
-        except (OSError, GitError) as error:
-            reason = error.strerror if isinstance(error, OSError) else error
-            raise OperationError(
-                one_line(
-                    f"{shown} may have secrets, but cannot be kept out of git ({reason}); correct "
-                    "that, and add the application again"
-                )
-            ) from None
     if ignored:
-        lines.append(
-            f"git now ignores {', '.join(ignored)}; another computer that deploys {name} needs a "
-            "copy"
+        copy = f"another computer that deploys {name} needs a copy"
+        show(one_line(f"git now ignores {', '.join(ignored)}; {copy}"))
+    yield
+    # A .gitignore has no effect on a file in the index.
+    for file in tracked:
+        with _explaining(shown := portable(file, edit.root)):
+            show(one_line(_untrack(file, shown, is_read=file in {it.resolve() for it in read})))
+
+
+def _untrack(file: Path, shown: str, *, is_read: bool) -> str:
+    """Removes the file from git's index if that keeps new content out, and returns a message. The
+    next commit would delete a committed file in other clones, so its name alone is no reason."""
+    change = git_files.change_of(file)
+    if change == "added":
+        git_files.untrack(file)
+        return f"git now ignores {shown}, which was staged; another computer needs a copy"
+    if change and is_read:
+        git_files.untrack(file)
+        return (
+            f"git no longer tracks {shown}, so no commit takes its new content. Your next commit "
+            "deletes it in other clones; copy it to each computer that deploys"
         )
-    return [*map(one_line, lines)]
+    return (
+        f"warning: {shown} is committed already; if it has a password, run "
+        f"`git rm --cached {shlex.quote(shown)}`, and change the password"
+    )
+
+
+@contextmanager
+def _explaining(shown: str) -> Generator[None]:
+    try:
+        yield
+    except (OSError, GitError) as error:
+        reason = error.strerror if isinstance(error, OSError) else error
+        raise OperationError(
+            one_line(
+                f"{shown} may have secrets, but cannot be kept out of git ({reason}); correct "
+                "that, and add the application again"
+            )
+        ) from None
 
 
 def _files(edit: LabEdit, name: str) -> tuple[set[Path], set[Path]]:
@@ -85,7 +105,8 @@ def _files(edit: LabEdit, name: str) -> tuple[set[Path], set[Path]]:
     folder = stack.files[0].parent.resolve()
     # The project's own folder also has the files of other stacks.
     data = {Path(data.source).resolve() for data in spec.data_folders if data.source}
-    found = () if root.is_relative_to(folder) else _by_name(folder, data)
+    others = {other.files[0].parent.resolve() for other in lab.stacks.values()}
+    found = () if root.is_relative_to(folder) else _by_name(folder, data | others)
     # Git stores a link, and not the content of its target.
     files = {Path(os.path.realpath(folder / file)) for file in (*spec.secret_files, *found)}
     files = {
@@ -99,13 +120,16 @@ def _files(edit: LabEdit, name: str) -> tuple[set[Path], set[Path]]:
     return files, {file for file in read if file.is_file() and file.resolve() in files}
 
 
-def _by_name(folder: Path, data: set[Path]) -> Iterator[Path]:
-    """Yields the secret files below ``folder``, except in the imported folders ``data``."""
+def _by_name(folder: Path, skipped: set[Path]) -> Iterator[Path]:
+    """Yields the secret files below ``folder``, except in the subfolders ``skipped`` and in those
+    of the catalogue's applications, which another lab may have."""
     for above, folders, files in os.walk(folder):
         folders[:] = [
             inner
             for inner in folders
-            if inner not in _UNSEARCHED and Path(above, inner) not in data
+            if inner not in _UNSEARCHED
+            and Path(above, inner) not in skipped
+            and not any(map(origin.of_file, compose_files(Path(above, inner))))
         ]
         yield from (Path(above, file) for file in files if is_secret_file(file))
 

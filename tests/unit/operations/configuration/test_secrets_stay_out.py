@@ -133,6 +133,37 @@ def test_a_computer_without_an_ignored_file_deploys_no_defaults(lab, monkeypatch
     assert lacks in "".join(lab.stacks().warnings)
 
 
+def test_the_files_of_an_application_below_the_added_file_stay_in_git(lab):
+    compose = "services: {web: {image: web}}"
+    write(lab, {"compose.yaml": compose, ".env": "PORT=80"})
+    lab.set_all({"cloudlet:stacks.notes.compose": "apps/notes"})
+    (apps := lab.root / "apps").mkdir()
+    (lab.root / "notes").rename(apps / "notes")
+    (apps / "other.yml").write_text(compose)
+    lab.add_path("apps/other.yml", "other")
+    assert not (apps / "notes/.gitignore").exists()
+
+
+@pytest.mark.integration
+def test_a_refused_add_leaves_gits_index_as_it_is(lab):
+    write(lab, {"compose.yaml": "services: {web: {build: absent}}", ".env": "PORT=80"})
+    for command in ("init", "add ."):
+        git(lab, *command.split())
+    with pytest.raises(OperationError, match="absent"):
+        lab.add_path("notes")
+    assert "notes/.env" in git(lab, "ls-files")
+
+
+@pytest.mark.integration
+def test_a_name_alone_removes_no_committed_file_from_git(lab):
+    write(lab, {"compose.yaml": "services: {web: {image: web}}", ".env.test": "PORT=80"})
+    for command in ("init", "add .", "commit -m first"):
+        git(lab, *command.split())
+    write(lab, {".env.test": "PORT=81"})
+    assert "notes/.env.test is committed already" in lab.add_path("notes")
+    assert git(lab, "diff", "--cached") == ""
+
+
 @pytest.mark.parametrize("ignore", ["", "*\n!*\n", "!**/.env*\n"])
 def test_a_build_gets_no_planted_password(lab, ignore):
     plant(lab)
