@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 from pathlib import Path
+from typing import Literal
 
 from components.compose.translation.disk import GitError
 
@@ -42,6 +43,20 @@ def committed(folder: Path) -> set[tuple[str, str]]:
     form = ("--format=", "--raw", "-z", "--no-abbrev", "--no-renames", "--no-show-signature")
     words = _words(folder, "log", "HEAD", "--relative", *form, "--", ".")
     return {(path, raw.split()[3]) for raw, path in zip(words[::2], words[1::2], strict=False)}
+
+
+def change_of(file: Path) -> Literal["added", "changed", ""]:
+    """Returns how a tracked file, in the index or on disk, differs from HEAD; "" if it does not."""
+    status = ("--literal-pathspecs", "status", "--porcelain", "--no-renames", "-z", "--", file.name)
+    if not (lines := _words(file.parent, *status)):
+        return ""
+    return "added" if "A" in lines[0][:2] else "changed"
+
+
+def untrack(file: Path) -> None:
+    """Removes a file from git's index, and leaves it on disk."""
+    if tracked(file):
+        _words(file.parent, "--literal-pathspecs", "rm", "--cached", "--force", "--", file.name)
 
 
 def _listed(path: Path, *options: str) -> frozenset[str]:

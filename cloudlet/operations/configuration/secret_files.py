@@ -1,0 +1,150 @@
+"""Keeps the env files and secret files of an added application out of git."""
+
+import os
+import re
+import shlex
+from collections.abc import Callable, Generator, Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+from cloudlet.operations import last_deployed
+from cloudlet.operations.catalogue import origin
+from cloudlet.operations.errors import OperationError
+from cloudlet.program import stack_files
+from components.compose.report import one_line
+from components.compose.translation.disk import GitError
+from components.config.fields import compose_files
+from components.config.paths import portable
+from components.mounted_folders import git_files
+from components.project.secret_names import is_secret_file
+
+from .lab_edit import LabEdit
+
+# These have the files of other projects, or are ignored as a whole.
+_UNSEARCHED = {".git", ".cloudlet", ".venv", "node_modules", "site-packages", "vendor"}
+
+
+@contextmanager
+def kept_out_of_git(edit: LabEdit, name: str, show: Callable[[str], None]) -> Generator[None]:
+    """Makes git ignore the secret files of the stack ``name``, and lists those that the stack reads
+    under ``localFiles``. Changes git's index only if the ``with`` block raises no error.
+
+    Raises ComposeError for a mistake in the stack, and OperationError if git would take a file.
+    """
+    files, read = _files(edit, name)
+    if needed := {str(edit.written_paths([file])) for file in read}:
+        listed = edit.get("stacks", name).get("localFiles") or ()
+        edit.set(("stacks", name, "localFiles"), sorted({*listed, *needed}))
+    ignored: list[str] = []
+    tracked: list[Path] = []
+    for file in sorted(files):
+        if not file.exists():
+            # The user may write a .env later.
+            with suppress(OSError, GitError):
+                _ignore(file)
+            continue
+        with _explaining(shown := portable(file, edit.root)):
+            is_new = _ignore(file)
+            if git_files.tracked(file):
+                tracked.append(file)
+            elif is_new:
+                ignored.append(shown)
+    if ignored:
+        copy = f"another computer that deploys {name} needs a copy"
+        show(one_line(f"git now ignores {', '.join(ignored)}; {copy}"))
+    yield
+    # A .gitignore has no effect on a file in the index.
+    for file in tracked:
+        with _explaining(shown := portable(file, edit.root)):
+            show(one_line(_untrack(file, shown, is_read=file in {it.resolve() for it in read})))
+
+
+def _untrack(file: Path, shown: str, *, is_read: bool) -> str:
+    """Removes the file from git's index if that keeps new content out, and returns a message. The
+    next commit would delete a committed file in other clones, so its name alone is no reason."""
+    change = git_files.change_of(file)
+    if change == "added":
+        git_files.untrack(file)
+        return f"git now ignores {shown}, which was staged; another computer needs a copy"
+    if change and is_read:
+        git_files.untrack(file)
+        return (
+            f"git no longer tracks {shown}, so no commit takes its new content. Your next commit "
+            "deletes it in other clones; copy it to each computer that deploys"
+        )
+    return (
+        f"warning: {shown} is committed already; if it has a password, run "
+        f"`git rm --cached {shlex.quote(shown)}`, and change the password"
+    )
+
+
+@contextmanager
+def _explaining(shown: str) -> Generator[None]:
+    try:
+        yield
+    except (OSError, GitError) as error:
+        reason = error.strerror if isinstance(error, OSError) else error
+        raise OperationError(
+            one_line(
+                f"{shown} may have secrets, but cannot be kept out of git ({reason}); correct "
+                "that, and add the application again"
+            )
+        ) from None
+
+
+def _files(edit: LabEdit, name: str) -> tuple[set[Path], set[Path]]:
+    """Returns the stack's secret files, and the paths by which its compose files read them."""
+    lab, root = edit.lab(), edit.root.resolve()
+    stack = lab.stacks[name]
+    # The files of a template have only placeholders.
+    if origin.of_file(stack.files[0]):
+        return set(), set()
+    last = last_deployed.of_stack(edit.stack, lab)
+    source = stack_files.source_of(lab, stack, edit.root, last)
+    spec = stack_files.load_from(source, lab, stack, builds=True)
+    folder = stack.files[0].parent.resolve()
+    # The project's own folder also has the files of other stacks.
+    data = {Path(data.source).resolve() for data in spec.data_folders if data.source}
+    others = {other.files[0].parent.resolve() for other in lab.stacks.values()}
+    found = () if root.is_relative_to(folder) else _by_name(folder, data | others)
+    # Git stores a link, and not the content of its target.
+    files = {Path(os.path.realpath(folder / file)) for file in (*spec.secret_files, *found)}
+    files = {
+        file
+        for file in files
+        if file.parent.is_dir()
+        and not file.is_dir()
+        and (file.is_relative_to(folder) or file.is_relative_to(root))
+    }
+    read = {Path(os.path.normpath(file)) for file in source.folder.opened}
+    return files, {file for file in read if file.is_file() and file.resolve() in files}
+
+
+def _by_name(folder: Path, skipped: set[Path]) -> Iterator[Path]:
+    """Yields the secret files below ``folder``, except in the subfolders ``skipped`` and in those
+    of the catalogue's applications, which another lab may have."""
+    for above, folders, files in os.walk(folder):
+        folders[:] = [
+            inner
+            for inner in folders
+            if inner not in _UNSEARCHED
+            and Path(above, inner) not in skipped
+            and not any(map(origin.of_file, compose_files(Path(above, inner))))
+        ]
+        yield from (Path(above, file) for file in files if is_secret_file(file))
+
+
+def _ignore(file: Path) -> bool:
+    """Adds the file to the .gitignore beside it, which wins over all others. Returns whether that
+    was needed. Outside a repository it is, because `git init` may follow."""
+    rules = file.with_name(".gitignore")
+    line = b"/" + re.sub(rb"[*?\[\\ ]", rb"\\\g<0>", os.fsencode(file.name))
+    text = rules.read_bytes() if rules.exists() else b""
+    is_ignored = git_files.is_ignored(file)
+    if is_ignored or (is_ignored is None and line in text.splitlines()):
+        return False
+    if rules.is_symlink():
+        raise GitError("git reads no .gitignore that is a link")
+    with rules.open("ab") as output:
+        output.write(b"\n" * (text[-1:] not in (b"", b"\n")) + line + b"\n")
+    return True
