@@ -24,7 +24,7 @@ from components.names.server_certificate import CertificateError, ServerCertific
 from components.project import localhost
 from components.project.hints import hint, set_secret
 
-from . import applications, public_before, route_switch, stack_variables, web_pages
+from . import applications, route_switch, stack_variables, web_pages
 from .stack_files import LabStacks
 
 if TYPE_CHECKING:
@@ -59,7 +59,7 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
 
     Raises:
         ConfigError: the CA or certificate does not match the hostnames, or a hostname
-            lacks its password, or would become public without its access control.
+            lacks its password.
     """
     names, lab_name, now = lab.names, pulumi.get_stack(), datetime.now(UTC)
     if names is None:
@@ -67,9 +67,8 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
     acme_settings = acme.settings(lab)
     has_own_authority = not names.certificate and not acme_settings
     ungenerated = [*_ungenerated(names, needs_authority=has_own_authority)]
-    problems = [*_newly_public_errors(names, stacks)]
-    if problems := problems + ([] if pulumi.runtime.is_dry_run() else ungenerated):
-        raise config.ConfigError(problems)
+    if ungenerated and not pulumi.runtime.is_dry_run():
+        raise config.ConfigError(ungenerated)
 
     front_page, address = names.front_page(lab_name), lab.proxy_address
     secrets = _secrets_in_labels(lab, stacks)
@@ -199,30 +198,6 @@ def _expiry_warnings(names: Names, certificate: ServerCertificate, now: datetime
     if names.certificate and (ending := expiry(certificate.expires, now)):
         return [f"certificate: {ending}; {_certificate_hint(names)}"]
     return []
-
-
-def _newly_public_errors(names: Names, stacks: LabStacks) -> Iterator[str]:
-    """Yields an error for each hostname that would be opened to the internet although its service
-    expects another proxy, such as Traefik, to control access. Skips hostnames that are already
-    public, so that an existing lab can still be deployed."""
-    open_ = [
-        unprotected
-        for unprotected in stacks.unprotected
-        if unprotected.route.public and not names.targets[unprotected.route.name].force
-    ]
-    before = public_before.routes() if open_ else ()
-    for unprotected in open_:
-        route = unprotected.route
-        url = names.host(route.name, pulumi.get_stack()) + route.path
-        if not any(
-            (url, replace(route, sticky=is_sticky).in_words) in before
-            for is_sticky in (False, True)
-        ):
-            yield (
-                f"names.{route.name}.public: cloudlet's proxy does not use {unprotected.source}, "
-                f"so the whole internet would reach {route.service} without that protection; write "
-                "login: true beside public. If the service needs no protection, write login: false"
-            )
 
 
 def _ungenerated(names: Names, *, needs_authority: bool) -> Iterator[str]:

@@ -77,8 +77,7 @@ async def _site(
         )
         raise pulumi.RunError("\n".join(lines))
     routes = {(route.name, route.path): route for stacks in every for route in stacks.routes}
-    unprotected = [route for stacks in every for route in stacks.unprotected]
-    whole = replace(lab_stacks, specs=specs, routes=[*routes.values()], unprotected=unprotected)
+    whole = replace(lab_stacks, specs=specs, routes=[*routes.values()])
     try:
         names = host_names.read(hostnames.lab, whole)
     except ConfigError as error:

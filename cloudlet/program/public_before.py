@@ -1,4 +1,4 @@
-"""Reads from the Pulumi state which hostnames are already public."""
+"""Reads from the Pulumi state which routes the proxy has already."""
 
 from components.dynamic import program_state
 from components.project import saved_state
@@ -10,7 +10,6 @@ def routes() -> set[tuple[str, str]]:
     A resource's ``check`` method sees them only after other resources have changed,
     and not for a newly added manager phone.
     """
-    # An unknown route counts as private, which is the stricter case.
     saved = program_state.if_readable() or ()
     return {
         (place, target)

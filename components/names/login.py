@@ -1,10 +1,10 @@
-"""The proxy's password login (HTTP basic auth), and warnings about ways around it. Does no I/O."""
+"""The proxy's password login (HTTP basic auth), and the checks for ways around it. Does no I/O."""
 
 import base64
 import hashlib
 import secrets
 import string
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 import bcrypt
@@ -18,7 +18,7 @@ from . import old_proxy
 from .proxy import Route
 
 # DNS and Syncthing's protocols, none of which leads to what a login protects.
-_WITHOUT_PAGES = frozenset({53, 853, 21027, 22000})
+WITHOUT_PAGES = frozenset({53, 853, 21027, 22000})
 USER = "admin"
 # How each login of this user begins in the header Authorization. Six bytes need no padding.
 USER_PREFIX = base64.b64encode(f"{USER}:".encode()).decode()
@@ -40,6 +40,15 @@ class Unprotected:
 
     route: Route
     source: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class LostProtection:
+    """Messages about access control that no proxy applies: ``errors`` if a visitor could reach the
+    service, and otherwise ``warnings``."""
+
+    errors: Sequence[str]
+    warnings: Sequence[str]
 
 
 def new_password() -> str:
@@ -73,34 +82,25 @@ def _hash(password: str, host: str) -> str:
 
 
 def unprotected(
-    names: Names | None, routes: Sequence[Route], stacks: Mapping[str, StackSpec]
+    names: Names | None,
+    routes: Sequence[Route],
+    stacks: Mapping[str, StackSpec],
+    earlier: Iterable[StackSpec] = (),
 ) -> list[Unprotected]:
     """Returns the routes whose service expects access control from another proxy, such as Traefik,
-    and whose entry in the setting ``cloudlet:names`` does not set ``login``."""
-    services = services_by_name(stacks)
+    and whose entry in the setting ``cloudlet:names`` does not set ``login``. That proxy may be in
+    one of the swarm's ``earlier`` stacks."""
+    services, every = services_by_name(stacks), [*earlier, *stacks.values()]
     return [
         Unprotected(route=route, source=source)
         for route in routes
         if names and names.targets[route.name].login is None
         for spec, service in [services[route.service]]
         if (
-            source := old_proxy.protection(service, spec, stacks.values())
+            source := old_proxy.protection(service, spec, every)
             or old_proxy.guard_in_front(service, spec)
         )
     ]
-
-
-def unnamed(routes: Sequence[Route], stacks: Mapping[str, StackSpec]) -> dict[str, str]:
-    """Returns the services without a hostname that expect access control from a proxy like Traefik,
-    each with the setting that shows this. Empty if the lab runs that proxy itself."""
-    services, named = services_by_name(stacks), {route.service for route in routes}
-    if any(old_proxy.reads_labels(service) for _, service in services.values()):
-        return {}
-    return {
-        name: source
-        for name, (spec, service) in services.items()
-        if name not in named and (source := old_proxy.protection(service, spec, stacks.values()))
-    }
 
 
 def target_of(service: Service, stack: str) -> str:
@@ -110,25 +110,52 @@ def target_of(service: Service, stack: str) -> str:
 
 
 def lost_protection(
-    names: Names | None, routes: Sequence[Route], stacks: Mapping[str, StackSpec]
-) -> Iterator[str]:
-    """Yields a warning for each service that loses the access control of a proxy like Traefik."""
+    names: Names | None,
+    routes: Sequence[Route],
+    stacks: Mapping[str, StackSpec],
+    earlier: Collection[StackSpec] = (),
+) -> LostProtection:
+    """Checks the services that expect access control from a proxy like Traefik. The ports that
+    cloudlet's proxy takes over must still be published in ``stacks``."""
     services = services_by_name(stacks)
-    for exposure in unprotected(names, routes, stacks):
-        yield (
-            f"{_key(*services[exposure.route.service])}: cloudlet's proxy does not use "
-            f"{exposure.source}, so that protection is gone; write login: true under "
-            f"names.{exposure.route.name} to ask for a password, or login: false to end this "
-            "warning"
-        )
-    for name, source in unnamed(routes, stacks).items():
-        spec, service = services[name]
-        yield (
-            f"{_key(spec, service)}: no proxy of the lab reads {source}, so that protection is "
-            f'gone; to ask for a password, give it the name {{service: "'
-            f'{target_of(service, spec.name)}", login: true}} under '
+    errors = [
+        f"{_key(*services[gap.route.service])}: cloudlet's proxy does not use {gap.source}, so the "
+        f"name {gap.route.name} would be open without that protection; write login: true under "
+        f"names.{gap.route.name} to ask for a password, or login: false if it needs none"
+        for gap in unprotected(names, routes, stacks, earlier)
+    ]
+    warnings: list[str] = []
+    for spec, service, source in _unnamed(routes, stacks, earlier):
+        start = f"{_key(spec, service)}: no proxy of the lab reads {source}"
+        remedy = (
+            f'give it the name {{service: "{target_of(service, spec.name)}", login: true}} under '
             f"{setting_name('cloudlet:names')}"
         )
+        page = old_proxy.port(service)
+        ports = service.host_ports or service.ports
+        if any(port.protocol == "tcp" and port.target == page for port in ports):
+            errors.append(
+                f"{start}, so its port {page} would be published without that protection; "
+                f"{remedy}, or remove the port. If it needs no protection, remove that setting"
+            )
+        else:
+            warnings.append(f"{start}; to reach the service with a password, {remedy}")
+    return LostProtection(errors=[*dict.fromkeys(errors)], warnings=warnings)
+
+
+def _unnamed(
+    routes: Sequence[Route], stacks: Mapping[str, StackSpec], earlier: Iterable[StackSpec]
+) -> list[tuple[StackSpec, Service, str]]:
+    """Returns the services without a hostname that expect access control from a proxy like Traefik,
+    each with the setting that shows this. Empty if the lab runs that proxy itself."""
+    every, named = [*earlier, *stacks.values()], {route.service for route in routes}
+    if any(old_proxy.reads_labels(other) for spec in every for other in spec.services.values()):
+        return []
+    return [
+        (spec, service, source)
+        for name, (spec, service) in services_by_name(stacks).items()
+        if name not in named and (source := old_proxy.protection(service, spec, every))
+    ]
 
 
 def bypasses(routes: Sequence[Route], stacks: Mapping[str, StackSpec]) -> Iterator[str]:
@@ -142,7 +169,7 @@ def bypasses(routes: Sequence[Route], stacks: Mapping[str, StackSpec]) -> Iterat
             ports = [
                 port
                 for port in entrance.host_ports or entrance.ports
-                if port.target not in _WITHOUT_PAGES
+                if port.target not in WITHOUT_PAGES
             ]
             numbers = sorted({str(port.published or port.target) for port in ports})
             if numbers:

@@ -52,14 +52,11 @@ class Surroundings:
 
 @dataclass(frozen=True, kw_only=True)
 class LabStacks:
-    """Docker stacks, ready to deploy; ``specs`` include the HTTPS proxy's. ``unprotected``
-    lists the proxy's routes that have no basic auth, although their service expects another proxy,
-    such as Traefik, to control access."""
+    """Docker stacks, ready to deploy; ``specs`` include the HTTPS proxy's."""
 
     specs: dict[str, StackSpec]
     routes: list[Route]
     warnings: list[str]
-    unprotected: list[login.Unprotected]
 
 
 def load_stacks(
@@ -83,10 +80,12 @@ def load_stacks(
     proxied = _with_ports(loaded) - _with_ports(routed.specs)
     placed = layout.place(routed.specs, proxied, around.earlier.values())
     imports = review(placed, around.root)
+    lost = login.lost_protection(names, own_routes, loaded, around.earlier.values())
 
     errors = [
         *read.problems,
         *routed.errors,
+        *lost.errors,
         *layout.conflicts({**around.earlier, **routed.specs}, secrets),
         *layout.errors(placed),
         *protection.errors(placed, around.stores, layout.nodes),
@@ -101,7 +100,7 @@ def load_stacks(
     warnings = [
         *read.warnings,
         *(line for spec in loaded.values() for line in one_machine.warnings(spec, own_routes)),
-        *login.lost_protection(names, own_routes, loaded),
+        *lost.warnings,
         *routed.warnings,
         *imports.warnings,
         *protection.warnings(placed, around.stores),
@@ -121,7 +120,6 @@ def load_stacks(
         specs=secret_places.with_masked_notes(specs),
         routes=[*routed.routes],
         warnings=repeats.merged(secret_places.masked(warnings, loaded.values()), owners),
-        unprotected=login.unprotected(names, own_routes, loaded),
     )
 
 

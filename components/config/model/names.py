@@ -42,8 +42,8 @@ class WrittenName(Written):
     )
     force: bool = Field(
         default=False,
-        description="whether the hostname may be public although its stack controls Docker, has a "
-        "password that is not a secret, or has lost the protection of its old proxy",
+        description="whether the hostname may be public although its stack controls Docker, or has "
+        "a password that is not a secret",
     )
 
 

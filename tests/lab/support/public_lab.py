@@ -17,8 +17,8 @@ WIKI, NOTES = f"https://wiki.{DOMAIN}/", f"https://notes.{DOMAIN}/"
 PRIVATE = tuple(f"{name}.{DOMAIN}" for name in ("notes", "other", "lab", "unknown"))
 PUBLISHED = 8088
 PUBLIC = {"service": "wiki_web:80", "paths": {"/api": "https://wiki_api:80"}, "public": True}
-# Without `force`, cloudlet refuses to publish a service that expects a login of its old proxy.
-HOSTNAMES = {"wiki": PUBLIC | {"force": True}, "notes": "notes_web:80", "other": "other_web:80"}
+# Without `login`, cloudlet refuses a name for a service that expects a login of its old proxy.
+HOSTNAMES = {"wiki": PUBLIC | {"login": False}, "notes": "notes_web:80", "other": "other_web:80"}
 _OLD_LOGIN = {"traefik.http.routers.wiki.middlewares": "authelia@docker"}
 
 

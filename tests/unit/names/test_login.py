@@ -3,8 +3,6 @@
 import base64
 import json
 import re
-import subprocess
-from types import SimpleNamespace
 
 import bcrypt
 import pulumi
@@ -13,7 +11,6 @@ import pytest
 from cloudlet.operations.lifecycle.summary import summary
 from cloudlet.program import public_before
 from components.names import proxy
-from components.run import begin_run
 from components.services.fingerprints import spec_digest
 from tests.unit.names.test_lab_names import preview, read  # noqa: F401  (a fixture)
 from tests.unit.names.test_public import PUBLIC, public_caddyfile, published
@@ -29,17 +26,14 @@ def labels(written):
     return f"labels: {json.dumps(written)}"
 
 
+def refusals(*arguments, **settings):
+    with pytest.raises(pulumi.RunError) as raised:
+        read(*arguments, **settings)
+    return [line for line in str(raised.value).splitlines() if "that protection" in line]
+
+
 def hashes(caddyfile):
     return re.findall(r"admin (\S{60})\n", caddyfile)
-
-
-def state(monkeypatch, routes):
-    begin_run()
-    site = {"type": "pulumi-python:dynamic/cloudlet:ProxySite", "inputs": {"routes": routes}}
-    printed = SimpleNamespace(
-        returncode=0, stdout=json.dumps({"deployment": {"resources": [site]}})
-    )
-    monkeypatch.setattr(subprocess, "run", lambda *_, **__: printed)
 
 
 def test_both_proxies_get_only_a_hash_that_is_the_same_on_every_computer(tmp_path):
@@ -131,10 +125,12 @@ PROTECTED = [
 
 
 @pytest.mark.parametrize("web", PROTECTED)
-def test_the_plan_says_that_the_old_proxys_protection_is_gone(tmp_path, web):
-    (line,) = read(tmp_path, web).warnings
+def test_a_name_that_would_lose_its_files_protection_is_refused_until_login_is_written(
+    tmp_path, web
+):
+    (line,) = refusals(tmp_path, web)
     assert line.startswith("stacks.wiki: services.web: cloudlet's proxy does not use the ")
-    assert "protection is gone; write login: true under names.wiki" in line
+    assert "write login: true under names.wiki" in line
     assert "hidden" not in line
     for decided in (True, False):
         assert read(tmp_path, web, names={"wiki": LOGIN | {"login": decided}}).warnings == ()
@@ -157,7 +153,7 @@ def test_the_plan_says_that_the_old_proxys_protection_is_gone(tmp_path, web):
 )
 def test_protection_may_be_in_the_old_proxys_own_service(tmp_path, web, more):
     (tmp_path / "nginx.conf").write_text("auth_basic_user_file /p;\nproxy_pass http://web:80;")
-    lines = [it for it in read(tmp_path, web, more).warnings if "protection is gone" in it]
+    lines = refusals(tmp_path, web, more)
     assert [line.partition(": cloudlet")[0] for line in lines] == ["stacks.wiki: services.web"]
 
 
@@ -180,39 +176,39 @@ def test_labels_that_only_route_get_no_warning(tmp_path, written):
 
 def test_a_service_without_a_name_is_told_how_to_get_a_login(tmp_path):
     web = labels(GATE | {"traefik.http.services.n.loadbalancer.server.port": "3000"})
-    (line,) = read(tmp_path, web, names={}).warnings
-    assert 'gone; to ask for a password, give it the name {service: "wiki_web:3000", login' in line
+    (line,) = read(tmp_path, f'{web}, ports: ["2222:22"]', names={}).warnings
+    assert 'give it the name {service: "wiki_web:3000", login: true}' in line
+    assert read(tmp_path, web, "  proxy: {image: 'traefik:v3'}", names={}).warnings == ()
+
+
+def test_a_protected_page_is_not_published_while_no_proxy_protects_it(tmp_path):
+    web = f'{labels(GATE)}, ports: ["8080:3000"]'
+    (line,) = refusals(tmp_path, web, names={})
+    assert 'give it the name {service: "wiki_web:3000", login: true}' in line
     assert read(tmp_path, web, "  proxy: {image: 'traefik:v3'}", names={}).warnings == ()
 
 
 @pytest.mark.parametrize(
-    "before",
+    "names",
     [
-        {},
-        {"wiki.a.org": "wiki_web:80"},
-        {"wiki.a.org": "wiki_web:80 (public, login)"},
-        {"wiki.a.org": "notes_web:80 (public)"},
+        {"wiki": LOGIN, "old": "wiki_web:80"},
+        {"old": {"service": "notes_web", "paths": {"/wiki": "wiki_web:80"}}},
     ],
 )
-def test_a_name_becomes_public_without_its_protection_only_on_request(
-    tmp_path, monkeypatch, before
-):
-    state(monkeypatch, before)
-    with pytest.raises(pulumi.RunError, match=r"names.wiki.public: .*write login: true beside"):
-        published(tmp_path, labels(GATE))
-    for consent in ({"login": True}, {"login": False}, {"force": True}):
+def test_each_name_and_path_of_a_protected_service_needs_its_own_decision(tmp_path, names):
+    (line,) = refusals(tmp_path, labels(GATE), names=names)
+    assert "under names.old" in line
+
+
+def test_only_login_lets_a_name_be_public_without_its_protection(tmp_path):
+    for undecided in ({}, {"force": True}):
+        with pytest.raises(pulumi.RunError, match=r"write login: true under names.wiki"):
+            published(tmp_path, labels(GATE), wiki=PUBLIC | undecided)
+    for consent in ({"login": True}, {"login": False}):
         assert proxy.PUBLIC_STACK in published(tmp_path, labels(GATE), wiki=PUBLIC | consent).stacks
 
 
-def test_a_name_that_is_public_already_still_deploys_with_a_warning(tmp_path, monkeypatch):
-    state(monkeypatch, {"wiki.a.org": "wiki_web:80 (public)"})
-    (line,) = published(tmp_path, labels(GATE)).warnings
-    assert "protection is gone" in line
-    with pytest.raises(pulumi.RunError, match=r"names.wiki.public"):
-        published(tmp_path, labels(GATE), wiki=PUBLIC | {"paths": {"/a": "wiki_web:81"}})
-
-
-def test_without_pulumi_no_name_counts_as_public():
+def test_without_pulumi_no_route_counts_as_deployed():
     assert public_before.routes() == set()
 
 

@@ -73,11 +73,11 @@ def page_fault(lab):
 
 @pytest.mark.promise("name-login")
 class TestALogin:
-    def test_a_name_that_is_public_without_its_old_login_stays_with_a_warning(self, lab):
-        """As a released lab has it, which needed no `force`."""
+    def test_a_name_is_refused_without_its_old_login_until_its_owner_decides(self, lab):
         change_settings(lab, names=HOSTNAMES | {"wiki": PUBLIC})
-        plan = lab.pulumi("preview", "--expect-no-changes").ok().output
-        assert "protection is gone; write login: true under names.wiki" in plan
+        refused = lab.pulumi("preview")
+        assert refused.status != 0
+        assert "write login: true under names.wiki" in refused.output
 
     def test_it_restarts_only_the_proxy_for_public_names(self, lab):
         before = containers(lab)
@@ -85,7 +85,7 @@ class TestALogin:
         assert "creates the password of wiki" in lab.operations("preview", "--verbose").ok().output
         assert "namePasswords.wiki: is missing" in lab.pulumi("preview").output
         make_authority(lab)
-        assert "protection is gone" not in lab.up().ok().output
+        lab.up().ok()
         assert restarted(lab, before) == {"cloudlet-public_proxy"}
         lab.pulumi("preview", "--expect-no-changes").ok()
 

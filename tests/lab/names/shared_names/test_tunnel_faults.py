@@ -13,7 +13,6 @@ from tests.lab.support.power import FAULTS
 from tests.lab.support.public_lab import (
     DOMAIN,
     HOSTNAMES,
-    PUBLIC,
     WIKI,
     go_outside,
     key_file,
@@ -81,7 +80,9 @@ def test_the_name_answers_within_a_minute_after_the_tunnels_phone_is_killed(lab,
 class TestTheOwnerEditsTheTunnel:
     def test_a_name_that_is_private_again_does_not_answer_outside(self, lab, visitor):
         change_settings(
-            lab, names=HOSTNAMES | {"wiki": PUBLIC | {"public": False}}, proxyNetwork="perStack"
+            lab,
+            names=HOSTNAMES | {"wiki": HOSTNAMES["wiki"] | {"public": False}},
+            proxyNetwork="perStack",
         )
         lab.up().ok()
         assert visitor.get(WIKI, "-w '%{http_code}'") == "404"
