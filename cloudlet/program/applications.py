@@ -87,12 +87,18 @@ def _shown_login(name: str, spec: StackSpec, lab: config.LabConfig) -> AdminLogi
         return None
     login = admin_login.guess(spec, stack_variables.secrets(lab, stack))
     if login is None:
-        return AdminLogin(user="", secret="") if stack.sandbox else None
+        is_open = stack.sandbox and not _is_behind_login(name, lab)
+        return AdminLogin(user="", secret="") if is_open else None
     # The output is plain text, so it must not repeat an encrypted variable.
     for variable, value in stack.variables.items():
         if variable not in stack.plain_variables and contains(login.user, value):
             return AdminLogin(user="", secret=login.secret)
     return login
+
+
+def _is_behind_login(name: str, lab: config.LabConfig) -> bool:
+    keys = stack_variables.hosts(lab, name)
+    return bool(lab.names and keys and all(lab.names.targets[key].login for key in keys))
 
 
 def _all_addresses(services: Mapping[str, Service], lab: config.LabConfig) -> list[str]:

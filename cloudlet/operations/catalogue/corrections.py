@@ -4,6 +4,7 @@ import re
 from collections.abc import Mapping
 from copy import deepcopy
 from dataclasses import dataclass, field, replace
+from typing import Any
 
 import yaml
 
@@ -11,10 +12,27 @@ from cloudlet.program.sandbox import FILES
 from components.compose.yaml_text import parse
 from components.project.hints import hint
 
+from .ports import ClosedPorts
 from .source import COMPOSE
 
 OVERRIDE_FILE = "compose.override.yaml"
 _HEADER = "# cloudlet's corrections of the template. The values are in .env.\n"
+_CLOSED = (
+    "# `ports: !override` replaces the ports of compose.yaml, which no login would protect.\n"
+    "# To publish a port, add it to that list.\n"
+)
+
+
+class _Replacing(list[object]):
+    """A list that replaces the one in the first compose file. Compose would merge the two."""
+
+
+class _OverrideDumper(yaml.SafeDumper):
+    def represent_replacing(self, items: _Replacing) -> yaml.Node:
+        return self.represent_sequence("!override", items)
+
+
+_OverrideDumper.add_representer(_Replacing, _OverrideDumper.represent_replacing)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -28,8 +46,10 @@ class Correction:
     """More keys for the services, such as ``ports``."""
     dropped: tuple[str, ...] = ()
     """The template's ports and mounted files that begin with one of these texts are left out."""
-    login: bool = False
-    """Whether its hostnames get the proxy's login, because it starts without a password."""
+    admin_password: str = ""
+    """The variable from which the application takes its admin's password."""
+    built_in_passwords: tuple[str, ...] = ()
+    """The template's passwords that are also written outside it, so they cannot be generated."""
     advice: str = ""
     """What the owner must still do. It may have the fields of :meth:`advice_for`."""
     port: int = 0
@@ -55,7 +75,6 @@ _BY_TEMPLATE = {
         services=("adguardhome",),
         # The profiler's port has no login, and the phone's own DHCP server for USB has port 67.
         dropped=("6060:", "67:", "68:"),
-        login=True,
         # Otherwise its setup moves the page to port 80, and its name leads nowhere.
         variables={"ADGUARD_HOME_DEFAULT_WEB_PORT": "3000"},
         advice="in its setup, keep port 3000 for the admin web interface. Its DHCP server gets no "
@@ -73,13 +92,12 @@ _BY_TEMPLATE = {
             # The template's check calls the service's name, which the host network lacks.
             "healthcheck": {"test": ["CMD", "curl", "-f", "http://127.0.0.1:8123/"]},
         },
-        login=True,
         port=8123,
         # It reverts the HTTP settings of configuration.yaml unless an admin confirms them within
         # five minutes: AUTO_REVERT_DELAY in homeassistant/components/http/config.py.
         advice=_SETUP + "trust X-Forwarded-For from {pool} under Settings > System > Network, and "
-        "confirm that after its restart, or its name answers with 400. Last, remove login from "
-        "names.{stack}. It discovers devices only with "
+        "confirm that after its restart, or its name answers with 400. Last, write login: false "
+        "under names.{stack}. It discovers devices only with "
         "network_mode: host, and cannot open a USB stick (docs/guides/home-network.md)",
     ),
     # Homepage rejects unlisted hostnames: https://github.com/gethomepage/homepage/discussions/5090
@@ -87,7 +105,6 @@ _BY_TEMPLATE = {
     "jellyfin": Correction(
         services=("jellyfin",),
         keys={"ports": ["8096:8096"]},
-        login=True,
         port=8096,
         advice=_SETUP + "replace login by keepPort under names.{stack}, so that a TV without the "
         "lab's root certificate can use port 8096",
@@ -101,6 +118,7 @@ _BY_TEMPLATE = {
             "LD_DB_PASSWORD": None,
             "LD_CSRF_TRUSTED_ORIGINS": "${CLOUDLET_URL}",
         },
+        admin_password="LD_SUPERUSER_PASSWORD",
     ),
     # Nextcloud's clients refuse http:// links: https://github.com/nextcloud/docker/issues/1057
     "nextcloud-aio": Correction(
@@ -111,10 +129,16 @@ _BY_TEMPLATE = {
             "TRUSTED_PROXIES": "{pool}",
         },
     ),
+    # The image's default, written out so that it gets the generated password, too.
+    "plausible": Correction(
+        services=("plausible",),
+        variables={"DATABASE_URL": "postgres://postgres:postgres@plausible_db:5432/plausible_db"},
+    ),
+    # ClickHouse gets its users from a file that the template downloads.
+    "posthog": Correction(services=("clickhouse",), built_in_passwords=("apipass", "apppass")),
     "syncthing": Correction(
         services=("syncthing",),
         keys={"ports": ["22000:22000/tcp", "22000:22000/udp"]},
-        login=True,
         advice="its page has no password of its own, so keep login: true under names.{stack}. "
         "Local discovery does not find it: give your other devices the lab's address with port "
         "22000. Put its folders under /config, where its user may write",
@@ -167,20 +191,30 @@ def correction_of(template: str, compose: str) -> Correction:
     return Correction(services=())
 
 
-def additions(correction: Correction, pool: str) -> tuple[dict[str, str], dict[str, str]]:
-    """Returns a correction's ``.env`` values, and its compose override file."""
-    variables = correction.variables
-    keys = {**correction.keys, **({"environment": [*variables]} if variables else {})}
-    if not keys:
-        return {}, {}
-    # Copied, because PyYAML would write an alias for each repeated object.
-    override = {"services": {name: deepcopy(keys) for name in correction.services}}
-    values = {
+def variables_of(correction: Correction, pool: str) -> dict[str, str]:
+    """Returns a correction's ``.env`` values."""
+    return {
         name: default.replace("{pool}", pool)
-        for name, default in variables.items()
+        for name, default in correction.variables.items()
         if default is not None
     }
-    return values, {OVERRIDE_FILE: _HEADER + yaml.safe_dump(override)}
+
+
+def override_file(correction: Correction, closed: Mapping[str, ClosedPorts]) -> dict[str, str]:
+    """Returns the compose override file by its name, if there is anything to correct or close."""
+    variables = correction.variables
+    keys = {**correction.keys, **({"environment": [*variables]} if variables else {})}
+    # Copied, because PyYAML would write an alias for each repeated object.
+    services: dict[str, dict[str, Any]] = {
+        name: deepcopy(keys) for name in correction.services if keys
+    }
+    for name, ports in closed.items():
+        service = services.setdefault(name, {})
+        service["ports"] = _Replacing([*deepcopy(ports.kept), *service.get("ports", ())])
+    if not services:
+        return {}
+    header = _HEADER + _CLOSED * bool(closed)
+    return {OVERRIDE_FILE: header + yaml.dump({"services": services}, Dumper=_OverrideDumper)}
 
 
 def without_dropped(correction: Correction, compose: str) -> str:

@@ -48,6 +48,9 @@ def secret(helper: str, variable: Callable[[str], str]) -> str:
         return base64.b64encode(secrets.token_bytes(length or 32)).decode()
     if kind == "hash":
         return secrets.token_hex(length or 8)[: length or 8]
+    if kind == "mixed":
+        # cloudlet's own kind, for applications that demand each class of characters.
+        return f"Aa1-{secrets.token_hex(length)}"[:length]
     if kind == "uuid":
         return str(uuid.uuid4())
     if length:

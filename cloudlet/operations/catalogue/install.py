@@ -21,6 +21,7 @@ from components.names.passwords import fixed_passwords
 from components.project.hints import hint, option_hint
 
 from . import earlier, lookup, origin, review, search, source
+from .corrections import OVERRIDE_FILE
 from .images import TemplateImages
 from .template import COMPOSE_FILE, Application
 
@@ -69,9 +70,13 @@ def install(
 
     with ExitStack() as undo:
         with add.editing(stack, root, without_files="" if folder.existed else name) as edit:
-            _add_stack(edit, name, folder, catalogue, template, undo=undo, show=show, yes=yes)
+            access = _add_stack(
+                edit, name, folder, catalogue, template, undo=undo, show=show, yes=yes
+            )
         # The new folder stays only if the lab's config file was saved, too.
         undo.pop_all()
+    for line in access:
+        show(line)
     _show_next_steps(edit, name, folder.path, show)
 
 
@@ -120,8 +125,9 @@ def _add_stack(
     undo: ExitStack,
     show: Callable[[str], None],
     yes: bool,
-) -> None:
-    """Creates what the stack lacks of its folder, settings and secrets, and reviews the result."""
+) -> list[str]:
+    """Creates what the stack lacks of its folder, settings and secrets, and reviews the result.
+    Returns the messages about its login and ports, which are true once the edit is saved."""
     kept_secrets = edit.get("stackSecrets", name)
     application = lookup.converted(edit, catalogue, template, name)
     version = earlier.version_line(catalogue.templates[template])
@@ -133,12 +139,15 @@ def _add_stack(
         header = origin.TemplateOrigin(template=template, is_built_in=is_built_in).line
         compose = header + version + application.files[COMPOSE_FILE]
         _write(folder.path, {**application.files, COMPOSE_FILE: compose}, undo)
-    if is_new:
-        edit.set(("stacks", name, "sandbox"), True)
-        lookup.enter_names(edit, application)
     new_secrets = _missing_secrets(application, kept_secrets, folder)
     for key in new_secrets:
         edit.set_secret(("stackSecrets", name, key), application.secrets[key])
+    access: list[str] = []
+    if is_new:
+        edit.set(("stacks", name, "sandbox"), True)
+        access += lookup.enter_names(edit, name, application)
+    if not folder.existed:
+        access += _closed_ports_lines(application, folder)
 
     spec, privileges = add.check(edit, name, show)
     images = TemplateImages(spec, edit.lab(), _processors(edit))
@@ -152,6 +161,18 @@ def _add_stack(
     # A newer image could migrate existing data without a backup.
     editable = None if may_have_data else folder.path / COMPOSE_FILE
     images.offer_newer(editable, show, yes=yes)
+    return access
+
+
+def _closed_ports_lines(application: Application, folder: _TargetFolder) -> list[str]:
+    closed = "; ".join(
+        f"{', '.join(ports)} of {service}" for service, ports in application.closed_ports.items()
+    )
+    line = (
+        f"These ports of the template stay closed, because no login protects them: {closed}. To "
+        f"publish one, add it to the service's ports in {folder.shown}/{OVERRIDE_FILE}"
+    )
+    return [one_line(line)] if closed else []
 
 
 def _missing_secrets(

@@ -8,8 +8,9 @@ from collections.abc import Collection
 from components import config
 from components.compose import StackSpec
 from components.compose.received import received
+from components.names import hostnames
 
-from . import trusted_proxies
+from . import ports, trusted_proxies
 
 # The group captures the major version. A tag without a version means the latest.
 _POSTGRES = re.compile(r"(?:docker\.io/)?(?:library/)?postgres(?::(\d*)[^@]*)?(?:@.*)?")
@@ -61,6 +62,29 @@ def distrusted_proxy(spec: StackSpec, pool: str) -> list[str]:
         for name, value in service.environment.items()
         if trusted_proxies.in_variable(name, value, pool) != value
     ]
+
+
+def open_ports(spec: StackSpec, lab: config.LabConfig) -> list[str]:
+    """Returns a warning for each service that publishes ports beside the proxy's login, as in an
+    older or edited folder. Empty if the stack has hostnames, but none with a login."""
+    mains = [lab.names.targets[name] for name in hostnames.hosts(lab, spec.name) if lab.names]
+    if mains and not any(main.login for main in mains):
+        return []
+    targets = [target for main in mains for target in (main, *main.paths.values())]
+    warnings: list[str] = []
+    for key, service in spec.services.items():
+        proxied = [it.port for it in targets if it.service == f"{spec.name}_{key}" and it.port]
+        numbers = {
+            port.target
+            for port in service.host_ports or service.ports
+            if not ports.is_harmless(port.target, port.protocol, proxied)
+        }
+        if numbers:
+            warnings.append(
+                f"{key} publishes {', '.join(map(str, sorted(numbers)))} without the proxy's "
+                "login; remove each port that has no login of its own"
+            )
+    return warnings
 
 
 def old_postgres_path(spec: StackSpec) -> list[str]:

@@ -10,7 +10,7 @@ import itertools
 import json
 import re
 import tomllib
-from collections.abc import Callable, Container, Mapping
+from collections.abc import Callable, Container, Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 from typing import Any
@@ -18,12 +18,14 @@ from typing import Any
 from pydantic import BaseModel, Field, ValidationError
 
 from cloudlet.program import sandbox
+from components.compose import ComposeError
 from components.compose.identifiers import LONGEST_SERVICE
 from components.compose.translation.renaming import swarm_name
+from components.compose.yaml_text import Value, parse
 from components.config.names import PATH
 from components.names import name_variables
 
-from . import corrections, helpers, source, trusted_proxies
+from . import corrections, helpers, known_passwords, ports, source, trusted_proxies
 
 COMPOSE_FILE = "compose.yaml"
 _REFERENCE = re.compile(r"\$\{([^${}]+)\}")
@@ -52,6 +54,10 @@ class _Config(BaseModel):
     mounts: list[_TemplateMount] = []
 
 
+class _About(BaseModel):
+    admin_password: str = Field(default="", alias="adminPassword")
+
+
 class _TemplateSettings(BaseModel):
     variables: dict[str, Any] = {}
     config: _Config = _Config()
@@ -71,8 +77,10 @@ class Application:
     fixed: Mapping[str, str]
     with_host: list[str]
     warnings: list[str]
-    login: bool = False
-    """Whether its hostnames need the proxy's login."""
+    admin_secret: str
+    """The secret that is known to become its admin's password; empty if there is none."""
+    closed_ports: Mapping[str, list[str]]
+    """The template's ports that stay unpublished, by service."""
 
 
 def convert(
@@ -92,15 +100,22 @@ def convert(
     for name, value in _implied_variables(compose, variables, stack).items():
         environment.setdefault(name, value)
 
-    corrected_values, added_files = corrections.additions(correction, pool)
     environment = {
         name: trusted_proxies.in_variable(name, value, pool)
-        for name, value in (environment | corrected_values).items()
+        for name, value in (environment | corrections.variables_of(correction, pool)).items()
     }
     mounts = {path: trusted_proxies.in_file(content, pool) for path, content in mounts.items()}
+    services = _services(compose)
+    texts = _Texts(compose=compose, environment=environment, mounts=mounts)
+    _generate_passwords(texts, services, marks, correction.built_in_passwords)
 
     names, paths, hosts, warnings = _names(settings.config, marks, stack)
-    secret_names = marks.name_secrets(environment, compose)
+    secret_names = marks.name_secrets(environment, texts.compose)
+    admin_password = environment.get(correction.admin_password or _admin_variable(files), "")
+    admin_secret = secret_names.get(admin_password, "")
+    closed = (
+        {} if admin_secret else ports.to_close(services, _proxied(services, names, paths, stack))
+    )
     default_host = name_variables.HOST if names else "ENTRY_ADDRESS"
     renderer = _MarkRenderer(hosts=hosts, default_host=default_host, secret_names=secret_names)
     return Application(
@@ -109,18 +124,111 @@ def convert(
                 name: files[name] for name in (source.LICENSE, source.INSTRUCTIONS) if name in files
             },
             **{path: renderer.mounted_file(content) for path, content in mounts.items()},
-            **added_files,
+            **corrections.override_file(correction, closed),
             ".env": renderer.env_file(environment),
-            COMPOSE_FILE: renderer.compose_file(compose, environment),
+            COMPOSE_FILE: renderer.compose_file(texts.compose, environment),
         },
         secrets=marks.make_secrets(secret_names, kept),
         names=names,
         paths=paths,
-        fixed={name: value for name, value in variables.items() if "\0" not in value},
+        fixed={name: value for name in variables if "\0" not in (value := marks.variable(name))},
         with_host=[name for name, value in environment.items() if _DOMAIN.search(value)],
         warnings=[*warnings, *correction.advice_for(stack, pool)],
-        login=correction.login,
+        admin_secret=admin_secret,
+        closed_ports={service: found.closed for service, found in closed.items()},
     )
+
+
+def _services(compose: str) -> dict[str, dict[str, Value]]:
+    """Returns the services as written; none if the file is invalid, which the loader reports."""
+    try:
+        written = parse(compose, source=source.COMPOSE, tagged=[]).get("services")
+    except ComposeError:
+        return {}
+    services = written if isinstance(written, dict) else {}
+    return {name: service for name, service in services.items() if isinstance(service, dict)}
+
+
+def _admin_variable(files: Mapping[str, str]) -> str:
+    """Returns the variable that the template's authors declare as its admin's password. A
+    variable's name proves nothing: Vaultwarden's ADMIN_TOKEN leaves its sign-up open."""
+    try:
+        return _About.model_validate_json(files.get(source.ABOUT, "")).admin_password
+    except ValidationError:
+        return ""
+
+
+def _proxied(
+    services: Iterable[str],
+    names: Mapping[str, str],
+    paths: Mapping[str, Mapping[str, str]],
+    stack: str,
+) -> dict[str, list[int]]:
+    """Returns each service's container ports that a hostname leads to."""
+    by_path = (target for by_name in paths.values() for target in by_name.values())
+    targets = [target.rpartition(":") for target in (*names.values(), *by_path)]
+    return {
+        service: [int(port) for name, _, port in targets if name == _swarm_service(stack, service)]
+        for service in services
+    }
+
+
+def _swarm_service(stack: str, service: str) -> str:
+    return f"{stack}_{swarm_name(service, LONGEST_SERVICE - len(f'{stack}_'))}"
+
+
+@dataclass(kw_only=True)
+class _Texts:
+    """The parts of a template that may have a password. Only ``compose`` has no marks."""
+
+    compose: str
+    environment: dict[str, str]
+    mounts: dict[str, str]
+
+
+def _generate_passwords(
+    texts: _Texts, services: known_passwords.Services, marks: _Marks, built_in: Container[str]
+) -> None:
+    """Replaces each hard-coded password in ``texts`` by one secret, in all places that use it."""
+    environment = texts.environment
+    variables = known_passwords.variables_of(services, environment)
+    environment.update(variables)
+    for password in known_passwords.find(services, environment, variables, texts.mounts):
+        if password.text in built_in:
+            continue
+        mark = marks.secret(password.helper, password.name)
+        marks.replace_value(password.text, mark)
+        for name, value in environment.items():
+            if value.strip("'\"") == password.text and (name in variables or password.is_unique):
+                environment[name] = mark
+            elif claims := password.claims_of(value):
+                environment[name] = marks.token(mark, claims, name)
+            else:
+                environment[name] = password.replaced(f"={value}", mark)[1:]
+        for path in filter(known_passwords.is_setting, texts.mounts):
+            texts.mounts[path] = password.replaced(texts.mounts[path], mark)
+        if password.replaced(texts.compose, mark) != texts.compose:
+            name = _variable_with(mark, password.name, texts)
+            environment[name] = mark
+            # Without braces, which a list in YAML's flow style would not allow.
+            texts.compose = password.replaced(texts.compose, f"${name}")
+
+
+def _variable_with(mark: str, purpose: str, texts: _Texts) -> str:
+    """Returns a variable that has this secret, or else a name that nothing reads yet."""
+    read = re.findall(r"\$\{?(\w+)", texts.compose)
+    # A service passes on a variable that it lists without a value.
+    read += [
+        name for name, value in known_passwords.settings_of(_services(texts.compose)) if not value
+    ]
+    return next(
+        (name for name, value in texts.environment.items() if value == mark),
+        _unused_name(_variable_name(purpose), {*texts.environment, *read, "PWD"}, "_"),
+    )
+
+
+def _variable_name(purpose: str) -> str:
+    return re.sub(r"[^A-Z0-9]+|^(?=[0-9]|$)", "_", purpose.upper())
 
 
 def _mounted_files(config: _Config, marks: _Marks, dropped: Container[str]) -> dict[str, str]:
@@ -226,6 +334,24 @@ class _Marks:
                 raise ValueError(f"{purpose} is larger than 1 MiB, or there are too many secrets")
         return filled
 
+    def secret(self, helper: str, purpose: str) -> str:
+        """Returns the mark of a new secret, which ``helper`` generates."""
+        if len(self._secrets) > _MOST_SECRETS:
+            raise ValueError("there are too many secrets")
+        mark = f"\0secret{next(self._numbers)}\0"
+        self._secrets[mark] = (helper, purpose)
+        return mark
+
+    def token(self, key: str, claims: str, purpose: str) -> str:
+        """Returns the mark of a JSON web token that is signed with the secret marked ``key``."""
+        # The helper's arguments are separated by colons, so it gets the claims as a variable.
+        self._filled[variable := f"claims of {purpose}"] = claims
+        return self.secret(f"jwt:{key}:{variable}", purpose)
+
+    def replace_value(self, value: str, mark: str) -> None:
+        """Replaces the variables with this value, so that tokens are signed with the secret."""
+        self._filled = {name: mark if it == value else it for name, it in self._filled.items()}
+
     def name_secrets(self, environment: Mapping[str, str], compose: str) -> dict[str, str]:
         """Returns a variable name for each generated secret, by its placeholder. A secret overrides
         the ``environment`` variable of the same name. So it reuses a variable's name only if that
@@ -234,7 +360,7 @@ class _Marks:
         taken = {*environment, *re.findall(r"\w+", compose), "PWD", "HOME"}
         for mark, (_, purpose) in self._secrets.items():
             same = [name for name, value in environment.items() if value == mark]
-            wanted = re.sub(r"[^A-Z0-9]+|^(?=[0-9]|$)", "_", purpose.upper())
+            wanted = _variable_name(purpose)
             names[mark] = (
                 wanted if wanted in same else same[0] if same else _unused_name(wanted, taken, "_")
             )
@@ -262,9 +388,7 @@ class _Marks:
         if reference == "domain":
             return f"\0domain{next(self._numbers)}\0"
         if helpers.SECRET.fullmatch(reference):
-            mark = f"\0secret{next(self._numbers)}\0"
-            self._secrets[mark] = (reference, purpose)
-            return mark
+            return self.secret(reference, purpose)
         return helpers.plain(reference) or f"${{{reference}}}"
 
 
@@ -326,8 +450,8 @@ def _names(
     name_of: dict[str, str] = {}
     warnings: list[str] = []
     for domain in sorted(config.domains, key=lambda domain: domain.path not in ("", "/")):
-        service = swarm_name(domain.service, LONGEST_SERVICE - len(f"{stack}_"))
-        host, target = marks.fill(domain.host, "host"), f"{stack}_{service}:{domain.port}"
+        host = marks.fill(domain.host, "host")
+        target = f"{_swarm_service(stack, domain.service)}:{domain.port}"
         if not domain.service or names.get(name_of.get(host, "")) == target:
             continue
         if host in name_of and re.fullmatch(PATH, path := domain.path.rstrip("/*")):

@@ -132,7 +132,8 @@ def _enter_template(
     except OperationError as error:
         show(f"warning: write the names of {name} under cloudlet:names yourself; {error}")
     else:
-        lookup.enter_names(edit, application)
+        for line in lookup.enter_names(edit, name, application):
+            show(line)
 
 
 def check(

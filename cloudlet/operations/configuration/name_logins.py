@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from cloudlet.operations import last_deployed
+from cloudlet.operations.catalogue import review
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.program import stack_files
 from cloudlet.toolchain.terminal import say
@@ -33,6 +34,14 @@ def ensure_passwords(stack: PulumiStack) -> None:
 
 
 def protect(edit: LabEdit, spec: StackSpec) -> list[str]:
+    """Keeps a new stack's access control, and returns messages for the user. For a template, they
+    also name the ports that no login protects."""
+    lines, lab = _keep_access_control(edit, spec), edit.lab()
+    open_ports = review.open_ports(spec, lab) if lab.stacks[spec.name].sandbox else []
+    return [*lines, *(f"warning: stacks.{spec.name}: {line}" for line in open_ports)]
+
+
+def _keep_access_control(edit: LabEdit, spec: StackSpec) -> list[str]:
     """Enables basic auth in cloudlet's proxy for each service of a new stack whose labels ask
     another proxy, such as Traefik, to restrict access. Returns messages for the user."""
     if not old_proxy.may_be_expected(spec):

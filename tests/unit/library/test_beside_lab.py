@@ -83,6 +83,30 @@ def test_a_service_with_an_underscore_shares_a_network_with_the_proxy():
         assert "cloudlet-names-shop_my" in str(made[f"{name}-rollout"]["spec"]["TaskTemplate"])
 
 
+GUARDED = SHOP.replace("{labels: {", "{labels: {traefik.http.routers.a.middlewares: sso@file, ")
+ROUTED = SHOP.replace("{labels: {", "{labels: {traefik.enable: 'true', ")
+TRAEFIK = "services: {door: {image: traefik, command: [--entrypoints.a.http.middlewares=sso@file]}}"
+
+
+@pytest.mark.parametrize(
+    ("text", "more"),
+    [(GUARDED, {}), (ROUTED, {"stacks": {"old": {"file": "old.yml"}}})],
+    ids=["own label", "proxy in the lab's file"],
+)
+def test_a_stack_of_the_program_keeps_its_access_control_or_is_refused(text, more):
+    Path("shop.yml").write_text(text)
+    Path("old.yml").write_text(TRAEFIK)
+
+    def refused():
+        with pytest.raises(pulumi.RunError, match=r"write login: true under names\.shop"):
+            beside()
+
+    with pytest.raises(pulumi.RunError, match="nothing was changed"):
+        resources(refused, **more)
+    decided = {"shop": {"service": "shop_web", "login": False}}
+    assert "shop-web-rollout" in resources(beside, names=decided, **more)
+
+
 def test_a_hostname_that_no_stack_gets_is_refused_before_a_phone_changes(monkeypatch):
     made = []
     monkeypatch.setattr(Recorder, "outputs", lambda _, it: made.append(it.name) or {})

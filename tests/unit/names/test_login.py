@@ -182,7 +182,7 @@ def test_a_service_without_a_name_is_told_how_to_get_a_login(tmp_path):
 
 
 def test_a_protected_page_is_not_published_while_no_proxy_protects_it(tmp_path):
-    web = f'{labels(GATE)}, ports: ["8080:3000"]'
+    web = f'{labels(GATE)}, ports: ["8081:3000"]'
     (line,) = refusals(tmp_path, web, names={})
     assert 'give it the name {service: "wiki_web:3000", login: true}' in line
     assert read(tmp_path, web, "  proxy: {image: 'traefik:v3'}", names={}).warnings == ()

@@ -122,7 +122,7 @@ def test_a_different_template_gets_neither_the_privileges_nor_the_names(lab, fol
     write_template(lab.root / "templates", "other", COMPOSE, SETTINGS)
     lab.add("other", "notes")
     assert "allow" not in lab.written["stacks"]["notes"]
-    assert lab.written["names"] == {"notes": "notes_web:80"}
+    assert lab.written["names"] == {"notes": {"service": "notes_web:80", "login": True}}
     assert lab.environment("notes")["DB_PASSWORD"] == "the-owners\n"
 
 

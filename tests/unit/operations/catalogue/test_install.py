@@ -51,12 +51,13 @@ ADMIN_PASSWORD = "${password}"
 filePath = "/etc/notes.conf"
 content = "url=http://${main_domain} db=${db} key=${hash:20} shell=${HOME} $x"
 """
+ADMIN = {"adminPassword": "ADMIN_PASSWORD"}
 PLAIN = "services: {web: {image: web, env_file: .env}}"
 
 
 @pytest.fixture
 def lab(tmp_path):
-    write_template(tmp_path / "templates", "notes", COMPOSE, SETTINGS)
+    write_template(tmp_path / "templates", "notes", COMPOSE, SETTINGS, **ADMIN)
     return FileLab.at(tmp_path, catalogue="templates")
 
 
@@ -110,6 +111,7 @@ def test_a_service_can_read_its_files_whatever_the_umask_is(lab):
 def test_up_says_how_to_log_in(lab):
     lab.add("notes")
     added(lab, "", "services: {web: {image: web, ports: ['8000:80', '5433:5432']}}")
+    (lab.root / "apps" / "app" / "compose.override.yaml").unlink()
     lines = summary({"applications": applications.describe(lab.lab(), lab.stacks())}, "school")
     assert lines == [
         "",
@@ -178,9 +180,10 @@ def test_each_host_gets_a_name_and_each_path_its_service(lab):
     assert lab.written["names"] == {
         "app": {
             "service": "app_web:1",
+            "login": True,
             "paths": {"/api": "app_api:2", "/.well-known": "app_api:3"},
         },
-        "app-api": "app_api:2",
+        "app-api": {"service": "app_api:2", "login": True},
     }
     assert lab.environment("app") == {
         "API": "wss://app-api-school.local/x",
@@ -192,7 +195,7 @@ def test_each_host_gets_a_name_and_each_path_its_service(lab):
 
 def test_a_name_leads_to_a_service_that_swarm_renames(lab):
     added(lab, 'config.domains = [{serviceName = "my.web"}]', "services: {my.web: {image: a}}")
-    assert lab.written["names"] == {"app": "app_my-web:80"}
+    assert lab.written["names"] == {"app": {"service": "app_my-web:80", "login": True}}
 
 
 def test_a_secret_never_replaces_a_variable_that_only_has_its_name(lab):
@@ -227,12 +230,6 @@ def test_any_text_reaches_the_container_unchanged(lab):
     values = {f"V{n}": f"a{''.join(chance.choices(letters, k=8))}z" for n in range(200)}
     added(lab, "[config.env]\n" + "".join(f"{k} = {json.dumps(v)}\n" for k, v in values.items()))
     assert lab.environment("app") == values
-
-
-def test_a_fixed_password_gets_a_warning_and_a_generated_one_does_not(lab):
-    assert "knows the password" not in lab.add("notes")
-    printed = added(lab, 'config.env = {ROOT_PASSWORD = "example", ALLOW_EMPTY_PASSWORD = "yes"}')
-    assert "knows the password in ROOT_PASSWORD;" in printed
 
 
 def test_an_image_for_none_of_the_phones_fails_and_one_for_some_warns(lab, platforms):

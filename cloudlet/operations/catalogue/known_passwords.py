@@ -1,0 +1,186 @@
+"""Finds the passwords that a template has as plain text, and each place that uses them. No I/O.
+
+A password such as ``postgres`` is often a user, a host and an image, too. So it is replaced only
+where the text before it announces a password.
+"""
+
+import base64
+import hashlib
+import hmac
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from typing import TypeAlias
+
+from components.compose.yaml_text import Value
+
+Services: TypeAlias = Mapping[str, Mapping[str, Value]]
+
+_NAME = r"(?:PASSWORD|PASSWD|(?<![A-Z])(?:PASS|PWD?)|SECRET(?:_?ACCESS)?(?:_?KEY)?)"
+_PASSWORD_NAME = re.compile(rf"(?i)(?!(?:.*_)?(?:ALLOW|ENABLE|DISABLE)_).*{_NAME}")
+_OPTION = r"(?:--(?:[\w.-]*-)?(?:pass|passwd|password)|\brequirepass|\bmasterauth)"
+_SQL = r"\b(?:PASSWORD|IDENTIFIED(?: WITH \w+)? BY) +'"
+_URL = r"://[^/:@\s]*:"
+_END = r"(?=$|[\s\"';,&<)\]}])"
+# What stands before a password whose value is known already.
+_BEFORE = "|".join(
+    (
+        rf"{_NAME}[\"']?[ \t]*(?::-|[:=>])[ \t]*[\"']?",
+        rf"{_OPTION}[\s\"',-]+",
+        _SQL,
+        r"(?<![\w-])(?:-p|-[ap][ \"',]+|(?:-u|--user)[ \"',]+[\w.@-]+:)[\"']?",
+    )
+)
+# Each group is a password whose value is not known yet.
+_IN_TEXT = re.compile(
+    rf"{_URL}(?P<url>[^/@\s]+)@"
+    rf"|{_OPTION}[ =]+[\"']?(?P<option>[^\s\"'-][^\s\"']*)"
+    rf"|{_SQL}(?P<sql>[^'\n]+)'"
+    r"|;\s*(?:password|pwd)=(?P<connection>[^;\s\"']+)"
+    r"|<password>(?P<xml>[^<\s]+)<",
+    re.IGNORECASE,
+)
+_LINE = re.compile(
+    r"""^[ \t"'-]*(?:export )?(\w[\w.-]*)["']? *[:=] *(["']?)([^\s"']+?)\2[,;]? *$""", re.MULTILINE
+)
+_COMMENT = re.compile(r"^\s*(?:#|//|-- ).*", re.MULTILINE)
+# In these files, a word without quotes is a variable.
+_CODE = (".js", ".mjs", ".ts", ".py", ".php", ".lua", ".rb")
+# A reader of these files must not learn a secret.
+_PROSE = (".md", ".html")
+_NO_PASSWORD = re.compile(
+    r"(?is)true|false|yes|no|on|off|null|none|(en|dis)abled|\d{0,3}|[/{<%!*&|>\[].*|.*[$\0\n\\].*"
+)
+_REFERENCE = re.compile(r"\$(?:(\w+)|\{(\w+)(?::?-([^${}]*)|:?\?[^}]*)?\})")
+_OTHER_NAME = re.compile(r"(?i).*(?:USER|NAME|LOGIN|DB|DATABASE|ID|ACCESS_KEY)")
+_WORDS = ("password", "secret", "example", "default", "insecure")
+_SHORTEST_UNIQUE = 6
+_DATABASE = re.compile(r"(?i)POSTGRES|MYSQL|MARIADB|MONGO|REDIS|VALKEY|MINIO")
+_TOKEN = re.compile(r"(ey[\w-]+\.(ey[\w-]+))\.([\w-]+)")
+_SHORTEST_SECRET = 32
+
+
+@dataclass(frozen=True, kw_only=True)
+class KnownPassword:
+    """A password that everybody can read in a template. ``name`` is a variable that has it, or
+    describes it. ``is_unique`` says that the template uses the text for nothing else."""
+
+    text: str
+    name: str
+    is_unique: bool
+
+    @property
+    def helper(self) -> str:
+        """The template helper for a value that fits wherever this one does."""
+        if re.fullmatch(r"[\w+/-]{43}=", self.text):
+            return "base64:32"
+        # An application that asks for a symbol also asks for a capital letter and a digit.
+        is_mixed = all(re.search(kind, self.text) for kind in ("[A-Z]", "[0-9]", r"\W"))
+        return f"{'mixed' if is_mixed else 'hash'}:{max(len(self.text), _SHORTEST_SECRET)}"
+
+    def replaced(self, text: str, reference: str) -> str:
+        """Puts ``reference`` wherever a file or a variable's value uses this password."""
+        before = _BEFORE + (r"|(?:=|: )[ \t]*[\"']?(?:\w+[/:])?" if self.is_unique else "")
+        password = re.escape(self.text)
+        places = (
+            rf"((?i:{before})){password}{_END}",
+            rf"({_URL}|\w:(?={password}@(?:tcp|unix)\()){password}(?=@)",
+        )
+        for place in places:
+            text = re.sub(place, lambda match: match[1] + reference, text)
+        return text
+
+    def claims_of(self, token: str) -> str:
+        """Returns the claims of a JSON web token that this password has signed; otherwise ""."""
+        if not (match := _TOKEN.fullmatch(token)):
+            return ""
+        signature = hmac.digest(self.text.encode(), match[1].encode(), "sha256")
+        if base64.urlsafe_b64encode(signature).decode().rstrip("=") != match[3]:
+            return ""
+        return base64.urlsafe_b64decode(match[2] + "==").decode()
+
+
+def is_setting(path: str) -> bool:
+    """Returns whether a mounted file is for a program, and not a page or a manual."""
+    return not path.endswith(_PROSE)
+
+
+def variables_of(services: Services, environment: Mapping[str, str]) -> dict[str, str]:
+    """Returns the variables that hold a password, with the value from ``environment``, which is the
+    template's ``.env``, or else with the default from the compose file."""
+    found = {name: value for name, value in environment.items() if _PASSWORD_NAME.fullmatch(name)}
+    for name, value in settings_of(services):
+        announced = {value} if _PASSWORD_NAME.fullmatch(name) else set[str]()
+        announced.update(re.findall(rf"{_URL}(\$[^/@\s]+)@", value))
+        for match in _REFERENCE.finditer(value):
+            variable = match[1] or match[2]
+            is_password = match[0] in announced or _PASSWORD_NAME.fullmatch(variable)
+            in_force = environment.get(variable) or match[3] or ""
+            if is_password and not _NO_PASSWORD.fullmatch(in_force) and not found.get(variable):
+                found[variable] = in_force
+    return found
+
+
+def find(
+    services: Services,
+    environment: Mapping[str, str],
+    password_variables: Collection[str],
+    files: Mapping[str, str],
+) -> list[KnownPassword]:
+    """Returns the template's passwords, the longest first, because one may contain another. It
+    omits a password whose SHA-256 hash is in the template, as the two would no longer match."""
+    settings = [*environment.items(), *settings_of(services)]
+    found = [(name, environment[name]) for name in password_variables]
+    found += [(name, value) for name, value in settings if _PASSWORD_NAME.fullmatch(name)]
+    for _, written in settings:
+        # A default is not in force if the variable has a value.
+        value = _REFERENCE.sub(lambda it: "$" if environment.get(it[2]) else it[0], written)
+        found += _in_text(value, is_code=False) if "\n" in value else _announced(value)
+    for path in filter(is_setting, files):
+        found += _in_text(files[path], is_code=path.endswith(_CODE))
+
+    names: dict[str, list[str]] = {}
+    for name, value in found:
+        if not _NO_PASSWORD.fullmatch(text := value.strip("'\"")):
+            names.setdefault(text, []).append(name)
+    everything = "\n".join([*(value for _, value in settings), *files.values()])
+    others = [*_WORDS, *services, *(str(service.get("image")) for service in services.values())]
+    others += [value for name, value in settings if _OTHER_NAME.fullmatch(name)]
+    return [
+        KnownPassword(
+            text=text,
+            # The name tells the owner, and the guess of the admin's login, what the secret is for.
+            name=next(filter(_DATABASE.search, names[text]), names[text][0]),
+            is_unique=len(text) >= _SHORTEST_UNIQUE and not any(text in it for it in others),
+        )
+        for text in sorted(names, key=len, reverse=True)
+        if hashlib.sha256(text.encode()).hexdigest() not in everything
+    ]
+
+
+def settings_of(services: Services) -> Iterator[tuple[str, str]]:
+    """Yields the services' variables, and their commands without a name."""
+    for service in services.values():
+        match service.get("environment"):
+            case dict(values):
+                yield from ((name, str(value or "")) for name, value in values.items())
+            case list(items):
+                parts = (str(item).partition("=") for item in items)
+                yield from ((name, value) for name, _, value in parts)
+            case _:
+                pass
+        for command in (service.get("entrypoint"), service.get("command")):
+            yield "", " ".join(map(str, command)) if isinstance(command, list) else str(command)
+
+
+def _in_text(text: str, *, is_code: bool) -> Iterable[tuple[str, str]]:
+    text = _COMMENT.sub("", text)
+    for name, quote, value in _LINE.findall(text):
+        if _PASSWORD_NAME.fullmatch(name) and (quote or not is_code):
+            yield name, value
+    yield from _announced(text)
+
+
+def _announced(text: str) -> Iterator[tuple[str, str]]:
+    for match in _IN_TEXT.finditer(text):
+        yield "SERVICE_SECRET", match[match.lastgroup or 0]

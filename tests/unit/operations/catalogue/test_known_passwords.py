@@ -1,0 +1,154 @@
+"""A template's hard-coded password becomes one secret, in each place that uses it."""
+
+import base64
+import hashlib
+import hmac
+import json
+import re
+
+import pytest
+from catalogue_samples import FileLab, write_template
+
+from cloudlet.operations.catalogue import helpers
+
+DATABASE = {"image": "postgres:17", "environment": {"POSTGRES_PASSWORD": "postgres"}}
+
+
+@pytest.fixture
+def lab(tmp_path):
+    return FileLab.at(tmp_path, catalogue="templates")
+
+
+def added(lab, services, settings="", template="app"):
+    compose = services if isinstance(services, str) else json.dumps({"services": services})
+    write_template(lab.root / "templates", template, compose, settings)
+    return lab.add(template, "app")
+
+
+def secrets(lab):
+    return {key: it.get_secret_value() for key, it in lab.lab().stacks["app"].secrets.items()}
+
+
+def test_a_database_and_its_clients_agree_and_users_and_hosts_stay(lab):
+    values = {
+        "DB_PASS": "{}",
+        "URL": "postgres://postgres:{}@postgres:5432/postgres",
+        "DSN": "Server=postgres;User Id=postgres;Password={};Database=postgres",
+        "GO": "postgres:{}@tcp(postgres)/postgres",
+        "DB_USER": "postgres",
+        "DB_TYPE": "postgres",
+    }
+    web = {
+        "image": "web",
+        "environment": {name: value.format("postgres") for name, value in values.items()},
+        "command": ["--user", "postgres", "--db-password", "postgres"],
+        "healthcheck": {"test": "ping -U postgres -ppostgres"},
+    }
+    printed = added(lab, {"web": web, "postgres": DATABASE})
+    (secret,) = secrets(lab).values()
+    assert len(secret) == 32
+    assert lab.environment("app", "postgres") == {"POSTGRES_PASSWORD": secret}
+    made = lab.stacks().specs["app"].services["web"]
+    assert made.environment == {name: value.format(secret) for name, value in values.items()}
+    assert [*made.command] == ["--user", "postgres", "--db-password", secret]
+    assert made.healthcheck.test[-1] == f"ping -U postgres -p{secret}"
+    assert "warning" not in printed
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        'user = "postgres"\npassword = "{}"',
+        "CREATE USER postgres WITH PASSWORD '{}';",
+        "<user>postgres</user><password>{}</password>",
+        "db:\n  url: postgres://postgres:{}@postgres/postgres",
+    ],
+)
+def test_a_mounted_file_gets_the_same_secret(lab, line):
+    content = json.dumps(line.format("postgres"))
+    web = {"image": "web", "volumes": ["../files/a.conf:/a.conf:ro"]}
+    mounts = f'config.mounts = [{{filePath = "a.conf", content = {content}}}]'
+    added(lab, {"web": web, "postgres": DATABASE}, mounts)
+    (config,) = lab.stacks().specs["app"].configs.values()
+    assert config.data.decode() == line.format(secrets(lab)["POSTGRES_PASSWORD"])
+
+
+@pytest.mark.parametrize(
+    ("written", "settings"),
+    [
+        ("hunter", ""),
+        ("123456", ""),
+        ("'${KEY:-hunter}'", ""),
+        ("'${KEY}'", 'config.env = {KEY = "hunter"}'),
+        ("'${ROOT_PASSWORD}'", 'variables = {a = "hunter"}\nconfig.env = ["ROOT_PASSWORD=${a}"]'),
+        ("'${ROOT_PASSWORD}'", 'variables = {root_password = "hunter"}'),
+    ],
+)
+def test_a_password_is_generated_wherever_the_template_sets_it(lab, written, settings):
+    compose = "services: {web: {image: a, environment: {ROOT_PASSWORD: %s}}}"
+    assert "warning" not in added(lab, compose % written, settings)
+    assert [*lab.environment("app").values()] == [*secrets(lab).values()]
+
+
+def test_a_password_that_means_nothing_else_is_replaced_under_any_name(lab):
+    redis = {"image": "redis", "command": "redis-server --requirepass hunter22"}
+    web = {"image": "web", "environment": ["REDIS_AUTH=hunter22", "AUTH=neo4j/hunter22"]}
+    added(lab, {"web": web, "redis": redis})
+    (secret,) = secrets(lab).values()
+    assert lab.environment("app") == {"REDIS_AUTH": secret, "AUTH": f"neo4j/{secret}"}
+    assert lab.stacks().specs["app"].services["redis"].command[-1] == secret
+
+
+def test_different_passwords_stay_different_and_outlast_a_second_add(lab):
+    other = DATABASE | {"environment": {"POSTGRES_PASSWORD": "postgres2"}}
+    added(lab, {"web": DATABASE, "other": other})
+    before = secrets(lab)
+    assert len({*before.values()}) == 2
+    assert lab.environment("app") != lab.environment("app", "other")
+    lab.add("app")
+    assert secrets(lab) == before
+
+
+def test_switches_paths_and_unused_defaults_are_no_passwords(lab):
+    values = {"ALLOW_EMPTY_PASSWORD": "yes", "PASSWORD_FILE": "/run/a", "BYPASS": "cache"}
+    web = {"image": "web", "environment": values | {"URL": "${URL:-db://a:unused@db}"}}
+    added(lab, {"web": web}, 'config.env = {URL = "db://db"}')
+    assert secrets(lab) == {}
+
+
+def test_a_secret_has_the_form_that_the_application_demands(lab):
+    key = base64.b64encode(bytes(range(32))).decode()
+    values = {"SECRET_KEY": key, "ADMIN_PASSWORD": "Admin123!", "JWT_SECRET": "x" * 64}
+    added(lab, {"web": {"image": "web", "environment": values}})
+    made = lab.environment("app")
+    assert not {*made.values()} & {*values.values()}
+    assert len(base64.b64decode(made["SECRET_KEY"])) == 32
+    assert all(re.search(kind, made["ADMIN_PASSWORD"]) for kind in ("[A-Z]", r"\d", r"\W"))
+    assert len(made["JWT_SECRET"]) == 64
+
+
+def test_tokens_are_signed_with_the_generated_secret(lab):
+    fixed = helpers.secret("jwt:known-key:claims", {"known-key": "known", "claims": "{}"}.get)
+    settings = f"""
+    variables = {{key = "known"}}
+    config.env = {{JWT_SECRET = "${{key}}", FIXED = "{fixed}", MADE = "${{jwt:key}}"}}"""
+    added(lab, {"web": {"image": "web", "env_file": ".env"}}, settings)
+    values = lab.environment("app")
+    assert values["JWT_SECRET"] != "known"
+    for token in (values["FIXED"], values["MADE"]):
+        signed, _, signature = token.rpartition(".")
+        wanted = hmac.digest(values["JWT_SECRET"].encode(), signed.encode(), "sha256")
+        assert base64.urlsafe_b64decode(signature + "==") == wanted
+
+
+def test_a_password_that_is_also_a_hash_stays_with_a_warning(lab):
+    values = {"DB_PASSWORD": "known", "DB_HASH": hashlib.sha256(b"known").hexdigest()}
+    printed = added(lab, {"web": {"image": "web", "environment": values}})
+    assert lab.environment("app") == values
+    assert "knows the password in DB_PASSWORD;" in printed
+
+
+def test_plausible_is_told_the_password_that_its_image_would_assume(lab):
+    added(lab, {"plausible": {"image": "web"}, "plausible_db": DATABASE}, template="plausible")
+    secret = lab.environment("app", "plausible_db")["POSTGRES_PASSWORD"]
+    assert f"postgres:{secret}@" in lab.environment("app", "plausible")["DATABASE_URL"]
