@@ -1,11 +1,13 @@
 """A ``Stack`` after ``deploy()`` gets hostnames and scheduled backups like a stack of the file."""
 
+import asyncio
 import json
 from datetime import UTC, datetime
 from pathlib import Path
 
 import pulumi
 import pytest
+from pulumi.runtime.settings import SETTINGS
 from recorder import Recorder, run
 
 from cloudlet import Stack
@@ -41,6 +43,14 @@ def folder(tmp_path, monkeypatch):
     Path("shop.yml").write_text(SHOP)
     yield
     pulumi.runtime.set_all_config({}, [])
+    # A refused program leaves Outputs behind, whose errors the next program would raise.
+    loop = asyncio.get_event_loop()
+    while tasks := asyncio.all_tasks(loop):
+        for task in tasks:
+            task.cancel()
+        loop.run_until_complete(asyncio.gather(*tasks, return_exceptions=True))
+    SETTINGS.outputs.clear()
+    SETTINGS.rpc_manager.clear()
 
 
 def beside():
@@ -96,6 +106,8 @@ TRAEFIK = "services: {door: {image: traefik, command: [--entrypoints.a.http.midd
 def test_a_stack_of_the_program_keeps_its_access_control_or_is_refused(text, more):
     Path("shop.yml").write_text(text)
     Path("old.yml").write_text(TRAEFIK)
+    decided = {"shop": {"service": "shop_web", "login": False}}
+    assert "shop-web-rollout" in resources(beside, names=decided, **more)
 
     def refused():
         with pytest.raises(pulumi.RunError, match=r"write login: true under names\.shop"):
@@ -103,8 +115,6 @@ def test_a_stack_of_the_program_keeps_its_access_control_or_is_refused(text, mor
 
     with pytest.raises(pulumi.RunError, match="nothing was changed"):
         resources(refused, **more)
-    decided = {"shop": {"service": "shop_web", "login": False}}
-    assert "shop-web-rollout" in resources(beside, names=decided, **more)
 
 
 def test_a_hostname_that_no_stack_gets_is_refused_before_a_phone_changes(monkeypatch):
