@@ -106,8 +106,8 @@ _BY_TEMPLATE = {
         services=("jellyfin",),
         keys={"ports": ["8096:8096"]},
         port=8096,
-        advice=_SETUP + "replace login by keepPort under names.{stack}, so that a TV without the "
-        "lab's root certificate can use port 8096",
+        advice=_SETUP + "write login: false and keepPort: true under names.{stack}, so that a TV "
+        "without the lab's root certificate can use port 8096",
     ),
     # linkding has no sign-up page: https://linkding.link/options
     "linkding": Correction(

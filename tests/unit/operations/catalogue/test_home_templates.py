@@ -35,7 +35,7 @@ def service(lab, name):
             "keep port 3000",
         ),
         ("homeassistant", 8123, "    ports: [8123]\n", set(), "X-Forwarded-For from 10.20.0.0/16"),
-        ("jellyfin", 8096, "", set(), "keepPort"),
+        ("jellyfin", 8096, "", set(), "login: false and keepPort: true"),
     ],
 )
 def test_no_admin_page_is_open_without_a_password(lab, name, port, keys, open_ports, advice):
