@@ -132,6 +132,8 @@ def _add_stack(
     application = lookup.converted(edit, catalogue, template, name)
     version = earlier.version_line(catalogue.templates[template])
     is_new = add.enter(edit, name, [folder.path], show, new_from="" if folder.existed else template)
+    if not is_new and _has_templates_passwords(application, kept_secrets, folder):
+        application = lookup.converted(edit, catalogue, template, name, keeps_passwords=True)
     if folder.existed:
         show("\n".join(earlier.comparison(folder.path, folder.shown, application, version)))
     else:
@@ -173,6 +175,15 @@ def _closed_ports_lines(application: Application, folder: _TargetFolder) -> list
         f"publish one, add it to the service's ports in {folder.shown}/{OVERRIDE_FILE}"
     )
     return [one_line(line)] if closed else []
+
+
+def _has_templates_passwords(
+    application: Application, kept: Collection[str], folder: _TargetFolder
+) -> bool:
+    """Returns whether a stack that the lab knows was set up with the hard-coded passwords. Its
+    database keeps them, so generated ones would lock it out."""
+    keys = application.replacing_secrets
+    return bool(keys) and not any(key in kept or earlier.needs(folder.path, key) for key in keys)
 
 
 def _missing_secrets(
@@ -233,7 +244,8 @@ def _review(edit: LabEdit, spec: StackSpec, application: Application) -> list[st
     if fixed := fixed_passwords(spec, application.fixed, lab.secret_values):
         warnings.append(
             f"everybody who reads the template knows the password in {', '.join(fixed)}; change "
-            f"it in the application's files before the first `{hint('up')}`"
+            f"it in the application's files before the first `{hint('up')}`. If the stack has "
+            "run before, change it inside the database, too"
         )
     return warnings
 

@@ -27,11 +27,21 @@ def catalogue_of(stack: PulumiStack, root: Path, origin: TemplateOrigin) -> sour
     return catalogue
 
 
-def converted(edit: LabEdit, catalogue: source.Catalogue, template: str, name: str) -> Application:
+def converted(
+    edit: LabEdit,
+    catalogue: source.Catalogue,
+    template: str,
+    name: str,
+    *,
+    keeps_passwords: bool = False,
+) -> Application:
     """Converts the template into the stack ``name``, reusing that stack's existing secrets."""
     files = corrections.with_safe_images(catalogue.templates[template])
+    kept = edit.get("stackSecrets", name)
     try:
-        return convert(template, files, name, kept=edit.get("stackSecrets", name), pool=_pool(edit))
+        return convert(
+            template, files, name, kept=kept, pool=_pool(edit), keeps_passwords=keeps_passwords
+        )
     except RecursionError:
         mistake = "its values are nested too deeply"
     except (ValueError, TypeError, OverflowError, ComposeError) as error:

@@ -79,16 +79,24 @@ class Application:
     warnings: list[str]
     admin_secret: str
     """The secret that is known to become its admin's password; empty if there is none."""
+    replacing_secrets: list[str]
+    """The secrets that stand in for the template's hard-coded passwords."""
     closed_ports: Mapping[str, list[str]]
     """The template's ports that stay unpublished, by service."""
 
 
 def convert(
-    template: str, files: Mapping[str, str], stack: str, *, kept: Mapping[str, str], pool: str
+    template: str,
+    files: Mapping[str, str],
+    stack: str,
+    *,
+    kept: Mapping[str, str],
+    pool: str,
+    keeps_passwords: bool = False,
 ) -> Application:
     """Converts a template into a stack's files, secrets and hostnames. ``kept`` has the secrets of
-    an earlier `add`, and ``pool`` is the lab's ``swarm.addressPool``. Raises ValueError or
-    ComposeError for an invalid template."""
+    an earlier `add`, and ``pool`` is the lab's ``swarm.addressPool``. With ``keeps_passwords``,
+    hard-coded passwords stay. Raises ValueError or ComposeError for an invalid template."""
     settings, compose = _read(files)
     correction = corrections.correction_of(template, compose)
     compose = corrections.without_dropped(correction, compose)
@@ -107,7 +115,8 @@ def convert(
     mounts = {path: trusted_proxies.in_file(content, pool) for path, content in mounts.items()}
     services = _services(compose)
     texts = _Texts(compose=compose, environment=environment, mounts=mounts)
-    _generate_passwords(texts, services, marks, correction.built_in_passwords)
+    built_in = correction.built_in_passwords
+    replacing = [] if keeps_passwords else _generate_passwords(texts, services, marks, built_in)
 
     names, paths, hosts, warnings = _names(settings.config, marks, stack)
     secret_names = marks.name_secrets(environment, texts.compose)
@@ -135,6 +144,7 @@ def convert(
         with_host=[name for name, value in environment.items() if _DOMAIN.search(value)],
         warnings=[*warnings, *correction.advice_for(stack, pool)],
         admin_secret=admin_secret,
+        replacing_secrets=[secret_names[mark] for mark in replacing],
         closed_ports={service: found.closed for service, found in closed.items()},
     )
 
@@ -188,8 +198,10 @@ class _Texts:
 
 def _generate_passwords(
     texts: _Texts, services: known_passwords.Services, marks: _Marks, built_in: Container[str]
-) -> None:
-    """Replaces each hard-coded password in ``texts`` by one secret, in all places that use it."""
+) -> list[str]:
+    """Replaces each hard-coded password in ``texts`` by one secret, in all places that use it.
+    Returns the marks of these secrets."""
+    made: list[str] = []
     environment = texts.environment
     variables = known_passwords.variables_of(services, environment)
     environment.update(variables)
@@ -197,6 +209,7 @@ def _generate_passwords(
         if password.text in built_in:
             continue
         mark = marks.secret(password.helper, password.name)
+        made.append(mark)
         marks.replace_value(password.text, mark)
         for name, value in environment.items():
             if value.strip("'\"") == password.text and (name in variables or password.is_unique):
@@ -212,6 +225,7 @@ def _generate_passwords(
             environment[name] = mark
             # Without braces, which a list in YAML's flow style would not allow.
             texts.compose = password.replaced(texts.compose, f"${name}")
+    return made
 
 
 def _variable_with(mark: str, purpose: str, texts: _Texts) -> str:

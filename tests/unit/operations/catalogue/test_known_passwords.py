@@ -5,11 +5,13 @@ import hashlib
 import hmac
 import json
 import re
+import shutil
 
 import pytest
 from catalogue_samples import FileLab, write_template
 
 from cloudlet.operations.catalogue import helpers
+from cloudlet.operations.configuration.remove import remove
 
 DATABASE = {"image": "postgres:17", "environment": {"POSTGRES_PASSWORD": "postgres"}}
 
@@ -152,3 +154,45 @@ def test_plausible_is_told_the_password_that_its_image_would_assume(lab):
     added(lab, {"plausible": {"image": "web"}, "plausible_db": DATABASE}, template="plausible")
     secret = lab.environment("app", "plausible_db")["POSTGRES_PASSWORD"]
     assert f"postgres:{secret}@" in lab.environment("app", "plausible")["DATABASE_URL"]
+
+
+@pytest.fixture
+def older(lab):
+    """A lab whose database has the template's own password, as an older release has added it."""
+    services = {"web": DATABASE | {"volumes": ["data:/data"]}}
+    added(lab, compose := json.dumps({"services": services, "volumes": {"data": {}}}))
+    file = lab.root / "apps" / "app" / "compose.yaml"
+    file.write_text(file.read_text().rpartition("\n")[0] + "\n" + compose)
+    file.with_name(".env").write_text("")
+    lab.unset("cloudlet:stackSecrets")
+    return lab
+
+
+@pytest.mark.parametrize("is_removed", [False, True])
+@pytest.mark.parametrize("is_moved_away", [False, True])
+def test_a_stack_that_has_run_with_the_templates_password_keeps_it(
+    older, is_removed, is_moved_away
+):
+    if is_removed:
+        remove(older, "app", older.root, print)
+    if is_moved_away:
+        shutil.rmtree(older.root / "apps" / "app")
+    printed = older.add("app")
+    assert older.environment("app") == {"POSTGRES_PASSWORD": "postgres"}
+    assert "knows the password in POSTGRES_PASSWORD;" in printed
+    assert "change it inside the database, too" in printed
+
+
+def test_a_folder_that_is_written_again_keeps_its_generated_password(lab):
+    added(lab, {"web": DATABASE})
+    before = lab.environment("app")
+    shutil.rmtree(lab.root / "apps" / "app")
+    lab.add("app")
+    assert lab.environment("app") == before
+
+
+def test_a_folder_that_needs_a_generated_password_gets_one_if_the_lab_lacks_it(lab):
+    added(lab, {"web": DATABASE})
+    lab.unset("cloudlet:stackSecrets")
+    lab.add("app")
+    assert lab.environment("app") == secrets(lab)
