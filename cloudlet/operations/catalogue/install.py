@@ -21,6 +21,7 @@ from components.names.passwords import fixed_passwords
 from components.project.hints import hint, option_hint
 
 from . import earlier, lookup, origin, review, search, source
+from .corrections import OVERRIDE_FILE
 from .images import TemplateImages
 from .template import COMPOSE_FILE, Application
 
@@ -69,9 +70,13 @@ def install(
 
     with ExitStack() as undo:
         with add.editing(stack, root, without_files="" if folder.existed else name) as edit:
-            _add_stack(edit, name, folder, catalogue, template, undo=undo, show=show, yes=yes)
+            access = _add_stack(
+                edit, name, folder, catalogue, template, undo=undo, show=show, yes=yes
+            )
         # The new folder stays only if the lab's config file was saved, too.
         undo.pop_all()
+    for line in access:
+        show(line)
     _show_next_steps(edit, name, folder.path, show)
 
 
@@ -120,12 +125,15 @@ def _add_stack(
     undo: ExitStack,
     show: Callable[[str], None],
     yes: bool,
-) -> None:
-    """Creates what the stack lacks of its folder, settings and secrets, and reviews the result."""
+) -> list[str]:
+    """Creates what the stack lacks of its folder, settings and secrets, and reviews the result.
+    Returns the messages about its login and ports, which are true once the edit is saved."""
     kept_secrets = edit.get("stackSecrets", name)
     application = lookup.converted(edit, catalogue, template, name)
     version = earlier.version_line(catalogue.templates[template])
     is_new = add.enter(edit, name, [folder.path], show, new_from="" if folder.existed else template)
+    if not is_new and _has_templates_passwords(application, kept_secrets, folder):
+        application = lookup.converted(edit, catalogue, template, name, keeps_passwords=True)
     if folder.existed:
         show("\n".join(earlier.comparison(folder.path, folder.shown, application, version)))
     else:
@@ -133,12 +141,15 @@ def _add_stack(
         header = origin.TemplateOrigin(template=template, is_built_in=is_built_in).line
         compose = header + version + application.files[COMPOSE_FILE]
         _write(folder.path, {**application.files, COMPOSE_FILE: compose}, undo)
-    if is_new:
-        edit.set(("stacks", name, "sandbox"), True)
-        lookup.enter_names(edit, application)
     new_secrets = _missing_secrets(application, kept_secrets, folder)
     for key in new_secrets:
         edit.set_secret(("stackSecrets", name, key), application.secrets[key])
+    access: list[str] = []
+    if is_new:
+        edit.set(("stacks", name, "sandbox"), True)
+        access += lookup.enter_names(edit, name, application)
+    if not folder.existed:
+        access += _closed_ports_lines(application, folder)
 
     spec, privileges = add.check(edit, name, show)
     images = TemplateImages(spec, edit.lab(), _processors(edit))
@@ -152,6 +163,27 @@ def _add_stack(
     # A newer image could migrate existing data without a backup.
     editable = None if may_have_data else folder.path / COMPOSE_FILE
     images.offer_newer(editable, show, yes=yes)
+    return access
+
+
+def _closed_ports_lines(application: Application, folder: _TargetFolder) -> list[str]:
+    closed = "; ".join(
+        f"{', '.join(ports)} of {service}" for service, ports in application.closed_ports.items()
+    )
+    line = (
+        f"These ports of the template stay closed, because no login protects them: {closed}. To "
+        f"publish one, add it to the service's ports in {folder.shown}/{OVERRIDE_FILE}"
+    )
+    return [one_line(line)] if closed else []
+
+
+def _has_templates_passwords(
+    application: Application, kept: Collection[str], folder: _TargetFolder
+) -> bool:
+    """Returns whether a stack that the lab knows was set up with the hard-coded passwords. Its
+    database keeps them, so generated ones would lock it out."""
+    keys = application.replacing_secrets
+    return bool(keys) and not any(key in kept or earlier.needs(folder.path, key) for key in keys)
 
 
 def _missing_secrets(
@@ -212,7 +244,8 @@ def _review(edit: LabEdit, spec: StackSpec, application: Application) -> list[st
     if fixed := fixed_passwords(spec, application.fixed, lab.secret_values):
         warnings.append(
             f"everybody who reads the template knows the password in {', '.join(fixed)}; change "
-            f"it in the application's files before the first `{hint('up')}`"
+            f"it in the application's files before the first `{hint('up')}`. If the stack has "
+            "run before, change it inside the database, too"
         )
     return warnings
 
