@@ -141,6 +141,7 @@ WALKERS = {
     "receipts.phones": "cloudlet's receipts",
     "project_files.collect": "the lab's program",
     "project_files.add_program": "the paths that the lab's program names",
+    "secret_files._by_name": "the names of the files that git must ignore",
     "copying._upload": "what the user names to `cp`",
 }
 

@@ -109,7 +109,7 @@ def test_ps_of_a_stack_lists_its_tasks(capsys) -> None:
     ("typed", "phone", "line"),
     [
         ("db", "phone-2", "-i shop_db-2 sh"),
-        ("-it shop_web ls -l --stack x", "phone-2", "-i shop_web-2 ls -l --stack x"),
+        ("-it shop_web -- ls -l --stack x", "phone-2", "-i shop_web-2 ls -l --stack x"),
         ("shop_web --phone phone-1 -u 0 id -u", "phone-1", "-i --user=0 shop_web-1 id -u"),
         ("--stack dev db -- git log -- a", "phone-2", "-i shop_db-2 git log -- a"),
         ("db git log -- a", "phone-2", "-i shop_db-2 git log -- a"),

@@ -198,15 +198,15 @@ def test_new_stacks_and_those_without_data_need_no_update(site):
     assert (site.deploy(), site.runs["page"], site.lock_text) == (([], 0), 1, "")
 
 
-@pytest.mark.parametrize("entry", ["PASSWORD=$PASSWORD", "PASSWORD"])
+@pytest.mark.parametrize("entry", ["REGION=$REGION", "REGION"])
 def test_a_variable_without_a_value_stops_the_run_before_any_update(automatic, entry):
     automatic.write("wiki", automatic.release("wiki"))
     automatic.write("base", "1.0.0", environment=[entry])
     for command in (automatic.deploy, automatic.night):
-        with pytest.raises(OperationError, match=r"stacks\.base: PASSWORD would be deployed"):
+        with pytest.raises(OperationError, match=r"stacks\.base: REGION would be deployed"):
             command()
     assert automatic.starts == []
-    (automatic.folder / ".env").write_text("PASSWORD=secret")
+    (automatic.folder / ".env").write_text("REGION=north")
     assert automatic.deploy() == ([], 0)
 
 
