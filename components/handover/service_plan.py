@@ -9,7 +9,6 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import reduce
 from itertools import product
-from operator import or_
 from typing import Any
 
 from components.project.identities import Saved, docker_stacks
@@ -85,7 +84,7 @@ class _Record:
     @property
     def attempted(self) -> Claims:
         each = (Claims.from_input(drain["inputs"].get(CLAIMS, {})) for drain in self.drains)
-        return reduce(or_, each, Claims())
+        return reduce(Claims.__or__, each, Claims())
 
     @property
     def stopped(self) -> Mapping[str, str]:

@@ -48,7 +48,7 @@ class DrainProvider(Provider):
         return CreateResult(props["service"], {"service_id": props["service_id"]})
 
     def delete(self, _id: str, _props: _Outputs) -> None:
-        props = {**recorded_inputs(), **_props}
+        props: dict[str, Any] = {**recorded_inputs(), **_props}
         if targeting.is_swarm_lost(props["swarm_id"]):
             return
         with manager_of(props) as manager:
