@@ -124,8 +124,11 @@ def plan(
                 if old.created == newest and _is_same(old, stack.name, key, network):
                     current[network.name] = old
     staying = {old.docker_id for old in current.values()} | {*adopted}
-    known = {old.docker_id for old in (*networks, *strays)}
-    removed = [old for old in (*networks, *strays) if old not in current.values()]
+    # The state may have a stray, too, if it has no resource that would delete it.
+    recorded = {old.docker_id for old in networks}
+    networks += [stray for stray in strays if stray.docker_id not in recorded]
+    known = {old.docker_id for old in networks}
+    removed = [old for old in networks if old not in current.values()]
     removed += [old for old in _external_networks(saved) if old.docker_id not in known | staying]
     return NetworkPlan(
         current=current, removed=[old for old in removed if old.name not in used - made]

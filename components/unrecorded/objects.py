@@ -167,12 +167,11 @@ def recorded_in(saved: Saved) -> list[Recorded]:
 
 
 def undeletable_ids(saved: Saved) -> set[str]:
-    """Returns the services, secrets and configs that Pulumi would only forget. A run has recorded
-    them, but has ended before their ``Drain`` or ``SharedObject``."""
+    """Returns the objects that Pulumi would only forget. A run has recorded them, but has ended
+    before their ``Drain`` or ``SharedObject``."""
     deletable = {drain["inputs"]["service_id"] for drain in of_type(saved, "Drain")}
     deletable |= {shared["id"] for shared in of_type(saved, "SharedObject")}
-    retained = (old for old in recorded_in(saved) if old.is_retained and not old.is_job)
-    return {old.id for old in retained if old.kind != "networks"} - deletable
+    return {old.id for old in recorded_in(saved) if old.is_retained and not old.is_job} - deletable
 
 
 def _recorded(resource: SavedResource) -> Recorded | None:

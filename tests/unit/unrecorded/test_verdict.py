@@ -80,7 +80,7 @@ def verdict(found, saved, text=None):
     return judge([found], saved, new, {name for spec in files for name in external_names(spec)})
 
 
-@pytest.mark.parametrize("kind", ["services", "secrets", "configs"])
+@pytest.mark.parametrize("kind", KINDS)
 def test_what_pulumi_would_only_forget_is_removed_unless_a_resource_deletes_it(kind):
     saved = [announced(), resource(made(kind), retainOnDelete=True)]
     assert verdict(made(kind), saved).strays == [made(kind)]
