@@ -13,6 +13,7 @@ from components.dynamic.props import SwarmProps
 from components.pulumi_compat import recorded_inputs
 from components.remote.swarm_api import Access, manager_of
 from components.services import leftovers
+from components.unrecorded import sweep
 
 
 class _Props(SwarmProps):
@@ -37,15 +38,20 @@ class SharedObjectProvider(Provider):
         if targeting.is_swarm_lost(_props["swarm_id"]):
             return
         kind, name = _props["kind"], _props["object"]
+        # After a failed rollout, Pulumi may not know that a removed service uses the object, and
+        # delete that service later.
+        sweep.postpone([f"{kind}/{_id}/{name}"], ())
         # Only the inputs follow a change of the managers.
         with manager_of({**_props, **recorded_inputs()}) as manager:
             is_deleted = leftovers.try_delete(manager, kind, {"Id": _id})
+        if is_deleted:
+            sweep.keep(_id)
         # A network also loses this resource if it stays, but is no longer shared.
-        if not is_deleted and kind != "networks":
+        elif kind != "networks":
             noun = kind.removesuffix("s")
             echo(
-                f"The {noun} {name} stays, because a service uses it. If you made that service by "
-                f"hand, run `docker {noun} rm {_id}` when you have removed it"
+                f"The {noun} {name} stays as long as a service uses it. If you made that service "
+                f"by hand, run `docker {noun} rm {_id}` when you have removed it"
             )
 
 

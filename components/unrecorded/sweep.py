@@ -72,7 +72,7 @@ def postpone(entries: Iterable[str], services: Iterable[str]) -> None:
 
 
 def keep(docker_id: str) -> None:
-    """Takes back a stray that a stack has adopted, which its program has declared late."""
+    """Takes back a postponed stray: it is gone, or a stack that is declared late has adopted it."""
     strays = shared(_Postponed).strays
     strays.difference_update([one for one in sorted(strays) if one.split("/")[1] == docker_id])
 

@@ -13,6 +13,7 @@ from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
 from components.stacks import external, shared_object
 from components.stacks.compatibility import CompatibilityProvider
+from components.unrecorded import sweep
 
 NAMESPACE = "com.docker.stack.namespace"
 ACCESS = {"managers": [{"name": "pixel"}], "swarm_id": "s"}
@@ -97,6 +98,14 @@ def test_a_secret_that_a_killed_run_has_deleted_is_no_failure(swarm, capsys):
     swarm.delete = Mock(side_effect=EngineError("pixel", 404, "secret s1 not found"))
     shared_object.SharedObjectProvider().delete("s1", SECRET)
     assert capsys.readouterr().out == ""
+
+
+def test_a_secret_goes_with_its_last_user_if_pulumi_deletes_that_one_later(swarm):
+    swarm.users = ("s1",)
+    shared_object.SharedObjectProvider().delete("s1", SECRET)
+    swarm.users = ()
+    sweep.remove_postponed(swarm, "edge_web", print)
+    assert not swarm.secrets
 
 
 def test_a_secret_that_is_still_in_use_is_named(swarm, capsys):
