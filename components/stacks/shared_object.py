@@ -48,11 +48,7 @@ class SharedObjectProvider(Provider):
             sweep.keep(_id)
         # A network also loses this resource if it stays, but is no longer shared.
         elif kind != "networks":
-            noun = kind.removesuffix("s")
-            echo(
-                f"The {noun} {name} stays as long as a service uses it. If you made that service "
-                f"by hand, run `docker {noun} rm {_id}` when you have removed it"
-            )
+            echo(f"The {kind.removesuffix('s')} {name} stays as long as a service uses it")
 
 
 class SharedObject(Resource, module="cloudlet", name="SharedObject"):

@@ -24,7 +24,7 @@ from components.storage.in_program import logger
 
 from . import sweep
 from .ledger import Ledger, LedgerProps, marks_of
-from .objects import Wanted, external_names, recorded_in, undeletable_ids, wanted_by
+from .objects import Wanted, external_names, recorded_in, undeletable_ids, unshared_ids, wanted_by
 from .verdict import Verdict, judge
 
 T = TypeVar("T")
@@ -89,7 +89,7 @@ class Inventory:
             wanted, swarm_id = self._stacks[stack].wanted, await self._swarm_id()
             recorded = recorded_in(identities.stack(saved, swarm_id, stack))
             # Each stack enters all unrecorded objects, because theirs may have left the files.
-            ids = Ledger.read(saved).ids_among(recorded, wanted) | verdict.own
+            ids = Ledger.read(saved).ids_among(recorded, wanted, unshared_ids(saved)) | verdict.own
             strays = sorted(map(sweep.entry, verdict.strays))
             return LedgerProps(marks=marks_of(wanted), ids=sorted(ids), strays=strays)
 

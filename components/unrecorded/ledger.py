@@ -6,7 +6,7 @@ So before a stack changes, its ``Compatibility`` saves the marks that the run ma
 ids that it has. A lost or outdated state lacks those of later runs, and so removes nothing.
 """
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Container, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Self, TypedDict
 
@@ -87,15 +87,22 @@ class Ledger:
             if old.is_job and f"services/{marks.of_service(old.name, mode)}" in self.marks
         }
 
-    def ids_among(self, recorded: Iterable[Recorded], wanted: Collection[Wanted]) -> set[str]:
-        """Returns the ids to enter for a stack. Its user's program may add objects of its own."""
+    def ids_among(
+        self, recorded: Iterable[Recorded], wanted: Collection[Wanted], deleted: Container[str] = ()
+    ) -> set[str]:
+        """Returns the ids to enter for a stack. Its user's program may add objects of its own. A
+        retained object leaves the ledger with the files, unless its id is among the ``deleted``."""
         announced = {name for mark in self.marks for name in marks.names(mark.partition("/")[2])}
+
+        def is_leaving(old: Recorded) -> bool:
+            is_own = old.id in self.ids or old.name in announced
+            return is_own and (not old.is_retained or old.id in deleted)
+
         return {
             old.id
             for old in recorded
             if old.id
-            if any(new.has_name(old.kind, old.name) for new in wanted)
-            or (not old.is_retained and (old.id in self.ids or old.name in announced))
+            if any(new.has_name(old.kind, old.name) for new in wanted) or is_leaving(old)
         }
 
 

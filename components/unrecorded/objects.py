@@ -174,6 +174,13 @@ def undeletable_ids(saved: Saved) -> set[str]:
     return {old.id for old in recorded_in(saved) if old.is_retained and not old.is_job} - deletable
 
 
+def unshared_ids(saved: Saved) -> set[str]:
+    """Returns the objects that a ``SharedObject`` deletes, and that no other stack uses."""
+    deleters = (one for one in of_type(saved, "SharedObject") if not one.get("retainOnDelete"))
+    used = {one.get("outputs", {}).get("docker_id") for one in of_type(saved, "External")}
+    return {deleter["id"] for deleter in deleters} - used
+
+
 def _recorded(resource: SavedResource) -> Recorded | None:
     inputs: Mapping[str, Any] = resource.get("inputs", {})
     noun, docker_id = resource["type"].partition("/cloudlet:")[2], resource.get("id", "")

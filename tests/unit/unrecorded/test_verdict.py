@@ -13,7 +13,14 @@ from components.services.adoption import idle_service, network_spec
 from components.services.early_start import EARLY_LABEL
 from components.unrecorded import sweep
 from components.unrecorded.ledger import Ledger, marks_of
-from components.unrecorded.objects import KINDS, Found, external_names, recorded_in, wanted_by
+from components.unrecorded.objects import (
+    KINDS,
+    Found,
+    external_names,
+    recorded_in,
+    unshared_ids,
+    wanted_by,
+)
 from components.unrecorded.verdict import Verdict, judge
 
 SHOP = """
@@ -113,6 +120,14 @@ class TestEachKind:
         decided = verdict(made(kind), [announced(), resource(made(kind))])
         assert not decided.unrecorded
         assert not decided.strays
+
+    def test_what_is_still_in_use_at_its_deletion_stays_known_unless_it_is_shared(self, kind):
+        deleter = {"type": "dynamic/cloudlet:SharedObject", "id": f"id-{kind}"}
+        user = {"type": "dynamic/cloudlet:External", "outputs": {"docker_id": f"id-{kind}"}}
+        recorded = recorded_in([resource(made(kind), retainOnDelete=True)])
+        entries = Ledger.read([announced()])
+        assert entries.ids_among(recorded, [], unshared_ids([deleter])) == {f"id-{kind}"}
+        assert not entries.ids_among(recorded, [], unshared_ids([deleter, user]))
 
     def test_what_only_the_state_has_is_missing(self, kind):
         saved = [announced(), *(resource(made(one)) for one in KINDS)]
