@@ -61,6 +61,14 @@ REASONS = (
         ours="true",
         why="Prometheus sees no restart delay, and must not alert while such a service rests",
     ),
+    *(
+        Reason(
+            path=rf"service\.Spec\.TaskTemplate\.ContainerSpec\.Mounts\[\d+\]\.{path}",
+            docker=ABSENT,
+            why="an anonymous volume gets a name in its stack, so that its data outlives a task",
+        )
+        for path in ("Source", rf"VolumeOptions\.Labels\.{re.escape(NAMESPACE)}")
+    ),
     Reason(path=rf"{_POLICY}\.Parallelism", docker=ABSENT, ours=1, why=_SPELT_OUT),
     Reason(path=rf"{_POLICY}\.FailureAction", docker=ABSENT, ours="pause", why=_SPELT_OUT),
     Reason(path=rf"{_POLICY}\.Monitor", docker=ABSENT, ours=5_000_000_000, why=_SPELT_OUT),
