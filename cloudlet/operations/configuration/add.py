@@ -52,12 +52,13 @@ def add(
     with editing(stack, root) as edit:
         name = name or removed_stacks.name_of(edit, files[0])
         name = name or re.sub(r"[^a-z0-9_]+", "-", files[0].parent.name.lower()).strip("-_")
-        if enter(edit, name, paths, show):
-            if template := origin.of_file(files[0]):
-                _enter_template(edit, name, template, show)
-            else:
-                for line in stack_secrets.separate(edit, name):
-                    show(line)
+        with secret_files.ignored_if_refused(edit, files[0], show):
+            if enter(edit, name, paths, show):
+                if template := origin.of_file(files[0]):
+                    _enter_template(edit, name, template, show)
+                else:
+                    for line in stack_secrets.separate(edit, name):
+                        show(line)
         # Before the check, because what git ignores decides the roles of mounted folders.
         with secret_files.kept_out_of_git(edit, name, show):
             _accept(edit, name, show, yes=yes)

@@ -3,7 +3,7 @@
 import os
 import re
 import shlex
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
@@ -16,6 +16,7 @@ from components.compose.translation.disk import GitError
 from components.config.fields import compose_files
 from components.config.paths import portable
 from components.mounted_folders import git_files
+from components.project.errors import CloudletError
 from components.project.secret_names import is_secret_file
 
 from .lab_edit import LabEdit
@@ -25,16 +26,45 @@ _UNSEARCHED = {".git", ".cloudlet", ".venv", "node_modules", "site-packages", "v
 
 
 @contextmanager
+def ignored_if_refused(edit: LabEdit, file: Path, show: Callable[[str], None]) -> Generator[None]:
+    """If the ``with`` block refuses the compose file ``file``, makes git ignore those files of its
+    folder that are secret by name. The user may run `git add` before correcting the mistake."""
+    others = _stack_folders(edit)
+    try:
+        yield
+    except CloudletError:
+        if not origin.of_file(file):
+            folder, root = file.parent.resolve(), edit.root.resolve()
+            files = _in_reach([folder / ".env", *_by_name(folder, root, others)], folder, root)
+            try:
+                _ignore_all(files, edit.root, "this application", show)
+            except OperationError as error:
+                show(f"warning: {error}")
+        raise
+
+
+@contextmanager
 def kept_out_of_git(edit: LabEdit, name: str, show: Callable[[str], None]) -> Generator[None]:
     """Makes git ignore the secret files of the stack ``name``, and lists those that the stack reads
     under ``localFiles``. Changes git's index only if the ``with`` block raises no error.
 
     Raises ComposeError for a mistake in the stack, and OperationError if git would take a file.
     """
-    files, read = _files(edit, name)
+    with ignored_if_refused(edit, edit.lab().stacks[name].files[0], show):
+        files, read = _files(edit, name)
     if needed := {str(edit.written_paths([file])) for file in read}:
         listed = edit.get("stacks", name).get("localFiles") or ()
         edit.set(("stacks", name, "localFiles"), sorted({*listed, *needed}))
+    tracked = _ignore_all(files, edit.root, name, show)
+    yield
+    # A .gitignore has no effect on a file in the index.
+    for file in tracked:
+        with _explaining(shown := portable(file, edit.root)):
+            show(one_line(_untrack(file, shown, is_read=file in {it.resolve() for it in read})))
+
+
+def _ignore_all(files: set[Path], root: Path, name: str, show: Callable[[str], None]) -> list[Path]:
+    """Makes git ignore the files of the stack ``name``, and returns those that git tracks."""
     ignored: list[str] = []
     tracked: list[Path] = []
     for file in sorted(files):
@@ -43,7 +73,7 @@ def kept_out_of_git(edit: LabEdit, name: str, show: Callable[[str], None]) -> Ge
             with suppress(OSError, GitError):
                 _ignore(file)
             continue
-        with _explaining(shown := portable(file, edit.root)):
+        with _explaining(shown := portable(file, root)):
             is_new = _ignore(file)
             if git_files.tracked(file):
                 tracked.append(file)
@@ -52,11 +82,7 @@ def kept_out_of_git(edit: LabEdit, name: str, show: Callable[[str], None]) -> Ge
     if ignored:
         copy = f"another computer that deploys {name} needs a copy"
         show(one_line(f"git now ignores {', '.join(ignored)}; {copy}"))
-    yield
-    # A .gitignore has no effect on a file in the index.
-    for file in tracked:
-        with _explaining(shown := portable(file, edit.root)):
-            show(one_line(_untrack(file, shown, is_read=file in {it.resolve() for it in read})))
+    return tracked
 
 
 def _untrack(file: Path, shown: str, *, is_read: bool) -> str:
@@ -103,26 +129,36 @@ def _files(edit: LabEdit, name: str) -> tuple[set[Path], set[Path]]:
     source = stack_files.source_of(lab, stack, edit.root, last)
     spec = stack_files.load_from(source, lab, stack, builds=True)
     folder = stack.files[0].parent.resolve()
-    # The project's own folder also has the files of other stacks.
     data = {Path(data.source).resolve() for data in spec.data_folders if data.source}
-    others = {other.files[0].parent.resolve() for other in lab.stacks.values()}
-    found = () if root.is_relative_to(folder) else _by_name(folder, data | others)
-    # Git stores a link, and not the content of its target.
-    files = {Path(os.path.realpath(folder / file)) for file in (*spec.secret_files, *found)}
-    files = {
-        file
-        for file in files
-        if file.parent.is_dir()
-        and not file.is_dir()
-        and (file.is_relative_to(folder) or file.is_relative_to(root))
-    }
+    found = _by_name(folder, root, data | _stack_folders(edit))
+    files = _in_reach([*(folder / file for file in spec.secret_files), *found], folder, root)
     read = {Path(os.path.normpath(file)) for file in source.folder.opened}
     return files, {file for file in read if file.is_file() and file.resolve() in files}
 
 
-def _by_name(folder: Path, skipped: set[Path]) -> Iterator[Path]:
+def _stack_folders(edit: LabEdit) -> set[Path]:
+    return {stack.files[0].parent.resolve() for stack in edit.lab().stacks.values()}
+
+
+def _in_reach(files: Iterable[Path], folder: Path, root: Path) -> set[Path]:
+    """Returns the real paths of the files that lie in the application's or the project's folder."""
+    # Git stores a link, and not the content of its target.
+    real = {Path(os.path.realpath(file)) for file in files}
+    return {
+        file
+        for file in real
+        if file.parent.is_dir()
+        and not file.is_dir()
+        and (file.is_relative_to(folder) or file.is_relative_to(root))
+    }
+
+
+def _by_name(folder: Path, root: Path, skipped: set[Path]) -> Iterator[Path]:
     """Yields the secret files below ``folder``, except in the subfolders ``skipped`` and in those
     of the catalogue's applications, which another lab may have."""
+    # The project's own folder also has the files of other stacks.
+    if root.is_relative_to(folder):
+        return
     for above, folders, files in os.walk(folder):
         folders[:] = [
             inner

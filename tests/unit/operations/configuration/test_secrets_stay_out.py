@@ -155,6 +155,26 @@ def test_a_refused_add_leaves_gits_index_as_it_is(lab):
 
 
 @pytest.mark.integration
+@pytest.mark.parametrize(
+    ("web", "env", "name"),
+    [
+        ("ports: ['10.0.0.1:80:80']", "", ""),
+        ("", 'A="unclosed', ""),
+        ("ports: ['10.0.0.1:80:80'], hostname: 'a${PIN?}'", "", ""),
+        ("", "", "no name"),
+    ],
+)
+def test_git_add_takes_no_password_after_a_refused_add(lab, web, env, name):
+    files = dict.fromkeys((".env", "api/app.env"), f"KEY={PLANTED}\n{env}")
+    write(lab, {"compose.yaml": f"services: {{web: {{image: web, {web}}}}}", **files})
+    git(lab, "init")
+    with pytest.raises(OperationError):
+        lab.add_path("notes", name)
+    git(lab, "add", ".")
+    assert PLANTED not in git(lab, "diff", "--cached")
+
+
+@pytest.mark.integration
 def test_a_name_alone_removes_no_committed_file_from_git(lab):
     write(lab, {"compose.yaml": "services: {web: {image: web}}", ".env.test": "PORT=80"})
     for command in ("init", "add .", "commit -m first"):
