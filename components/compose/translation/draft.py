@@ -58,6 +58,18 @@ class Draft:
             f"{service}:{port.target}",
         )
 
+    def leave_shut(self, service: str, declared: Iterable[Port], opened: Iterable[Port]) -> None:
+        """Notes those ``declared`` ports of a service in its phone's own network that the firewall
+        does not open, because they have a loopback address."""
+        reachable = {(port.target, port.protocol) for port in opened}
+        for port in declared:
+            if (port.target, port.protocol) not in reachable:
+                self.note(
+                    "ports for 127.0.0.1 that the firewall does not open; on a phone without a "
+                    "firewall, the application's own bind address decides who reaches them",
+                    f"{service}:{port.target}",
+                )
+
     def note(self, headline: str, item: str) -> None:
         """Records a Compose-to-Swarm change for the preview, grouped under ``headline``."""
         self._notes.setdefault(headline, []).append(item)

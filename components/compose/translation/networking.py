@@ -22,7 +22,7 @@ def translate_networking(draft: Draft) -> None:
     for name, service in draft.services.items():
         if translate_network_mode(name, [service], draft):
             if "ports" in service:
-                service["ports"] = _host_ports(service["ports"])
+                service["ports"] = _host_ports(name, service["ports"], draft)
             continue
         _attach(name, names[name], draft)
         if "ports" in service:
@@ -115,14 +115,19 @@ def _ports(name: str, node: YamlNode, draft: Draft) -> YamlNode:
     return node_like(node, list(opened.values()))
 
 
-def _host_ports(node: YamlNode) -> YamlNode:
+def _host_ports(name: str, node: YamlNode, draft: Draft) -> YamlNode:
     """Returns the ports for the phone's firewall: all but those for a loopback address."""
-    opened: dict[tuple[int, str], YamlNode] = {}
+    opened: dict[tuple[int, str], tuple[Port, YamlNode]] = {}
+    shut: list[Port] = []
     for item in node.items():
+        ports = [port for port, _ in placed(node_like(item, [_without_address(item)]))]
         if is_open(item):
-            for port, _ in placed(node_like(item, [_without_address(item)])):
-                opened.setdefault((port.target, port.protocol), mapping(item, **vars(port)))
-    return node_like(node, list(opened.values()))
+            for port in ports:
+                opened.setdefault((port.target, port.protocol), (port, item))
+        else:
+            shut += ports
+    draft.leave_shut(name, shut, (port for port, _ in opened.values()))
+    return node_like(node, [mapping(item, **vars(port)) for port, item in opened.values()])
 
 
 def _without_address(item: YamlNode) -> YamlNode:

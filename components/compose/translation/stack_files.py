@@ -44,7 +44,8 @@ def report_closed_ports(spec: StackSpec, parts: Sequence[Part], draft: Draft) ->
     """Notes the ports that ``spec``, loaded from the translated ``parts``, does not publish."""
     for name, nodes in appearances(parts, "services").items():
         # In its phone's own network, a service does listen on the loopback address.
-        if is_on_host(spec.services[name], spec):
+        if is_on_host(service := spec.services[name], spec):
+            draft.leave_shut(name, service.closed_ports, service.host_ports or ())
             continue
         lists = (node.entries().get("ports") for node in nodes)
         for port, item in closed_ports(ports for ports in lists if ports and ports.is_list):

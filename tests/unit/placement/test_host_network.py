@@ -27,6 +27,19 @@ def test_declared_ports_open_where_the_service_may_run(tmp_path):
     assert lab.applications["app"]["ports"] == ["http://10.0.0.2:8123"]
 
 
+@pytest.mark.parametrize("key", ["file", "compose"])
+def test_a_port_for_the_loopback_address_stays_shut_in_the_firewall(tmp_path, key):
+    ports = "ports: ['127.0.0.1:8123:8123'"
+    lab = read(tmp_path, f"{HOST}, {ports}]", key=key)
+    assert opened(lab) == [((), ())] * 2
+    (note,) = (it for it in lab.stacks["app"].notes if "8123" in it)
+    assert "firewall does not open" in note
+    assert "bind address" in note
+    also_open = read(tmp_path, f"{HOST}, {ports}, 8123]", key=key)
+    assert opened(also_open) == [(("8123/tcp",), ())] * 2
+    assert "does not open" not in str(also_open.stacks["app"].notes)
+
+
 @pytest.mark.parametrize("routing", ["mesh", "host"])
 def test_opening_a_port_restarts_nothing(tmp_path, routing):
     old, new = (read(tmp_path, HOST + it, routing=routing) for it in ("", ", ports: [8123]"))
