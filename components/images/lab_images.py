@@ -11,6 +11,7 @@ from components.compose.build import users_by_build
 from components.compose.report import one_line
 from components.config.paths import portable
 from components.project.program_terms import setting_name
+from components.project.secret_names import editor_copies
 
 from . import build_context
 from .build_context import Context, PrivateFiles
@@ -68,6 +69,7 @@ def contexts(
     contexts_by_stack: dict[str, dict[str, Context]] = {}
     problems: list[str] = []
     secrets = [files[name].parent / file for name in stacks for file in stacks[name].secret_files]
+    secrets += [copy for file in secrets for copy in editor_copies(file)]
     private = replace(private or private_files(root, ()), secrets=secrets)
     for name, spec in stacks.items():
         for key, (service, *_) in users_by_build(spec.services).items():

@@ -17,7 +17,7 @@ from components.config.fields import compose_files
 from components.config.paths import portable
 from components.mounted_folders import git_files
 from components.project.errors import CloudletError
-from components.project.secret_names import is_secret_file
+from components.project.secret_names import editor_copies, is_secret_file
 
 from .lab_edit import LabEdit
 
@@ -67,9 +67,10 @@ def _ignore_all(files: set[Path], root: Path, name: str, show: Callable[[str], N
     """Makes git ignore the files of the stack ``name``, and returns those that git tracks."""
     ignored: list[str] = []
     tracked: list[Path] = []
-    for file in sorted(files):
-        if not file.exists():
-            # The user may write a .env later.
+    copies = {copy for file in files for copy in editor_copies(file)}
+    for file in sorted(files | copies):
+        if not os.path.exists(file):  # noqa: PTH110  never raises
+            # The user may write a .env later, and an editor its copy.
             with suppress(OSError, GitError):
                 _ignore(file)
             continue
@@ -77,7 +78,8 @@ def _ignore_all(files: set[Path], root: Path, name: str, show: Callable[[str], N
             is_new = _ignore(file)
             if git_files.tracked(file):
                 tracked.append(file)
-            elif is_new:
+            # No other computer needs an editor's copy.
+            elif is_new and file not in copies:
                 ignored.append(shown)
     if ignored:
         copy = f"another computer that deploys {name} needs a copy"

@@ -184,6 +184,29 @@ def test_a_name_alone_removes_no_committed_file_from_git(lab):
     assert git(lab, "diff", "--cached") == ""
 
 
+COPIES = (
+    *(".env~", ".env.swp", "#.env#", "app.env~", "app.env.bak", ".app.env.swp"),
+    *("tools.vars~", "keys/#token[1]#"),
+)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("is_later", [False, True])
+def test_an_editors_copy_of_a_secret_file_reaches_neither_git_nor_a_build(lab, is_later):
+    plant(lab)
+    write(lab, {"app.env": "", "README~": "", ".env.example~": ""})
+    git(lab, "init")
+    copies = dict.fromkeys(COPIES, PLANTED)
+    write(lab, {} if is_later else copies | {"gone.env.orig": PLANTED, "#gone.env#": PLANTED})
+    lab.add_path("notes")
+    digest = context_of(lab).digest
+    write(lab, dict.fromkeys(COPIES, f"{PLANTED}, edited"))
+    assert context_of(lab).digest == digest
+    git(lab, "add", ".")
+    assert PLANTED not in git(lab, "diff", "--cached")
+    assert {"notes/README~", "notes/.env.example~"} <= {*git(lab, "ls-files").split()}
+
+
 @pytest.mark.parametrize("ignore", ["", "*\n!*\n", "!**/.env*\n"])
 def test_a_build_gets_no_planted_password(lab, ignore):
     plant(lab)
