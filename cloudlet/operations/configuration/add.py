@@ -49,6 +49,7 @@ def add(
             f"{portable(paths[0], root)} is neither a file nor a folder with compose.yaml or "
             "docker-compose.yml; name the folder of an application"
         )
+    paths = _with_override(paths)
     with editing(stack, root) as edit:
         name = name or removed_stacks.name_of(edit, files[0])
         name = name or re.sub(r"[^a-z0-9_]+", "-", files[0].parent.name.lower()).strip("-_")
@@ -63,6 +64,16 @@ def add(
         with secret_files.kept_out_of_git(edit, name, show):
             _accept(edit, name, show, yes=yes)
     show(last_line(edit, name))
+
+
+def _with_override(paths: list[Path]) -> list[Path]:
+    """Adds the override file to the compose file of an application from the catalogue, because it
+    closes the ports that would bypass the login."""
+    first, *more = paths
+    usual = compose_files(first.parent)
+    if usual[:1] != [first] or {*usual} <= {*paths} or not origin.of_file(first):
+        return paths
+    return [*usual, *more] if more else [first.parent]
 
 
 def _accept(edit: LabEdit, name: str, show: Callable[[str], None], *, yes: bool) -> None:

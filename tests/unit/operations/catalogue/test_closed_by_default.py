@@ -4,6 +4,7 @@ import pytest
 from catalogue_samples import FileLab, write_template
 
 from cloudlet.operations.configuration import lab_secrets
+from cloudlet.operations.configuration.add import add
 from cloudlet.operations.configuration.remove import remove
 from cloudlet.program import applications
 
@@ -72,6 +73,18 @@ def test_no_port_bypasses_the_login_and_add_names_the_closed_ones(lab, settings)
     assert "5432 of db; 8025, 9000-9001:9000-9001 of mail; 5380:5380 of dns" in printed
     assert "apps/app/compose.override.yaml" in printed
     assert "warning" not in printed
+
+
+@pytest.mark.parametrize("more", [(), ("apps/app/mine.yaml",)])
+def test_the_ports_stay_closed_if_add_gets_the_compose_file_for_the_folder(lab, more):
+    added(lab, compose=PORTS)
+    remove(lab, "app", lab.root, print)
+    (lab.root / "apps/app/mine.yaml").write_text("services: {db: {hostname: mine}}")
+    paths = [lab.root / path for path in ("apps/app/compose.yaml", *more)]
+    for _ in range(2):
+        add(lab, paths, "other", lab.root, print)
+        services = lab.stacks().specs["other"].services
+        assert services["db"].ports == services["mail"].ports == ()
 
 
 def test_the_owner_opens_a_port_in_the_file_that_add_names(lab):
