@@ -192,9 +192,20 @@ def _stored_message(stack: PulumiStack, name: str, known: Collection[str], previ
     added = f"added {name} to {stack.file.name}"
     if name in SETTINGS or _OF_PHONE.fullmatch(name):
         return added
-    if near := misspelt(name, {*known, *SETTINGS}):
-        return f"{added} (did you mean {near}?)"
-    return added
+    near = _meant(name, known)
+    return f"{added} (did you mean {near}?)" if near else added
+
+
+def _meant(name: str, known: Collection[str]) -> str:
+    """Returns the secret of which a new ``name`` is probably a typo, or "". Following the hint
+    overwrites that secret, so a variable is compared only with those of the same owner."""
+    owner, variable = _owner_and_variable(name)
+    if not variable:
+        return misspelt(name, known)
+    parts = {other: _owner_and_variable(other) for other in known}
+    peers = [other for other, (its_owner, its) in parts.items() if its and its_owner == owner]
+    # DNS_TOKEN probably means dnsToken, but PASSWORD does not mean the phones' login.
+    return misspelt(name, peers) or nearest(name, {*SETTINGS} - {"password"}, alike=1)
 
 
 def _check_name(name: str, known: Sequence[str]) -> None:

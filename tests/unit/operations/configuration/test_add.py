@@ -188,6 +188,19 @@ def test_a_secret_for_a_misspelt_stack_gets_a_remark(set_secret, name, remark):
     assert remark in set_secret(name, "something-new")
 
 
+def test_no_hint_leads_from_a_stacks_secret_to_the_phones_password(set_secret):
+    assert "did you mean" not in set_secret("DB_PASSWORD", "something-new")
+    set_secret("password", "1234")
+    assert "mean password" not in set_secret("PASSWORD", "something-new")
+    assert "did you mean dnsToken?" in set_secret("DNS_TOKEN", "something-new")
+
+
+def test_a_misspelt_stack_or_secret_gets_one_hint(set_secret):
+    set_secret("shop.DB_PASSWORD", "something-new")
+    for typo in ("shopp.DB_PASSWORD", "shop.DB_PASWORD"):
+        assert set_secret(typo, "something-new").count("did you mean shop.DB_PASSWORD?") == 1
+
+
 def test_a_password_for_an_unknown_phone_gets_a_remark(lab, set_secret):
     phone = next(iter(lab.written["phones"]))
     assert "no phone" not in set_secret(f"phonePasswords.{phone}", "1234")
