@@ -169,7 +169,9 @@ def load_from(
     try:
         spec = source.load(builds=builds)
     except compose.ComposeError as error:
-        raise compose.ComposeError((*lacking, *map(advice, error.problems))) from None
+        # The other errors may follow from an absent file. Their advice, such as to set a new
+        # password, would not match the stack's data.
+        raise compose.ComposeError(lacking or tuple(map(advice, error.problems))) from None
     # A preview changes nothing, and CI has only what git has.
     if lacking and not run_options.current().previews_command:
         raise compose.ComposeError(lacking)

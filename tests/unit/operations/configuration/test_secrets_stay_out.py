@@ -133,6 +133,18 @@ def test_a_computer_without_an_ignored_file_deploys_no_defaults(lab, monkeypatch
     assert lacks in "".join(lab.stacks().warnings)
 
 
+@pytest.mark.parametrize("web", ["env_file: .env", "environment: {A: '${DB_PASSWORD}'}"])
+def test_the_only_advice_for_a_missing_local_file_is_to_copy_it(lab, web):
+    compose = f"services: {{web: {{image: web, {web}}}}}"
+    write(lab, {"compose.yaml": compose, ".env": f"DB_PASSWORD={PLANTED}", ".env.example": ""})
+    lab.add_path("notes")
+    (lab.root / "notes/.env").unlink()
+    with pytest.raises(ComposeError) as caught:
+        lab.stacks()
+    (problem,) = caught.value.problems
+    assert "copy it from a computer that deploys notes" in problem
+
+
 def test_the_files_of_an_application_below_the_added_file_stay_in_git(lab):
     compose = "services: {web: {image: web}}"
     write(lab, {"compose.yaml": compose, ".env": "PORT=80"})
