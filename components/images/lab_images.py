@@ -96,7 +96,7 @@ def warnings(contexts_by_stack: Mapping[str, Mapping[str, Context]]) -> Iterator
     """Yields a warning for each stack whose builds lack files that Docker would give them."""
     for stack, stack_contexts in contexts_by_stack.items():
         places = {
-            f"{', '.join(context.secret_files)} into "
+            f"{', '.join(context.secret_files)} in "
             f"{context.ignore or context.folder / '.dockerignore'}"
             for context in stack_contexts.values()
             if context.secret_files
@@ -104,8 +104,8 @@ def warnings(contexts_by_stack: Mapping[str, Mapping[str, Context]]) -> Iterator
         if places:
             yield one_line(
                 f"stacks.{stack}: cloudlet keeps secret files out of its builds; to confirm that, "
-                f"write, each on a line, {'; '.join(sorted(places))}. Put a ! before a file that "
-                "has no secret, and that the image needs"
+                f"list {', and '.join(sorted(places))}, one file per line. Put a ! before a file "
+                "that has no secret, and that the image needs"
             )
 
 

@@ -17,7 +17,7 @@ def test_the_plan_names_secret_files_until_they_are_ignored(tmp_path, key):
     (tmp_path / "Dockerfile").write_text("FROM scratch\nCOPY . /app\n")
     for name in (".env", ".env.example", "web.vars", "token"):
         (tmp_path / name).write_text("A=password\n")
-    assert "line, .env, token, web.vars into .dockerignore" in warned(lab())
+    assert "list .env, token, web.vars in .dockerignore, one file per line." in warned(lab())
     (tmp_path / ".dockerignore").write_text(".env\ntoken\n!web.vars\n")
     assert "web.vars" not in lab().contexts["app"]["web"].withheld
     assert "secret files" not in warned(lab())
