@@ -90,7 +90,7 @@ def _refuse_late_variable(words: Sequence[str]) -> None:
     leading = [word for word in takewhile(lambda word: word != "--", words) if word != "--debug"]
     if not leading or (target := leading[0]) not in (*TARGETS, "pulumi"):
         return
-    options = [it.option for it in TARGETS.get(target, ()) if it.kind == "option"]
+    options = [known.option for known in TARGETS.get(target, ()) if known.kind == "option"]
     for previous, word in pairwise(leading):
         is_value = previous.startswith("-") and previous in options
         if is_value or not _is_variable(target, word):

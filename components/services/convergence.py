@@ -7,10 +7,12 @@ from components.compose.units import SECOND
 from components.project.hints import hint
 from components.remote.swarm_objects import ServiceObject, ServiceSpec, TaskObject
 
+from .evictions import crowded_out, no_room, without_evictions
 from .jobs import schedule_of
 from .periodic import is_periodic
 from .task_records import (
     COMPLETED,
+    UNASSIGNED,
     created_at,
     has_failed,
     is_completed,
@@ -25,12 +27,11 @@ from .task_records import (
     same_spec,
     starts_again,
     unrecovered,
+    with_current_spec,
 )
 
 # States of a task that is assigned to a node and has not ended.
 ALIVE = ("assigned", "accepted", "preparing", "ready", "starting", "running")
-# States of a global service's task that has not reached its phone yet.
-_UNASSIGNED = ("new", "pending")
 # Swarm's default time to watch an updated task.
 _MONITOR = 5 * SECOND
 # Part of the scheduler's error if a task needs a host port that is in use.
@@ -40,10 +41,6 @@ ENDS = (
     "the service exits with 0, and Swarm starts it again each time; if the service should end, "
     'write deploy.restart_policy.condition: on-failure, or restart: "no"'
 )
-# Swarm rejects a task with this error, for example after its node is demoted.
-_NO_LONGER_FITS = "no longer meets constraints"
-# Part of the scheduler's error if no phone has the memory or the CPUs that a task reserves.
-NO_ROOM = "insufficient resources"
 # The states of an update that has neither completed nor been rolled back.
 IN_PROGRESS = ("updating", "paused")
 # The states of an update that Swarm has paused, or has stopped rolling back.
@@ -160,11 +157,11 @@ def assess(
     waits_for_down_nodes = _waits_only_for({*down, *absent}, tasks)
     service, tasks = _without_nodes(service, tasks, absent)
     spec = service["Spec"]
-    crowded = _crowded_out(spec, tasks)
+    crowded = crowded_out(spec, tasks)
     tasks = _relevant_tasks(service, tasks)
 
     current = _current_tasks(spec, tasks)
-    newest = _with_current_spec(spec, last_of_replicas(spec, tasks))
+    newest = with_current_spec(spec, last_of_replicas(spec, tasks))
     completed = sum(is_completed(task, job=_is_job(spec)) for task in newest)
     desired = _count_desired(service, tasks, completed)
     # Swarm does not count a task that waits for its restart's delay, or is not restarted.
@@ -198,7 +195,7 @@ def assess(
         given_up=state in ("", "completed") and any(map(is_given_up, newest)),
         lost=state in ("", "completed") and any(is_lost(task, down) for task in newest),
         unallocated=len(_ids_in_state(current, "new")),
-        waiting=_scheduling_error(spec, tasks, down) or _no_room(crowded),
+        waiting=_scheduling_error(spec, tasks, down) or no_room(crowded),
         stop_message=_stop_message(state, service),
         is_paused=state == "paused",
     )
@@ -248,69 +245,18 @@ def _is_job(spec: ServiceSpec) -> bool:
 
 def _relevant_tasks(service: ServiceObject, tasks: Sequence[TaskObject]) -> Sequence[TaskObject]:
     if "Global" in service["Spec"]["Mode"]:
-        return _without_evictions(tasks)
+        return without_evictions(tasks)
     if _is_job(service["Spec"]):
         latest_run = iteration(service.get("JobStatus"))
         return [task for task in tasks if iteration(task) == latest_run]
     return tasks
 
 
-def _without_evictions(tasks: Sequence[TaskObject]) -> list[TaskObject]:
-    """Omits a global service's tasks on nodes that no longer meet its constraints. Nothing replaces
-    the last task there, so Swarm lists it forever, with the failed ones before it."""
-    unfit_nodes = {task.get("NodeID") for task in last_of_each(tasks) if _is_evicted(task)}
-    on_fitting_nodes = [task for task in tasks if task.get("NodeID") not in unfit_nodes]
-    return [task for task in on_fitting_nodes if not _is_evicted(task)]
-
-
-def _crowded_out(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> list[TaskObject]:
-    """Returns a global service's newest task on each node that lacks room for its reservations.
-
-    Swarm evicts such a task as if it did not meet a constraint, but then tries another one. See
-    ``rejectNoncompliantTasks``:
-    https://github.com/moby/swarmkit/tree/master/manager/orchestrator/constraintenforcer
-    """
-    resources = spec["TaskTemplate"].get("Resources") or {}
-    if "Global" not in spec["Mode"] or not resources.get("Reservations"):
-        return []
-    nodes = {task.get("NodeID") for task in _with_current_spec(spec, tasks) if _is_evicted(task)}
-    return [
-        task
-        for task in _with_current_spec(spec, last_of_each(tasks))
-        if task.get("NodeID") in nodes and _lacks_room(task)
-    ]
-
-
-def _lacks_room(task: TaskObject) -> bool:
-    """Judges the newest task on a node that has evicted it, or an earlier one."""
-    status = task["Status"]
-    if task["DesiredState"] not in ("ready", "running"):
-        # A task that has run has had its room.
-        has_run = bool(status.get("ContainerStatus", {}).get("ContainerID"))
-        return _is_evicted(task) and is_given_up(task) and not has_run
-    is_other_reason = bool(status.get("Err")) and NO_ROOM not in status.get("Err", "")
-    return _is_evicted(task) or (status["State"] in _UNASSIGNED and not is_other_reason)
-
-
-def _no_room(crowded: Sequence[TaskObject]) -> str:
-    """Returns the words that the scheduler has for a replica without room."""
-    nodes = f"{len(crowded)} node{'' if len(crowded) == 1 else 's'}"
-    return f"no suitable node ({NO_ROOM} on {nodes})" if crowded else ""
-
-
-def _is_evicted(task: TaskObject) -> bool:
-    return _NO_LONGER_FITS in task["Status"].get("Err", "")
-
-
-def _with_current_spec(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> list[TaskObject]:
-    return [task for task in tasks if same_spec(task["Spec"], spec["TaskTemplate"])]
-
-
 def _current_tasks(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> list[TaskObject]:
     """Returns the tasks with the current spec that Swarm wants to run now."""
     desired_state = COMPLETED if _is_job(spec) else "running"
     wanted = [task for task in tasks if task["DesiredState"] == desired_state]
-    return _with_current_spec(spec, wanted)
+    return with_current_spec(spec, wanted)
 
 
 def _ids_in_state(tasks: Sequence[TaskObject], state: str) -> frozenset[str]:
@@ -422,7 +368,7 @@ def _waits_only_for(down: Collection[str], tasks: Sequence[TaskObject]) -> bool:
     nodes = [
         task.get("NodeID")
         for task in tasks
-        if task["Status"]["State"] in (*_UNASSIGNED, *ALIVE)
+        if task["Status"]["State"] in (*UNASSIGNED, *ALIVE)
         and (task.get("NodeID") in down or not _is_abandoned(task))
         # Until the old task stops, its desired state is "shutdown" and its successor's "ready".
         and (task.get("NodeID") in down or task["DesiredState"] != "running")
@@ -432,7 +378,7 @@ def _waits_only_for(down: Collection[str], tasks: Sequence[TaskObject]) -> bool:
 
 def _is_abandoned(task: TaskObject) -> bool:
     """Returns whether Swarm shut the task down before it reached a phone. Its state then stays."""
-    return task["Status"]["State"] in _UNASSIGNED and task["DesiredState"] == "shutdown"
+    return task["Status"]["State"] in UNASSIGNED and task["DesiredState"] == "shutdown"
 
 
 def _count_desired(service: ServiceObject, tasks: Sequence[TaskObject], ended: int) -> int:

@@ -17,6 +17,8 @@ from components.remote.swarm_objects import (
 # Swarm's states for a failed task, and for one that exited with 0.
 FAILED = ("failed", "rejected")
 COMPLETED = "complete"
+# States of a global service's task that has not reached its phone yet.
+UNASSIGNED = ("new", "pending")
 # Part of the error of a task that Swarm stopped because of its health check.
 UNHEALTHY = "unhealthy container"
 UNHEALTHY_EXIT = f"{UNHEALTHY}, which exited with 0 when Swarm stopped it"
@@ -66,6 +68,11 @@ def iteration(holder: JobStatus | TaskObject | None) -> int:
     """Returns the ``JobIteration`` index of a job's status or of one of its tasks."""
     version = holder.get("JobIteration") if holder else None
     return version.get("Index", 0) if version else 0
+
+
+def with_current_spec(spec: ServiceSpec, tasks: Sequence[TaskObject]) -> list[TaskObject]:
+    """Returns the tasks that were made from the service's present spec."""
+    return [task for task in tasks if same_spec(task["Spec"], spec["TaskTemplate"])]
 
 
 def last_of_each(tasks: Sequence[TaskObject]) -> list[TaskObject]:

@@ -30,7 +30,6 @@ from . import allocation
 from .activity import Work, busy, idle_seconds, seconds_since_needed_server
 from .check_times import start_seconds as healthy_after
 from .convergence import (
-    NO_ROOM,
     STOPPED_UPDATE_STATES,
     Progress,
     assess,
@@ -39,6 +38,7 @@ from .convergence import (
     update_state,
     without_update,
 )
+from .evictions import NO_ROOM
 from .failure_record import FailureRecord
 from .health_checks import (
     checked_tasks,

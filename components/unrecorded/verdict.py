@@ -72,36 +72,36 @@ def judge(
     """Compares the objects of the ``swarm`` with its stacks' ``saved`` resources, and with what the
     files have: the ``wanted`` objects, and the kinds and names of the ``external`` ones."""
     ledger, recorded, swarm = Ledger.read(saved), recorded_in(saved), [*swarm]
-    # A record does not count if its deletion would leave the object behind.
-    undeletable = undeletable_ids(saved)
+    unrecorded = _unrecorded(swarm, saved, ledger)
+    own = frozenset(old.id for old in unrecorded if ledger.owns(old))
+    verdict = Verdict(unrecorded={(old.kind, old.name): old for old in unrecorded}, own=own)
+    strays, ids = verdict.unwanted(wanted, external), {old.id for old in recorded if old.id}
+    staying = [old for old in swarm if (old.id in ids or old.id in own) and old not in strays]
+    return replace(
+        verdict,
+        missing=frozenset(ids - {old.id for old in swarm}),
+        strays=strays,
+        unfinished=_unfinished(staying, saved),
+    )
+
+
+def _unrecorded(swarm: Sequence[Found], saved: Saved, ledger: Ledger) -> list[Found]:
+    recorded, undeletable = recorded_in(saved), undeletable_ids(saved)
     ids = {old.id for old in recorded}
+    # A record does not count if its deletion would leave the object behind.
     ids -= {old.id for old in swarm if old.id in undeletable and ledger.owns(old)}
     # The id of a job is known only after its rollout.
     jobs = {old.name for old in recorded if old.is_job}
-    unrecorded = [
-        old for old in swarm if old.id not in ids and not (old.is_job and old.name in jobs)
-    ]
-    own = frozenset(old.id for old in unrecorded if ledger.owns(old))
-    verdict = Verdict(unrecorded={(old.kind, old.name): old for old in unrecorded}, own=own)
-    strays, begun = verdict.unwanted(wanted, external), _rollouts_begun(saved)
-    return replace(
-        verdict,
-        missing=frozenset({old.id for old in recorded if old.id} - {old.id for old in swarm}),
-        strays=strays,
-        unfinished=[
-            old
-            for old in swarm
-            if EARLY_LABEL in old.labels and old.id not in begun and old not in strays
-            if (old.id in ids or old.id in own) and _is_started(old)
-        ],
-    )
+    return [old for old in swarm if old.id not in ids and not (old.is_job and old.name in jobs)]
+
+
+def _unfinished(objects: Iterable[Found], saved: Saved) -> list[Found]:
+    resources = (*of_type(saved, "Drain"), *of_type(saved, "Rollout"))
+    begun = {resource["inputs"].get("service_id", "") for resource in resources}
+    early = (old for old in objects if EARLY_LABEL in old.labels)
+    return [old for old in early if old.id not in begun and _is_started(old)]
 
 
 def _is_started(service: Found) -> bool:
     spec = cast("ServiceSpec", service.spec)
     return wants_tasks(spec) or bool(spec["TaskTemplate"].get("Networks"))
-
-
-def _rollouts_begun(saved: Saved) -> set[str]:
-    resources = (*of_type(saved, "Drain"), *of_type(saved, "Rollout"))
-    return {resource["inputs"].get("service_id", "") for resource in resources}

@@ -134,7 +134,9 @@ def find(
     found += [(name, value) for name, value in settings if _PASSWORD_NAME.fullmatch(name)]
     for _, written in settings:
         # A default is not in force if the variable has a value.
-        value = _REFERENCE.sub(lambda it: "$" if environment.get(it[2]) else it[0], written)
+        value = _REFERENCE.sub(
+            lambda match: "$" if environment.get(match[2]) else match[0], written
+        )
         found += _in_text(value, is_code=False) if "\n" in value else _announced(value)
     for path in filter(is_setting, files):
         found += _in_text(files[path], is_code=path.endswith(_CODE))
@@ -151,7 +153,7 @@ def find(
             text=text,
             # The name tells the owner, and the guess of the admin's login, what the secret is for.
             name=next(filter(_DATABASE.search, names[text]), names[text][0]),
-            is_unique=len(text) >= _SHORTEST_UNIQUE and not any(text in it for it in others),
+            is_unique=len(text) >= _SHORTEST_UNIQUE and not any(text in other for other in others),
         )
         for text in sorted(names, key=len, reverse=True)
         if hashlib.sha256(text.encode()).hexdigest() not in everything

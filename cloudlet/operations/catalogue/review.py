@@ -73,7 +73,11 @@ def open_ports(spec: StackSpec, lab: config.LabConfig) -> list[str]:
     targets = [target for main in mains for target in (main, *main.paths.values())]
     warnings: list[str] = []
     for key, service in spec.services.items():
-        proxied = [it.port for it in targets if it.service == f"{spec.name}_{key}" and it.port]
+        proxied = [
+            target.port
+            for target in targets
+            if target.service == f"{spec.name}_{key}" and target.port
+        ]
         numbers = {
             port.target
             for port in service.host_ports or service.ports

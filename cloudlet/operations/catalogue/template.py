@@ -365,7 +365,9 @@ class _Marks:
 
     def replace_value(self, value: str, mark: str) -> None:
         """Replaces the variables with this value, so that tokens are signed with the secret."""
-        self._filled = {name: mark if it == value else it for name, it in self._filled.items()}
+        self._filled = {
+            name: mark if text == value else text for name, text in self._filled.items()
+        }
 
     def name_secrets(self, environment: Mapping[str, str], compose: str) -> dict[str, str]:
         """Returns a variable name for each generated secret, by its placeholder. A secret overrides

@@ -60,7 +60,7 @@ def kept_out_of_git(edit: LabEdit, name: str, show: Callable[[str], None]) -> Ge
     # A .gitignore has no effect on a file in the index.
     for file in tracked:
         with _explaining(shown := portable(file, edit.root)):
-            show(one_line(_untrack(file, shown, is_read=file in {it.resolve() for it in read})))
+            show(one_line(_untrack(file, shown, is_read=file in {path.resolve() for path in read})))
 
 
 def _ignore_all(files: set[Path], root: Path, name: str, show: Callable[[str], None]) -> list[Path]:
