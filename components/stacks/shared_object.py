@@ -48,7 +48,11 @@ class SharedObjectProvider(Provider):
             sweep.keep(_id)
         # A network also loses this resource if it stays, but is no longer shared.
         elif kind != "networks":
-            echo(f"The {kind.removesuffix('s')} {name} stays as long as a service uses it")
+            noun = kind.removesuffix("s")
+            echo(
+                f"The {noun} {name} stays, because a service uses it. If it is still there when "
+                f"you have removed that service, run `docker {noun} rm {_id}`"
+            )
 
 
 class SharedObject(Resource, module="cloudlet", name="SharedObject"):

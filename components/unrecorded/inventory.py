@@ -88,8 +88,12 @@ class Inventory:
             verdict, saved = await self.verdict(), await self._saved()
             wanted, swarm_id = self._stacks[stack].wanted, await self._swarm_id()
             recorded = recorded_in(identities.stack(saved, swarm_id, stack))
+            # An object that has become external is the user's from now on.
+            external = {name for one in self._stacks.values() for name in one.external}
+            kept = {old.id for old in recorded if (old.kind, old.name) in external}
+            deleted = unshared_ids(saved) - kept
             # Each stack enters all unrecorded objects, because theirs may have left the files.
-            ids = Ledger.read(saved).ids_among(recorded, wanted, unshared_ids(saved)) | verdict.own
+            ids = Ledger.read(saved).ids_among(recorded, wanted, deleted) | verdict.own
             strays = sorted(map(sweep.entry, verdict.strays))
             return LedgerProps(marks=marks_of(wanted), ids=sorted(ids), strays=strays)
 
