@@ -48,7 +48,7 @@ def committed(folder: Path) -> set[tuple[str, str]]:
 def change_of(file: Path) -> Literal["added", "changed", ""]:
     """Returns how a tracked file, in the index or on disk, differs from HEAD; "" if it does not."""
     status = ("--literal-pathspecs", "status", "--porcelain", "--no-renames", "-z", "--", file.name)
-    if not (lines := _words(file.parent, *status)):
+    if not tracked(file) or not (lines := _words(file.parent, *status)):
         return ""
     return "added" if "A" in lines[0][:2] else "changed"
 

@@ -277,7 +277,8 @@ def test_pulumi_gets_no_guess_among_the_stacks_of_an_own_program(pulumis_lab):
 
 @pytest.fixture
 def selected(project, capsys):
-    """With the real Pulumi: returns the stack of plain `pulumi`, after `eval` of earlier output."""
+    """With the real Pulumi: returns the stack of plain `pulumi`, after `eval` of earlier output.
+    Its tests are marked `slow`, because only the long run installs Pulumi for unit tests."""
     os.environ["PATH"] += f"{os.pathsep}{ROOT / '.cloudlet/bin'}"
     os.environ["PULUMI_CONFIG_PASSPHRASE"] = "private"
 
@@ -292,6 +293,7 @@ def selected(project, capsys):
 
 
 @pytest.mark.integration
+@pytest.mark.slow
 def test_only_env_changes_the_stack_of_plain_pulumi(selected, project):
     run("env --stack school")
     assert selected() == "school"
@@ -308,6 +310,7 @@ def test_only_env_changes_the_stack_of_plain_pulumi(selected, project):
 
 
 @pytest.mark.integration
+@pytest.mark.slow
 @pytest.mark.usefixtures("own_program")
 def test_env_leaves_an_own_programs_selection_unless_a_lab_is_named(selected, capsys):
     os.environ["HOME"] = str(Path.cwd())
@@ -319,6 +322,7 @@ def test_env_leaves_an_own_programs_selection_unless_a_lab_is_named(selected, ca
 
 
 @pytest.mark.integration
+@pytest.mark.slow
 @pytest.mark.usefixtures("own_program")
 def test_env_leaves_the_selection_of_an_own_program_without_stack_files(selected, project):
     os.environ["HOME"] = str(Path.cwd())
@@ -332,6 +336,7 @@ def test_env_leaves_the_selection_of_an_own_program_without_stack_files(selected
 
 
 @pytest.mark.integration
+@pytest.mark.slow
 def test_env_selects_an_existing_stack_without_its_passphrase(selected):
     run("env --stack school")
     run("env --stack home")
