@@ -193,10 +193,11 @@ def _lacking_files(stack: config.StackConfig, root: Path) -> tuple[str, ...]:
     """Returns a message for each absent file of ``localFiles``. Compose would do without it, and
     give a database's client the default of ``${PASSWORD:-secret}``."""
     return tuple(
-        # Not escaped, or the mask for an encrypted path would not match.
-        f"stacks.{stack.name}.localFiles: this computer lacks {portable(file, root)}, so the "
-        f"stack would get different values; copy it from a computer that deploys {stack.name}. "
-        "If the stack no longer needs it, remove it from this list"
+        one_line(
+            f"stacks.{stack.name}.localFiles: this computer lacks {portable(file, root)}, so the "
+            f"stack would get different values; copy it from a computer that deploys {stack.name}. "
+            "If the stack no longer needs it, remove it from this list"
+        )
         for file in stack.local_files
         if not os.path.exists(file)  # noqa: PTH110  never raises
     )

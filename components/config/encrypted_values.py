@@ -13,6 +13,7 @@ from os.path import normpath
 from typing import cast
 from urllib.parse import urlsplit
 
+from components.compose.report import one_line
 from components.project import stack_settings
 from components.project.redaction import is_distinctive, replace_words
 
@@ -66,7 +67,13 @@ class EncryptedValues:
         inner = (_texts(_decoded(text), path) for path, text in self._texts.items())
         for path, text in chain(self._texts.items(), *inner):
             if path[0] not in SECRET_KEYS and path[:3:2] != ("stacks", "variables"):
-                spellings |= {text, text.rstrip("/"), normpath(text), *_server_of(text)}
+                spellings |= {
+                    text,
+                    one_line(text),
+                    text.rstrip("/"),
+                    normpath(text),
+                    *_server_of(text),
+                }
             if path[0] == "names":
                 spellings.add(Target.of(text).service if is_target(text) else text)
         return set(filter(is_distinctive, spellings))
