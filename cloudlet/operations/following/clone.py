@@ -3,6 +3,7 @@
 import os
 import re
 import shlex
+import shutil
 import subprocess
 from collections.abc import Sequence
 from contextlib import suppress
@@ -11,6 +12,8 @@ from pathlib import Path
 from typing import Final, Self
 
 from cloudlet.operations.errors import OperationError
+
+from . import former_submodules
 
 # Begins the subject of each commit that `follow` makes, and so tells them from those of people.
 OWN_SUBJECT: Final = "cloudlet follow:"
@@ -66,7 +69,7 @@ class Clone:
 
     def commit(self, files: Sequence[Path]) -> None:
         """Commits those of the files that have changed, and nothing else."""
-        top = Path(self._git("rev-parse", "--show-toplevel"))
+        top = self._top()
         inside = [str(file) for file in map(Path.resolve, files) if file.is_relative_to(top)]
         if not inside:
             return
@@ -87,6 +90,7 @@ class Clone:
         self._refuse_edits("--ignore-submodules=all")
         fetch = ("fetch", "--quiet", "--prune", "--no-recurse-submodules", self.remote)
         self._git(*fetch, summary="git cannot fetch from the remote")
+        self._refuse_missing_branch()
         commits = self._git("log", "--format=%h %s", "@{upstream}..HEAD").splitlines()
         if foreign := [
             line for line in commits if not line.partition(" ")[2].startswith(OWN_SUBJECT)
@@ -97,6 +101,10 @@ class Clone:
                 f"{self._how_to_reset(lock)}",
                 summary="the clone has a commit that its remote branch lacks",
             )
+        for folder in former_submodules.ending(_git, self._top(), "@{upstream}"):
+            _remove_former_submodule(folder)
+            # As a submodule that is not checked out, it is no edit if the merge fails.
+            folder.mkdir()
         try:
             # Unlike a rebase, a merge never checks out an older lock file on its way.
             message = f"--message={OWN_SUBJECT} merge {self.remote}"
@@ -116,6 +124,8 @@ class Clone:
         self._git("submodule", "--quiet", "sync", "--recursive")
         update = ("submodule", "--quiet", "update", "--init", "--recursive", "--checkout")
         self._git(*update, summary="git cannot check out the submodules")
+        for folder in former_submodules.left_behind(_git, self._top()):
+            _remove_former_submodule(folder)
         self._refuse_edits("--ignore-submodules=untracked")
 
     def push(self) -> None:
@@ -129,6 +139,20 @@ class Clone:
                     "pushes it again. If this repeats, allow that computer to push to the branch",
                     summary="git cannot push the lock file",
                 ) from None
+
+    def _top(self) -> Path:
+        return Path(self._git("rev-parse", "--show-toplevel"))
+
+    def _refuse_missing_branch(self) -> None:
+        head = self._git("symbolic-ref", "HEAD")
+        upstream = self._git("for-each-ref", "--format=%(upstream)", head)
+        if upstream not in self._git("for-each-ref", "--format=%(refname)", upstream).split():
+            raise CloneError(
+                f"{self.remote} has no branch {self.branch.removeprefix('refs/heads/')} any more, "
+                "so nothing was deployed. If it was renamed, run `git branch "
+                f"--set-upstream-to={self.remote}/NEW_NAME` in {self.folder}",
+                summary="the remote no longer has the followed branch",
+            )
 
     def _how_to_reset(self, lock: Path) -> str:
         kept = f"before-{self.head()[:8]}"
@@ -157,6 +181,16 @@ class Clone:
 
     def _git(self, *words: str, summary: str = _GIT_FAILED) -> str:
         return _git(self.folder, *words, summary=summary)
+
+
+def _remove_former_submodule(folder: Path) -> None:
+    if former_submodules.has_own_content(_git, folder):
+        raise CloneError(
+            f"{folder} is no longer a submodule, but has edits or files of its own, so nothing was "
+            "deployed; move those that you need, and delete the folder",
+            summary="a former submodule has edits or files of its own",
+        )
+    shutil.rmtree(folder)
 
 
 def _git(folder: Path, *words: str, summary: str = _GIT_FAILED) -> str:
