@@ -6,6 +6,7 @@ import base64
 import json
 import re
 import shutil
+import ssl
 import urllib.error
 import urllib.request
 from collections.abc import Callable, Iterator
@@ -35,6 +36,8 @@ _AGENT = "cloudlet"
 # Some registries refuse a larger page of tags.
 _TAGS_PER_PAGE = 1000
 _MAX_PAGES = 500
+# The registry and each server behind a redirect may ask for a token, and for a fresh one.
+_MAX_CHALLENGES = 8
 # ghcr.io and quay.io refuse single requests, and accept the next one.
 _RETRY_PAUSES = (0.5, 1, 2, 4)
 _BUSY = "answers 429, also after several retries, because it is busy; try again later"
@@ -88,11 +91,17 @@ class Upstream:
         self._base = base
         self._repository = repository
         self._login = login
-        self._authorization = ""
+        self._authorizations: dict[tuple[str, str], str] = {}
+        self._manifests: dict[str, tuple[HTTPMessage, bytes]] = {}
 
     def get(self, what: str) -> tuple[HTTPMessage, bytes]:
         """Returns the response headers and body for ``manifests/…`` or ``blobs/…``."""
-        return self._request(what, lambda response: (response.headers, response.read()))
+        reply = self._manifests.get(what)
+        reply = reply or self._request(what, lambda response: (response.headers, response.read()))
+        # It cannot change, and Docker Hub counts each request as a pull.
+        if what.startswith("manifests/sha256:"):
+            self._manifests[what] = reply
+        return reply
 
     def digest(self, tag: str) -> str:
         """Returns the tag's current digest. Docker Hub does not count this request as a pull."""
@@ -119,13 +128,7 @@ class Upstream:
     def _request(self, what: str, read: Callable[[Any], T], method: str = "GET") -> T:
         url = f"{self._base}/v2/{self._repository}/{what}"
         try:
-            try:
-                return self._open(url, self._authorization, read, method)
-            except urllib.error.HTTPError as error:
-                if error.code != 401:
-                    raise
-                self._authorization = self._authorize(error.headers.get("WWW-Authenticate", ""))
-                return self._open(url, self._authorization, read, method)
+            return self._open_authorized(url, read, method)
         except urllib.error.HTTPError as error:
             kinds = {401: DeniedError, 403: DeniedError, 404: NotFoundError}
             raise kinds.get(error.code, RefusedError)(self._describe_error(error)) from None
@@ -133,7 +136,26 @@ class Upstream:
             raise NoResponseError(f"was not asked, because {offline.REASON}") from None
         except (OSError, HTTPException, ValueError) as error:
             reason = logged_download_reason(self._base, error)
-            raise NoResponseError(f"does not answer ({reason})") from None
+            remedy = "" if self._base == HUB else _tls_remedy(error)
+            raise NoResponseError(f"does not answer ({reason}){remedy}") from None
+
+    def _open_authorized(self, url: str, read: Callable[[Any], T], method: str) -> T:
+        """Answers a 401 with a token of the server that has sent it. After a redirect, that is not
+        the registry, and does not get the registry's login."""
+        renewed: set[str] = set()
+        for _ in range(_MAX_CHALLENGES):
+            try:
+                return self._open(url, self._authorizations.get(_origin(url), ""), read, method)
+            except urllib.error.HTTPError as error:
+                if error.code != 401 or error.url in renewed:
+                    raise
+                is_redirected, url = error.url != url, error.url
+                if not (is_redirected and _origin(url) in self._authorizations):
+                    renewed.add(url)
+                    login = self._login if _origin(url) == _origin(self._base) else None
+                    challenge = error.headers.get("WWW-Authenticate", "")
+                    self._authorizations[_origin(url)] = self._authorize(challenge, login)
+        raise RefusedError("redirects too often")
 
     def _open(
         self, url: str, authorization: str, read: Callable[[Any], T], method: str = "GET"
@@ -148,7 +170,7 @@ class Upstream:
             # The blob may be on another server, which would refuse a token that it does not know.
             request.add_unredirected_header("Authorization", authorization)
         proxies = urllib.request.ProxyHandler({} if offline.is_local(url) else None)
-        opener = urllib.request.build_opener(proxies)
+        opener = urllib.request.build_opener(proxies, _SameMethod)
         with while_busy(
             lambda: opener.open(request, timeout=self._seconds),
             [HTTPStatus.TOO_MANY_REQUESTS],
@@ -156,10 +178,10 @@ class Upstream:
         ) as response:
             return read(response)
 
-    def _authorize(self, challenge: str) -> str:
+    def _authorize(self, challenge: str, login: tuple[str, str] | None) -> str:
         basic = ""
-        if self._login is not None:
-            basic = f"Basic {base64.b64encode(':'.join(self._login).encode()).decode()}"
+        if login is not None:
+            basic = f"Basic {base64.b64encode(':'.join(login).encode()).decode()}"
         kind = challenge.partition(" ")[0].lower()
         parameters = dict(re.findall(r'(\w+)="([^"]*)"', challenge))
         if kind == "basic" and basic:
@@ -193,6 +215,30 @@ class Upstream:
             if error.code == 404
             else f"answers {error.code} {error.reason}"
         )
+
+
+class _SameMethod(urllib.request.HTTPRedirectHandler):
+    """Before Python 3.13, a redirect turns HEAD into GET, which Docker Hub counts as a pull."""
+
+    def redirect_request(self, req: urllib.request.Request, *args: Any, **keywords: Any) -> Any:
+        if redirected := super().redirect_request(req, *args, **keywords):
+            redirected.method = req.get_method()
+        return redirected
+
+
+def _origin(url: str) -> tuple[str, str]:
+    parts = urlsplit(url)
+    return parts.scheme, parts.netloc.lower()
+
+
+def _tls_remedy(error: BaseException) -> str:
+    cause = error.reason if isinstance(error, urllib.error.URLError) else error
+    if isinstance(cause, ssl.SSLCertVerificationError):
+        return "; if it has its own authority, add that to the file that SSL_CERT_FILE names"
+    if isinstance(cause, ssl.SSLError) and not isinstance(cause, ssl.SSLEOFError):
+        mirror = setting_name("cloudlet:engine.registryMirror")
+        return f"; if it has only plain HTTP, write its http:// address as {mirror}"
+    return ""
 
 
 def parsed(body: bytes) -> dict[str, Any]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import ssl
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -168,3 +169,44 @@ def test_a_registry_on_this_computer_is_asked_without_the_proxy(
         monkeypatch.setenv("http_proxy", proxy.base)
         Upstream(server.base, "a").get("manifests/1")
     assert (len(server.asked), proxy.asked) == (1, [])
+
+
+def test_the_target_of_a_redirect_gets_its_own_token_and_never_the_login() -> None:
+    with serving(lambda *_: None) as target, serving(lambda *_: None) as server:
+        target.answer = wants(f'Bearer realm="{target.base}/token"', "Bearer t")
+        server.answer = lambda path, _: (307, {"Location": target.base + path}, b"")
+        upstream = Upstream(server.base, "a", ("ada", "a pass"))
+        assert [upstream.get(f"manifests/{tag}")[1] for tag in "12"] == [b"{}", b"{}"]
+    assert target.sent("Authorization") == ["", "", "Bearer t", "", "Bearer t"]
+    assert server.sent("Authorization") == ["", ""]
+
+
+def test_a_repository_that_has_moved_within_its_registry_gets_the_login() -> None:
+    with serving(lambda *_: None) as server:
+        guarded = wants('Basic realm="r"', BASIC)
+
+        def answer(path: str, headers: dict[str, str]) -> Any:
+            moved = 301, {"Location": path.replace("/old/", "/new/")}, b""
+            return moved if "/old/" in path else guarded(path, headers)
+
+        server.answer = answer
+        assert Upstream(server.base, "old", ("ada", "a pass")).get("manifests/1")[1] == b"{}"
+
+
+def test_a_registry_with_plain_http_is_named_with_the_remedy() -> None:
+    refused = pytest.raises(RefusedError, match=r"plain HTTP.*registryMirror")
+    with serving(lambda *_: None) as server, refused:
+        Upstream(server.base.replace("http", "https"), "a").tags()
+
+
+def test_a_registry_with_its_own_certificate_is_named_with_the_remedy(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def handshake(*_: Any, **__: Any) -> None:
+        error = ssl.SSLCertVerificationError()
+        error.verify_message = "self-signed certificate"
+        raise error
+
+    monkeypatch.setattr(ssl.SSLContext, "wrap_socket", handshake)
+    with serving(lambda *_: None) as server, pytest.raises(RefusedError, match="SSL_CERT_FILE"):
+        Upstream(server.base.replace("http", "https"), "a").tags()
