@@ -6,6 +6,7 @@ Two tags are comparable if they have the same form: ``1.24-alpine`` and ``v1.25-
 """
 
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 from components.compose.image_references import familiar, untagged
@@ -27,6 +28,7 @@ _PRERELEASE = re.compile(
 _BUILD = re.compile(r"(?:-ls|-r|-build[.-]?|-(?=20[0-9]{6}(?![0-9]))|^[-_])([0-9]+)(?![a-z0-9])")
 # Publishers move to a newer Alpine or Ubuntu base within a series.
 _SYSTEM = re.compile(r"(?<=alpine)-?([0-9]+(?:\.[0-9]+)*)|(?<=ubu)([0-9]{4})")
+_PATCH = re.compile(r"(?:([a-z])|[._-]?(?:p|patch|post|hotfix)[.-]?([0-9]+))(?![a-z0-9])")
 _RELEASED = (len(_STAGES),)
 
 
@@ -137,6 +139,27 @@ def is_lower(image: str, other: str) -> bool:
     version, later = both
     is_same_kind = (version.prefix, version.is_date) == (later.prefix, later.is_date)
     return (is_same_kind and later.is_above(version)) or is_newer(other, image)
+
+
+def last_patch(running: Version, versions: Iterable[Version]) -> Version | None:
+    """Returns the highest later tag such as ``2.4.1.1``, ``2.4.1-p2`` or ``2.4.1b`` for ``2.4.1``.
+    Its form differs, so it may also be a variant."""
+    size, (variant, level) = len(running.numbers), _patch_level(running)
+    later = (
+        version
+        for version in versions
+        if size > 2 and version.numbers[:size] == running.numbers and not version.is_prerelease
+        if _patch_level(version)[0] == variant and _patch_level(version)[1] > level
+    )
+    return max(later, key=_patch_level, default=None)
+
+
+def _patch_level(version: Version) -> tuple[str, tuple[tuple[int, ...], str, int]]:
+    """Returns a tag's variant without a patch level, and a key that sorts its patches."""
+    patch = _PATCH.match(version.variant)
+    rest = version.variant[patch.end() :] if patch else version.variant
+    letter, number = (patch[1] or "", int(patch[2] or 0)) if patch else ("", 0)
+    return rest, (version.numbers, letter, number)
 
 
 def _versions(image: str, other: str) -> tuple[Version, Version] | None:

@@ -6,7 +6,7 @@ built before the running one, because some publishers release old builds under h
 """
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import partial
@@ -16,7 +16,7 @@ from typing import Protocol
 from components.compose.image_references import familiar, untagged
 
 from . import series
-from .tag_versions import Version, parse, tag_of
+from .tag_versions import Version, last_patch, parse, tag_of
 
 # Each date lookup counts as a pull at Docker Hub. The limit applies separately to the next series.
 MAX_DATE_LOOKUPS = 3
@@ -68,16 +68,19 @@ class _Limit:
 
 
 def choose(
-    image: str, repository: TagSource, built_before: datetime | None = None
+    image: str,
+    repository: TagSource,
+    built_before: datetime | None = None,
+    skipped: Collection[str] = (),
 ) -> VersionChoice:
     """Chooses the update for the running ``image``. If that reference has no digest, the digest to
     which its tag now points counts as the running one. With ``built_before``, it chooses only among
-    images whose build date is known, and earlier."""
+    images whose build date is known, and earlier. It moves to none of the ``skipped`` tags."""
     tag = tag_of(image)
     current = VersionChoice(tag=tag, digest=image.partition("@")[2] or repository.digest(tag))
     if version := parse(tag):
         chooser = _Chooser(untagged(familiar(image)), version, current, repository)
-        choice = chooser.choose(built_before)
+        choice = chooser.choose(built_before, skipped)
     else:
         choice = _follow_tag(current, repository)
         if choice == current and re.search(r"[0-9]{3}|(?:[0-9][a-f]+){2}|^sha-", tag):
@@ -143,9 +146,9 @@ class _Chooser:
         self._higher = [version for version in self._versions if self._is_higher(version)]
         self._limit = self._stable() if self._higher else None
 
-    def choose(self, built_before: datetime | None) -> VersionChoice:
+    def choose(self, built_before: datetime | None, skipped: Collection[str]) -> VersionChoice:
         stable = [version for version in self._higher if not self._is_ahead(version)]
-        updates = self._updates_in_series(stable)
+        updates = self._updates_in_series([each for each in stable if each.tag not in skipped])
         # Otherwise an application with a release every day would never be updated.
         too_new = [*takewhile(partial(self._is_built_after, built_before), updates)]
         update, search_doubt = self._first_recent(updates[len(too_new) :])
@@ -165,6 +168,8 @@ class _Chooser:
             choice = replace(choice, doubt=search_doubt)
         elif not upgrade and (form_doubt := self._other_form(stable)):
             choice = replace(choice, doubt=form_doubt)
+        elif patch := self._patch():
+            choice = replace(choice, doubt=f"the tag {patch.tag} may be a later patch")
         if upgrade or choice.remark:
             return choice
         if why_no_upgrade:
@@ -373,6 +378,13 @@ class _Chooser:
         )
         other, _ = self._first_recent([*others][:1], _SERIES_TOLERANCE)
         return f"higher tags, such as {other.tag}, have a different form" if other else ""
+
+    def _patch(self) -> Version | None:
+        """Returns the last patch of the running version, if it is a newer image."""
+        patch = last_patch(self._own, self._versions)
+        if patch is None or self._repository.digest(patch.tag) == self._current.digest:
+            return None
+        return self._first_recent([patch])[0]
 
     def _left_out(self) -> str:
         limit, running = self._limit, self._own

@@ -4,8 +4,9 @@ If the registry requires a login, the one from the lab's config file is used.
 """
 
 import hashlib
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any, TypeVar
 
@@ -61,21 +62,46 @@ def newer(
     mirror: str | None,
     login: tuple[str, str] | None,
     built_before: datetime | None = None,
+    fits: Callable[[Sequence[str]], bool] | None = None,
 ) -> version_choice.VersionChoice:
     """Chooses the tag to update ``image`` to. Raises OperationError if no registry has the image.
 
+    It skips an image if ``fits`` says that the phones can run none of its platforms.
     Each tag whose creation date is needed counts as one pull for Docker Hub's rate limit.
     """
 
     def choose(upstream: Upstream) -> version_choice.VersionChoice:
         repository = _CachedRepository(upstream)
-        choice = version_choice.choose(image, repository, built_before)
+        choice = _fitting_choice(image, repository, built_before, fits)
         # A mirror may lack the tag, and then the registry behind it is asked.
         if choice.tag == tag_of(image) and not repository.digest(choice.tag):
             raise NotFoundError("does not have this image")
         return choice
 
     return _query_registries(image, mirror, login, choose)
+
+
+def _fitting_choice(
+    image: str,
+    repository: "_CachedRepository",
+    built_before: datetime | None,
+    fits: Callable[[Sequence[str]], bool] | None,
+) -> version_choice.VersionChoice:
+    running, unfit = image.partition("@")[2], list[str]()
+    choice = version_choice.choose(image, repository, built_before)
+    while fits and choice.digest != running and not fits(repository.platforms(choice.digest)):
+        unfit.append(choice.tag)
+        if choice.tag == tag_of(image):
+            choice = replace(choice, digest=running)
+        elif len(unfit) == version_choice.MAX_DATE_LOOKUPS:
+            doubt = f"cloudlet has not checked the tags below {choice.tag}"
+            choice = replace(choice, tag=tag_of(image), digest=running, doubt=doubt)
+        else:
+            choice = version_choice.choose(image, repository, built_before, unfit)
+    if not unfit:
+        return choice
+    lack = f"the registry has no image of {', '.join(unfit)} for the phones' processors"
+    return replace(choice, remark="; ".join(filter(None, (lack, choice.remark))))
 
 
 def query_all(
@@ -133,6 +159,9 @@ class _CachedRepository:
                 upstream = self._upstream
                 self._digests[tag] = upstream.digest(tag) or _locked(upstream, tag).digest
         return self._digests[tag]
+
+    def platforms(self, digest: str) -> Sequence[str]:
+        return _locked(self._upstream, digest).platforms
 
     def created(self, digest: str) -> datetime | None:
         if digest not in self._dates:

@@ -25,8 +25,9 @@ def show(lab: DeployedLab, echo: Callable[[str], None]) -> int:
     specs, locks = lock.stacks_of(lab.configured), lock.load(lab.stack, lab.configured)
     with any_manager(lab.managers, lab.swarm_id) as manager:
         running = services.read(manager)
+    nodes = versions.nodes_with_processors(lab.configured, recorded.read(lab.stack))
     offers_by_stack = {
-        name: versions.offers(lab.configured, specs[name], locks.of(name), running)
+        name: versions.offers(lab.configured, specs[name], locks.of(name), running, nodes=nodes)
         for name in specs
     }
     for line in listing(offers_by_stack):

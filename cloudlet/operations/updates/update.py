@@ -6,9 +6,9 @@ from dataclasses import replace
 from cloudlet.operations import recorded
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError, RegistryOutageError
-from cloudlet.program.stack_files import nodes_of
 from components.images import architecture, lock_file
 from components.images.update_record import Stage, Update, Versions
+from components.placement.constraints import Node
 from components.project.hints import hint
 from components.services import updating
 from components.updates import data
@@ -54,7 +54,9 @@ def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
         raise OperationError(f"{app.stack} does not run yet; `{hint('up')}` starts it")
     locks = lock.load(lab.stack, lab.configured).of(app.stack)
     limits = AutomaticLimits.at(app.now(), app.own_lock()) if app.is_unattended else None
-    offers = versions.offers(lab.configured, app.spec, locks, running, limits)
+    state = recorded.read(lab.stack)
+    nodes = versions.nodes_with_processors(lab.configured, state)
+    offers = versions.offers(lab.configured, app.spec, locks, running, limits, nodes)
     _check_lookups(app.stack, offers)
     if app.is_unattended:
         _record_held_back(app, offers)
@@ -74,7 +76,6 @@ def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
     if app.is_unattended:
         outages.check_trial(app, {offer.service: offer.target for offer in offers})
 
-    state = recorded.read(lab.stack)
     known = [*rebuilt.values(), *locks.values(), *state.versions.values()]
     old = {
         offer.service: versions.locked(offer.runs, known) for offer in offers if offer.has_digest
@@ -84,7 +85,7 @@ def _prepare(app: RunningLab, *, yes: bool) -> Update | None:
         for offer in offers
         if offer.changes
     }
-    _check_processors(app, state, changing)
+    _check_processors(app, nodes, changing)
     homes = data.locate(lab.hosts, app.manager, downgrade_inputs.pinned_data(app.spec)).homes
     _confirm_risks(app, offers, yes=yes)
 
@@ -211,14 +212,7 @@ def _confirm_risks(app: RunningLab, offers: Sequence[Offer], *, yes: bool) -> No
         app.confirm("\n".join(dict.fromkeys(lines)), yes=yes)
 
 
-def _check_processors(app: RunningLab, state: recorded.RecordedState, changing: Versions) -> None:
-    facts = state.outputs.get("phones", {})
-    nodes = [
-        replace(
-            node, architecture=facts.get(node.name, {}).get("facts", {}).get("architecture", "")
-        )
-        for node in nodes_of(app.lab.configured)
-    ]
+def _check_processors(app: RunningLab, nodes: Sequence[Node], changing: Versions) -> None:
     for key, service in app.spec.services.items():
         version = changing.get(f"{app.stack}_{key}")
         if version and (

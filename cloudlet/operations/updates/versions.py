@@ -1,21 +1,24 @@
 """Finds the image version that each service of a stack runs, and the one `update` would deploy."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from typing import Self
 
 from cloudlet.operations.configuration import image_tags
 from cloudlet.operations.errors import OperationError, RegistryOutageError
-from cloudlet.program.stack_files import unknown_holds
-from components.compose import StackSpec
+from cloudlet.operations.recorded import RecordedState
+from cloudlet.program.stack_files import nodes_of, unknown_holds
+from components.compose import Placement, StackSpec
 from components.compose.image_references import familiar, untagged
 from components.config.lab import LabConfig
-from components.images import image_lock, released_together, tag_versions
+from components.images import architecture, image_lock, released_together, tag_versions
 from components.images.image_lock import Lock, Locked
 from components.images.lock_file import StackLock
 from components.images.registry_login import login_for
 from components.images.tag_versions import tag_of
+from components.placement.constraints import Node
 from components.remote.parallel import REGISTRY_LIMIT, map_all
 from components.volumes.image_history import contrast
 
@@ -23,6 +26,7 @@ from .services import RunningService
 
 # Publishers withdraw or fix most broken releases within this time.
 MIN_IMAGE_AGE = timedelta(days=3)
+_PINNED = "the digest in its compose file pins it; to get updates, remove @sha256:… there"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -144,6 +148,7 @@ def offers(
     lock: Lock,
     running: Mapping[str, RunningService],
     limits: AutomaticLimits | None = None,
+    nodes: Sequence[Node] = (),
 ) -> list[Offer]:
     """Returns the image to update to, for each running service whose image comes from a registry.
 
@@ -151,6 +156,7 @@ def offers(
     gets the newest stable version of its release series, unless the setting ``hold`` lists it.
     Images that are released together get the newest version that all of them have.
     With ``limits``, only a stack with ``autoUpdate`` gets a version that its files do not request.
+    A release is skipped if one of the ``nodes`` that may get the service cannot run it.
     """
     written, asked = _written_images(spec, running), asked_images(spec, lock, running)
     built_before = limits.built_before if limits else None
@@ -168,10 +174,12 @@ def offers(
                 return replace(stays, target=_with_digest(asked[name], lab), is_asked=True)
             if name in held:
                 return replace(stays, is_held=True)
-            # A digest in the compose file is the user's decision.
-            if not seeks_releases or "@" in written[name]:
+            if not seeks_releases:
                 return stays
-            return _newest(stays, lab, built_before)
+            if "@" in written[name]:
+                return replace(stays, remark=_PINNED)
+            placement = spec.services[name.removeprefix(f"{spec.name}_")].placement
+            return _newest(stays, lab, built_before, partial(_can_run, nodes, placement))
         except OperationError as error:
             stays = replace(stays, is_outage=isinstance(error, RegistryOutageError))
             if asked[name]:
@@ -242,9 +250,29 @@ def held_services(lab: LabConfig, spec: StackSpec) -> set[str]:
     return {f"{spec.name}_{key}" for key in spec.services if {key, f"{spec.name}_{key}"} & {*hold}}
 
 
-def _newest(offer: Offer, lab: LabConfig, built_before: datetime | None) -> Offer:
+def nodes_with_processors(lab: LabConfig, state: RecordedState) -> list[Node]:
+    """Returns the lab's phones, each with its architecture if the last `up` has recorded that."""
+    facts = state.outputs.get("phones", {})
+    return [
+        replace(
+            node, architecture=facts.get(node.name, {}).get("facts", {}).get("architecture", "")
+        )
+        for node in nodes_of(lab)
+    ]
+
+
+def _can_run(nodes: Sequence[Node], placement: Placement, platforms: Sequence[str]) -> bool:
+    return not architecture.incompatibility("", platforms, placement, nodes)
+
+
+def _newest(
+    offer: Offer,
+    lab: LabConfig,
+    built_before: datetime | None,
+    fits: Callable[[Sequence[str]], bool],
+) -> Offer:
     name, login = untagged(offer.runs.partition("@")[0]), login_for(offer.runs, lab.logins)
-    choice = image_tags.newer(offer.runs, lab.engine.registry_mirror, login, built_before)
+    choice = image_tags.newer(offer.runs, lab.engine.registry_mirror, login, built_before, fits)
     return replace(
         offer,
         target=f"{name}:{choice.tag}@{choice.digest}"

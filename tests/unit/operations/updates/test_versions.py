@@ -13,6 +13,7 @@ from cloudlet.operations.updates.services import RunningService
 from components import compose
 from components.images.image_lock import Locked
 from components.names import proxy
+from components.placement.constraints import Node
 from components.placement.pipeline import Ingress, place
 
 
@@ -54,8 +55,10 @@ def publish(registry, **tags):
             put(registry, name, tag)
 
 
-def put(registry, name, tags, created="2026-01-01T10:00:00.123456789Z"):
-    """One image with two builds, under each of ``tags``."""
+def put(
+    registry, name, tags, created="2026-01-01T10:00:00.123456789Z", processors=("amd64", "arm64")
+):
+    """One image with a build for each processor, under each of ``tags``."""
 
     def keep(kind, document):
         body = json.dumps({"mediaType": kind, **document}).encode()
@@ -68,7 +71,7 @@ def put(registry, name, tags, created="2026-01-01T10:00:00.123456789Z"):
         digest = keep(BUILD, {"config": {"digest": digest_of(config)}})
         return {"digest": digest, "platform": {"os": "linux", "architecture": processor}}
 
-    top = keep(LIST, {"manifests": [build("amd64"), build("arm64")]})
+    top = keep(LIST, {"manifests": [*map(build, processors)]})
     registry.tags.setdefault(f"library/{name}", {}).update(dict.fromkeys(tags.split(), top))
 
 
@@ -232,3 +235,51 @@ def test_a_tag_that_does_not_exist_is_reported_with_the_service_that_asks_for_it
     (found,) = offers(registry, {"web": "1.0.9"}, {"web": "1.0.0"})
     assert found.problem.startswith("wiki_web: ")
     assert "web:1.0.9" in found.problem
+
+
+def offer_for_arm(registry, tag):
+    spec, image = (
+        stack(f"services: {{web: {{image: 'web:{tag}'}}}}"),
+        locked(registry, f"web:{tag}"),
+    )
+    running = {"wiki_web": RunningService(stack="wiki", image=f"web:{tag}@{image.digest}")}
+    nodes = [Node(name="phone-1", role="manager", architecture="aarch64")]
+    return lambda: versions.offers(lab(), spec, {}, running, nodes=nodes)[0]
+
+
+def test_a_release_for_other_processors_does_not_block_the_one_before(registry):
+    publish(registry, web="1.1.0 1.2.0")
+    put(registry, "web", "1.3.0 latest", processors=["amd64"])
+    offer = offer_for_arm(registry, "1.1.0")()
+    assert targets([offer]) == ["web:1.2.0"]
+    assert "no image of 1.3.0 for the phones' processors" in offer.remark
+    assert pulls(registry) == 3
+
+
+@pytest.mark.parametrize(("tag", "later"), [("1", ["1"]), ("1.0", ["1.1", "1.2", "1.3", "1.4"])])
+def test_a_service_stays_if_no_newer_image_has_its_processor(registry, tag, later):
+    put(registry, "web", tag)
+    ask = offer_for_arm(registry, tag)
+    for each in later:
+        put(registry, "web", each, processors=["amd64"])
+    offer = ask()
+    assert (offer.changes, "processors" in offer.remark) == (False, True)
+
+
+def test_a_digest_in_the_file_is_named_as_the_reason_for_no_update(registry):
+    publish(registry, web="1.1.0 1.2.0")
+    written = {"web": f"1.1.0@{registry.tags['library/web']['1.1.0']}"}
+    (offer,) = offers(registry, written, {"web": "1.1.0"})
+    assert (offer.changes, "digest in its compose file pins it" in offer.remark) == (False, True)
+
+
+@pytest.mark.parametrize(
+    ("tag", "patch"),
+    [("2.4.1", "2.4.1.1"), ("2.4.1", "2.4.1-p2"), ("1.1.1v", "1.1.1w"), ("2.4.1-p2", "2.4.1-p10")],
+)
+def test_a_patch_in_a_different_form_leaves_a_question_mark(registry, tag, patch):
+    publish(registry, web=f"{tag} {patch}")
+    assert patch in offers(registry, {"web": tag}, {"web": tag})[0].doubt
+    assert not offers(registry, {"web": patch}, {"web": patch})[0].doubt
+    put(registry, "web", f"{tag} {patch}")
+    assert not offers(registry, {"web": tag}, {"web": tag})[0].doubt
