@@ -22,6 +22,8 @@ def mistake(file: Path) -> str:
     except UnicodeDecodeError as error:
         line = data.count(b"\n", 0, error.start) + 1
         return f"{file.name}: line {line}: is not UTF-8 text; save it as UTF-8"
+    if "\n" not in text.rstrip() and "\r" in text.rstrip():
+        return f"{file.name}: has the line ends of an old Mac; save it with Unix line ends"
     try:
         node = user_files.compose_yaml(text)
         if outside := [key for key in _keys(node) if ":" in key]:

@@ -21,6 +21,7 @@ _IGNORED = frozenset(
         "cache_from",
         "cache_to",
         "isolation",
+        "no_cache_filter",
         "provenance",
         "sbom",
         "shm_size",

@@ -81,7 +81,7 @@ def duration(node: YamlNode) -> int:
     if not node.is_text:
         node.problem(f"{node.shown} is not a duration; write a number with a unit, such as 30s")
         return 0
-    return node.parsed(parse_duration)
+    return node.parsed(lambda text: parse_duration(text, days=node.report.compose))
 
 
 def restart(node: YamlNode) -> RestartPolicy | None:

@@ -3,6 +3,8 @@
 import re
 from collections.abc import Callable, Iterable, Mapping
 
+from components.project import missing_content
+from components.project.submodules import NotCheckedOutError
 from components.project.user_files import FileTooLargeError
 
 from .node import YamlNode
@@ -15,13 +17,15 @@ Read = Callable[[str], "bytes | str"]
 _Placed = tuple[str, YamlNode]
 
 
-def read_bytes(path: str, read: Read, node: YamlNode, *, required: bool = True) -> bytes | None:
+def read_bytes(
+    path: str, read: Read, node: YamlNode, *, required: bool = True, is_config: bool = False
+) -> bytes | None:
     """Reads a file that the compose file refers to. On failure, it returns ``None`` and reports an
-    error at the YAML ``node``, unless the file is missing and not ``required``."""
+    error at the YAML ``node``, unless the file is missing and not ``required``. Only a config may
+    be encrypted, because its service may decrypt it."""
     try:
         content = read(path)
-        return content.encode() if isinstance(content, str) else content
-    except FileTooLargeError as error:
+    except (FileTooLargeError, NotCheckedOutError) as error:
         node.problem(f"file {node.shown} cannot be read: {error.strerror}")
     except OSError as error:
         reason = error.strerror or "it cannot be read"
@@ -29,6 +33,12 @@ def read_bytes(path: str, read: Read, node: YamlNode, *, required: bool = True) 
             node.problem(f"file {node.shown}: {reason}; write the path of a file beside this one")
     except ValueError:
         node.problem(f"file {node.shown} is not a path; write the path of a file")
+    else:
+        data = content.encode() if isinstance(content, str) else content
+        why = missing_content.why_missing(data) if is_config else missing_content.why_unusable(data)
+        if not why:
+            return data
+        node.problem(f"file {node.shown} {why}")
     return None
 
 

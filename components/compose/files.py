@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Literal
 
+from components.project import missing_content
 from components.project.hints import set_secret
 from components.project.program_terms import by_form, setting_name
 
@@ -66,7 +67,7 @@ def _content(
         (source,) = sources
         if kind == "secret" and source == "file":
             node.report.secret_files.add(fields[source].text())
-        data = _data(fields[source], source, variables, read)
+        data = _data(fields[source], kind, source, variables, read)
         if data is not None:
             _check_data(data, kind, source, fields)
     else:
@@ -119,11 +120,13 @@ def _check_data(data: bytes, kind: Kind, source: str, fields: Fields) -> None:
         check_format(data, fields[FORMAT], place)
 
 
-def _data(node: YamlNode, source: str, variables: Mapping[str, str], read: Read) -> bytes | None:
+def _data(
+    node: YamlNode, kind: Kind, source: str, variables: Mapping[str, str], read: Read
+) -> bytes | None:
     if source == "content":
         return node.text().encode()
     if source == "file":
-        return read_bytes(node.text(), read, node) if node.name().strip() else None
+        return _file(node, kind, read) if node.name().strip() else None
     value = variables.get(node.name())
     if value is None:
         node.problem(
@@ -132,6 +135,14 @@ def _data(node: YamlNode, source: str, variables: Mapping[str, str], read: Read)
         )
         return None
     return value.encode()
+
+
+def _file(node: YamlNode, kind: Kind, read: Read) -> bytes | None:
+    data = read_bytes(node.text(), read, node, is_config=kind == "config")
+    # The translation has checked the mounted files, from which it generates configs.
+    if "\0" not in node.text() and (why := missing_content.why_encrypted(data or b"")):
+        node.warn(f"file {node.shown} {why}, unless the service decrypts it")
+    return data
 
 
 def _plain_name(node: YamlNode) -> str:

@@ -31,6 +31,7 @@ from .sections import (
     without_extensions,
 )
 from .services import FileContext, service
+from .stand_ins import STAND_INS, warn_of_stand_ins
 from .substitution import fill, variables_wanted
 from .tag_variables import tag_variables
 from .translation import releases
@@ -42,10 +43,6 @@ from .translation.run_time import as_at_run_time
 from .translation.stack_files import report_closed_ports, translate_stack_files
 from .translation.steps import translate
 from .yaml_text import Value, parse
-
-# Every shell has these variables, and files use them in paths. Here they mean the compose file's
-# folder, so files beside it are found, and no phone gets a path of this computer.
-_PATHS = {"PWD": ".", "HOME": "~"}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -92,16 +89,19 @@ def load_files(
     Raises :class:`ComposeError` with all errors. No message contains the value of a secret
     variable. The result contains all values in plain text.
     """
-    report = Report(source=files[0].source, origins=origins or {})
+    report = Report(source=files[0].source, origins=origins or {}, stand_ins=_stand_ins(variables))
     _check_variables(variables, report)
     parts = [
-        _interpolated_sections(file, {**_PATHS, **variables}, report.of(file.source))
+        _interpolated_sections(file, {**STAND_INS, **variables}, report.of(file.source))
         for file in files
     ]
     check_versions(parts)
     replaced = replacements(parts)
     parts = without_replaced(parts, replaced)
     refuse_empty_credentials(node for part in parts for node in part.values())
+    for section in (node for part in parts for node in part.values() if node.is_mapping):
+        for entry in section.entries().values():
+            warn_of_stand_ins(entry.entries() if entry.is_mapping else {})
     translated, draft = translate_stack_files(parts, stack)
     spec = _stack(
         translated, parts, report, stack=stack, variables=variables, read=read, builds=builds
@@ -128,12 +128,17 @@ def load_compose(
     the services start. If it is false, a folder that needs such a copy is an error.
     ``known_folders`` has the roles that folders already have, by volume.
     """
-    report = Report(source=disk.shown(paths[0]), origins=origins or {}, compose=True)
+    report = Report(
+        source=disk.shown(paths[0]),
+        origins=origins or {},
+        compose=True,
+        stand_ins=_stand_ins(variables),
+    )
     _check_variables(variables, report)
     done = translate(
         paths,
         stack=stack,
-        variables={**_PATHS, **variables},
+        variables={**STAND_INS, **variables},
         disk=disk,
         report=report,
         known_folders=known_folders,
@@ -277,7 +282,7 @@ def required_variables(text: str, *, source: str) -> frozenset[str]:
                 if isinstance(entry, dict):
                     wanted = entry.get(FROM_VARIABLE, entry.get("environment"))
                     names |= {wanted} if isinstance(wanted, str) and "$" not in wanted else set()
-    return frozenset(names - _PATHS.keys())
+    return frozenset(names - STAND_INS.keys())
 
 
 def _top(file: ComposeFile, report: Report) -> dict[str, Value]:
@@ -295,6 +300,10 @@ def _interpolated_sections(
         key: YamlNode(value=fill(value, variables, key, report), path=key, report=report)
         for key, value in _top(file, report).items()
     }
+
+
+def _stand_ins(variables: Mapping[str, str]) -> dict[str, str]:
+    return {name: name for name in STAND_INS if name not in variables}
 
 
 def _check_variables(variables: Mapping[str, str], report: Report) -> None:

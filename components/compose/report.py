@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from components.project.errors import CloudletError
@@ -117,6 +117,16 @@ class Report:
     )
     # The lab-wide secrets that replace a different value of an env file, each with that file.
     shadowing: dict[str, str] = field(default_factory=dict[str, str])
+    # The variables whose value contains the stand-in of PWD or HOME, each with one of these names.
+    stand_ins: dict[str, str] = field(default_factory=dict[str, str])
+    # The same for values, by their file and path. In an env file, the path is a variable's name.
+    with_stand_in: dict[tuple[str, str], str] = field(default_factory=dict[tuple[str, str], str])
+
+    def note_stand_ins(self, path: str, used: Iterable[str]) -> None:
+        """Records it if a ``used`` variable puts a stand-in into the value at ``path``."""
+        for name in used:
+            if variable := self.stand_ins.get(name) or self.with_stand_in.get((self.source, name)):
+                self.with_stand_in[self.source, path] = variable
 
     def note_shadowing(self, name: str, own: str, variables: Mapping[str, str]) -> None:
         """Records it if a lab-wide secret replaces ``own``, this file's value of ``name``."""

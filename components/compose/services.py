@@ -331,7 +331,8 @@ def _extra_hosts(node: YamlNode) -> tuple[tuple[str, str], ...]:
         if not separator or not host or not address:
             item.problem(f"{item.shown} is not a host with an address; write name=192.168.8.1")
             continue
-        hosts.append((host, _host_address(item, address)))
+        addresses = address.split(",") if node.report.compose else [address]
+        hosts += [(host, _host_address(item, one)) for one in addresses]
     return tuple(hosts)
 
 

@@ -94,6 +94,7 @@ def _fill(
     text.broken, text.used = broken, used
     text.template = value
     report.used.update(used)
+    report.note_stand_ins(path, used)
     text.unset = tuple(variable.name for variable in unset)
     return text
 

@@ -26,22 +26,26 @@ _UNITS = {
     "m": _MINUTE,
     "h": _HOUR,
 }
+# Compose knows these, too, but Docker does not.
+_DAYS = {"d": 24 * _HOUR, "w": 7 * 24 * _HOUR}
 _NO_DURATION = "not a duration; write a number with a unit, such as 30s, 1m30s or 24h"
-_PART = re.compile(r"(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)", re.ASCII)
+_PART = re.compile(r"(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h|d|w)", re.ASCII)
 _SIZE = re.compile(r"(\d+\.?\d*|\.\d+)\s?([kmgtp]?i?b?)", re.ASCII | re.IGNORECASE)
 _CPUS = re.compile(r"\d+\.?\d*|\.\d+|\d+/[1-9]\d*", re.ASCII)
 
 
-def parse_duration(text: str) -> int:
-    """Reads a Go duration such as ``1m30s``, ``1.5s`` or ``0``; returns nanoseconds."""
+def parse_duration(text: str, *, days: bool = False) -> int:
+    """Reads a Go duration such as ``1m30s``, ``1.5s`` or ``0``; returns nanoseconds. With ``days``,
+    it also takes ``1d`` and ``1w``."""
+    units = _UNITS | _DAYS if days else _UNITS
     if text == "0":
         return 0
     if len(text) > _MAX_LENGTH:
         raise ValueError(_NO_DURATION)
     total = Fraction(0)
     position = 0
-    while position < len(text) and (part := _PART.match(text, position)):
-        total += Fraction(part[1]) * _UNITS[part[2]]
+    while position < len(text) and (part := _PART.match(text, position)) and part[2] in units:
+        total += Fraction(part[1]) * units[part[2]]
         position = part.end()
     if not text or position < len(text) or total > _MAX_INT64:
         raise ValueError(_NO_DURATION)

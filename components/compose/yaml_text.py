@@ -7,6 +7,9 @@ is text and no number, the same key twice is an error, and a number with a leadi
 import codecs
 import math
 import re
+from collections.abc import Generator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
 from decimal import Decimal
 from typing import Any, TypeAlias, cast
 
@@ -60,6 +63,15 @@ def decoded(data: bytes) -> str:
     return data.decode("utf-16" if data.startswith(marks) else "utf-8-sig")
 
 
+@dataclass(frozen=True, kw_only=True)
+class Document:
+    """One YAML document of a compose file. ``tagged`` has the paths of its keys with ``!override``
+    or ``!reset``. Those with ``!reset`` are left out of ``value``."""
+
+    value: dict[str, Value]
+    tagged: Sequence[tuple[str, ...]] = ()
+
+
 def parse(
     text: str, *, source: str, tagged: list[tuple[str, ...]] | None = None
 ) -> dict[str, Value]:
@@ -68,30 +80,54 @@ def parse(
     With ``tagged``, the tags ``!override`` and ``!reset`` are allowed, and their paths are appended
     to that list. Keys with ``!reset`` are left out of the result.
     """
-
-    def fail(what: str, mark: yaml.Mark | None = None) -> ComposeError:
-        return ComposeError((one_line(f"{source}: {position(mark)}{what}"),))
-
-    try:
+    with _explained(text, source):
         root = yaml.compose(text, Loader=_ComposeLoader)
         if root is None and tagged is not None:
             return {}
         if root is None:
-            raise fail("the file is empty; write at least one service under services")
-        value = _Builder(tagged).build(root)
+            raise _error(source, "the file is empty; write at least one service under services")
+        return _top_mapping(_Builder(tagged).build(root), source)
+
+
+def parse_documents(text: str, *, source: str) -> list[Document]:
+    """Like :func:`parse`, for a file of ``docker compose``, in which ``---`` may separate several
+    documents. Empty ones are left out."""
+    documents: list[Document] = []
+    with _explained(text, source):
+        for root in _ComposeLoader(text).get_all_nodes():
+            tagged: list[tuple[str, ...]] = []
+            if (value := _Builder(tagged).build(root)) is not None:
+                documents.append(Document(value=_top_mapping(value, source), tagged=tagged))
+    return documents
+
+
+def _top_mapping(value: Value, source: str) -> dict[str, Value]:
+    if not isinstance(value, dict):
+        raise _error(
+            source, "must be a mapping with services; write services: and the services below it"
+        )
+    return value
+
+
+def _error(source: str, what: str, mark: yaml.Mark | None = None) -> ComposeError:
+    return ComposeError((one_line(f"{source}: {position(mark)}{what}"),))
+
+
+@contextmanager
+def _explained(text: str, source: str) -> Generator[None]:
+    """Turns the errors of parsing ``text`` into ComposeError."""
+    try:
+        yield
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark
         if mark and (why := cause(text, mark.line)):
             raise ComposeError((f"{source}: line {why[0] + 1}: {why[1]}",)) from None
         mark, what = explain(error, text)
-        raise fail(f"not valid YAML: {what}", mark) from None
+        raise _error(source, f"not valid YAML: {what}", mark) from None
     except YamlLimitError as error:
-        raise fail(str(error)) from None
+        raise _error(source, str(error)) from None
     except (yaml.YAMLError, ValueError, OverflowError):
-        raise fail("not valid YAML: it contains characters that YAML forbids") from None
-    if not isinstance(value, dict):
-        raise fail("must be a mapping with services; write services: and the services below it")
-    return value
+        raise _error(source, "not valid YAML: it contains characters that YAML forbids") from None
 
 
 class _Builder:

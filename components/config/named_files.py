@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import TypeAlias, cast
 
 from components.compose.spelling import TYPING_MISTAKE, nearest
+from components.project import submodules
 
 from . import fields
 from .document import Document
@@ -40,7 +41,8 @@ def _stack_files(written: Document, root: Path) -> Iterator[ConfigProblem]:
             if not fields.compose_files(fields.from_root(root, path)):
                 yield ConfigProblem(
                     path=(*place, "compose"),
-                    text=f"{fields.quoted(path)} is neither a file nor a folder with compose.yaml "
+                    text=submodules.why_absent(fields.from_root(root, path))
+                    or f"{fields.quoted(path)} is neither a file nor a folder with compose.yaml "
                     "or docker-compose.yml; write a path that starts at the folder of Pulumi.yaml",
                 )
         else:
@@ -66,6 +68,7 @@ def _missing_file(written: Document, place: tuple[str, ...], root: Path) -> Iter
                 remedy = f"did you mean {near}?"
             if fields.compose_files(fields.from_root(root, path)):
                 remedy = f"for an application's folder, write compose: {fields.quoted(path)}"
+            remedy = submodules.why_absent(fields.from_root(root, path)) or remedy
             yield ConfigProblem(
                 path=where, text=f"there is no file {fields.quoted(path)}; {remedy}"
             )

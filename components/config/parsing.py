@@ -20,7 +20,8 @@ def parse(values: Mapping[str, str]) -> tuple[dict[str, object], list[ConfigProb
     """Parses Pulumi's config strings. Returns the values by key, and an error for each bad one."""
     raw: dict[str, object] = {}
     problems: list[ConfigProblem] = []
-    for key, text in values.items():
+    for key, given in values.items():
+        text = _as_utf8(given)
         looks_like_json = text.lstrip()[:1] in ("{", "[")
         if key in TEXT_KEYS:
             if looks_like_json and _is_json_map(text):
@@ -68,6 +69,15 @@ def find_dates(value: object, path: tuple[str | int, ...]) -> Iterator[ConfigPro
         )
     for step, item in inner:
         yield from find_dates(item, (*path, step))
+
+
+def _as_utf8(text: str) -> str:
+    """Decodes the bytes that Python has escaped in an environment variable, under a locale that is
+    not UTF-8."""
+    try:
+        return text.encode(errors="surrogateescape").decode()
+    except UnicodeError:
+        return text
 
 
 def _json(text: str, doubled: list[str]) -> object:

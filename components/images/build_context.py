@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from components.compose import Build
-from components.project import user_files
+from components.project import missing_content, submodules, user_files
 from components.project.errors import CloudletError
 from components.project.secret_names import is_secret_file
 from components.project.slow_hash import slow_hash
@@ -63,11 +63,15 @@ class Context:
     """Those of the ``withheld`` lines that name a stack's env file or secret file."""
     rebuilt: int = 0
     """When `update` last gave the image a fresh base, by the lock file."""
+    lacking: str = ""
+    """Names a path of which the git clone lacks the content, with the remedy."""
 
 
 def find(build: Build, beside: Path, private: PrivateFiles | None = None) -> Context:
     """Finds the context of ``build``, relative to the folder ``beside``. Raises ContextError."""
     folder = beside / Path(build.context).expanduser()
+    if why := submodules.why_absent(folder / build.dockerfile):
+        raise ContextError(why)
     if not folder.is_dir():
         raise ContextError(
             f'there is no folder "{build.context}"; write a path that starts at the compose '
@@ -166,7 +170,22 @@ def _survey(
         unreadable=sum(not modes[path] & stat.S_IROTH for path in counted),
         withheld=(f"**/{_STATE_FOLDER}", *map(literal, sorted(keys | of_lab | secrets))),
         secret_files=tuple(map(literal, sorted(secrets))),
+        lacking=next(_lacking(build, folder, modes), ""),
     )
+
+
+def _lacking(build: Build, folder: Path, modes: Mapping[str, int]) -> Iterator[str]:
+    empty = {os.path.relpath(path, folder) for path in submodules.empty_around(folder)}
+    for path, mode in sorted(modes.items()):
+        why = submodules.EMPTY if path in empty else ""
+        if stat.S_ISREG(mode):
+            with (folder / path).open("rb") as file:
+                why = missing_content.why_missing(file.read(missing_content.START_BYTES))
+        if why:
+            yield (
+                f"{_display_path(folder / path, folder, build)} {why}. If the build does not need "
+                "it, list it in .dockerignore"
+            )
 
 
 def _inside(folder: Path, files: Iterable[Path]) -> set[str]:

@@ -80,6 +80,8 @@ def contexts(
             except build_context.ContextError as error:
                 problems.append(f"{portable(first, root)}: services.{key}.build: {error}")
                 continue
+            if context.lacking:
+                problems.append(f"{portable(first, root)}: services.{key}.build: {context.lacking}")
             contexts_by_stack.setdefault(name, {})[key] = replace(
                 context,
                 folder=Path(portable(context.folder, root)),

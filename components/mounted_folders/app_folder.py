@@ -10,7 +10,7 @@ from pathlib import Path
 from components.compose.data_folders import FileContent
 from components.compose.translation.disk import DiskEntry
 from components.config.paths import portable
-from components.project import run_options, user_files
+from components.project import run_options, submodules, user_files
 
 from . import checksums, git_files
 
@@ -34,7 +34,12 @@ class AppFolder:
 
     def read(self, path: str) -> bytes:
         self.opened.add(self._at(path))
-        return user_files.read_bytes(self._at(path))
+        try:
+            return user_files.read_bytes(self._at(path))
+        except FileNotFoundError:
+            if why := submodules.why_absent(self._at(path)):
+                raise submodules.NotCheckedOutError(errno.ENOENT, why) from None
+            raise
 
     def read_mounted(self, path: str) -> bytes:
         return self._at(path).read_bytes()
@@ -61,6 +66,9 @@ class AppFolder:
 
     def committed(self, path: str) -> set[tuple[str, str]]:
         return git_files.committed(self._original(path))
+
+    def empty_submodules(self, path: str) -> list[str]:
+        return [self.path_of(folder) for folder in submodules.empty_around(self._at(path))]
 
     def look(self, path: str) -> DiskEntry | None:
         try:

@@ -8,7 +8,7 @@ from components import compose
 from components.compose import Origin, StackSpec
 from components.compose.compose_differences import unmade_folders, unread_files
 from components.config.paths import portable
-from components.project import user_files
+from components.project import missing_content, user_files
 
 from .app_folder import AppFolder
 from .last_deployment import NOTHING, LastDeployment
@@ -71,7 +71,9 @@ class StackSource:
 def text_of(file: Path, root: Path) -> str:
     """Returns the text of a file. Raises ComposeError if it cannot be read."""
     try:
-        return compose.decoded(user_files.read_bytes(file))
+        data = user_files.read_bytes(file)
+        if not (what := missing_content.why_unusable(data)):
+            return compose.decoded(data)
     except UnicodeDecodeError:
         what = "is not UTF-8 text; save it as UTF-8"
     except OSError as error:

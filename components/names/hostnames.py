@@ -5,7 +5,8 @@ from dataclasses import dataclass, replace
 
 from components.compose import Port, Service, StackSpec
 from components.compose.model import services_by_name
-from components.compose.translation.run_time import mentions, settings_of
+from components.compose.translation.project_name import mentions
+from components.compose.translation.run_time import settings_of
 from components.config import LabConfig
 from components.config.names import Names, Target
 from components.members.layout import SwarmLayout

@@ -116,10 +116,21 @@ class LimitedComposer(_Composer):
     """A mixin for PyYAML's loaders that stops parsing at the first node beyond a limit."""
 
     def get_single_node(self) -> yaml.Node | None:
+        self._reset()
+        return _Composer.get_single_node(self)
+
+    def get_all_nodes(self) -> list[yaml.Node]:
+        """Returns the root of each document. The limits apply to all of them together."""
+        self._reset()
+        roots: list[yaml.Node] = []
+        while self.check_node():
+            roots.append(self.get_node())
+        return roots
+
+    def _reset(self) -> None:
         self.anchors: dict[str, yaml.Node] = {}
         self._extents: dict[str, _Extent] = {}
         self._values = self._characters = self._depth = self._deepest = 0
-        return _Composer.get_single_node(self)
 
     def compose_node(self, parent: yaml.Node | None, index: object) -> yaml.Node:
         event: Any = self.peek_event()

@@ -7,7 +7,8 @@ import re
 from collections.abc import Collection, Set
 
 from components.compose import Service, StackSpec
-from components.compose.translation.run_time import mentions, settings_of
+from components.compose.translation.project_name import mentions
+from components.compose.translation.run_time import settings_of
 from components.remote.swarm_objects import ServiceSpec
 
 from .ports import ContainerPort

@@ -1,18 +1,23 @@
 """Compares cloudlet's reading of an application with that of ``docker compose config``.
 
 ``python -m tests.unit.compose_comparison PATH…`` does so for any folders or compose files. Without
-a path, it records Compose's answers for the applications in ``tests/golden/applications``.
+a path, it records Compose's answers for the applications in ``tests/golden/applications``, and for
+the first generated projects. ``--seeds FIRST COUNT`` compares generated projects, and keeps the
+folders of those that differ.
 """
 
 from __future__ import annotations
 
+import argparse
 import json
 import posixpath
 import shutil
 import subprocess
 import sys
+import tempfile
 from collections import Counter
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -21,10 +26,13 @@ from components.compose.data_folders import RELEASE_LABEL, RELEASE_SUFFIX, key_o
 from components.compose.templates import ESCAPED
 from components.config.fields import compose_files
 from components.mounted_folders.app_folder import AppFolder
+from tests.unit import compose_projects, compose_settings
 
 GOLDEN = Path(__file__).parents[1] / "golden" / "applications"
 APPLICATIONS = sorted(path for path in GOLDEN.iterdir() if path.is_dir())
-_COMPARED = ("environment", "command", "entrypoint", "ports", "volumes", "tmpfs", "network_mode")
+RECORDED_SERIES = GOLDEN / "generated.jsonl"
+_RECORDED_SEEDS = range(30)
+EQUAL, DIFFERENT = "taken and equal", "taken, but different"
 _HOME = "/home-of-the-comparison"
 
 
@@ -47,24 +55,45 @@ def theirs(path: Path, program: str) -> dict[str, Any]:
     """Compose's services, without paths of this machine. Compose asks no Docker engine for this."""
     path = path.resolve()
     folder, file = (path, []) if path.is_dir() else (path.parent, ["-f", path.name])
+    env_file = folder / ".env"
+    has_name = env_file.is_file() and b"COMPOSE_PROJECT_NAME=" in env_file.read_bytes()
     answer = subprocess.run(
-        [program, "-p", "app", *file, "config", "--format", "json"],
+        [program, *([] if has_name else ["-p", "app"]), *file, "config", "--format", "json"],
         cwd=folder,
-        env={"HOME": _HOME, "PWD": str(folder)},
+        env={"HOME": _HOME, "PWD": str(folder), "DOCKER_HOST": f"unix://{folder}/no-engine"},
         capture_output=True,
         text=True,
         check=True,
     )
     text = answer.stdout.replace("$$", "$").replace(_HOME, "~").replace(str(folder), ".")
+    text = text.replace(str(folder.parent), "..")
     whole = json.loads(text)
+    for section in ("volumes", "networks"):
+        for key, entry in whole.get(section, {}).items():
+            # The stack's name takes the place of the project's.
+            if entry["name"] == f"{whole['name']}_{key}":
+                entry["name"] = f"app_{key}"
     for service in whole["services"].values():
-        for mount in service.get("volumes", ()):
-            if mount["type"] == "volume" and "source" in mount:
-                mount["source"] = whole["volumes"][mount["source"]]["name"]
+        _insert_objects(service, whole, folder)
     return {
-        name: {key: service[key] for key in _COMPARED if service.get(key) is not None}
+        name: {key: value for key, value in service.items() if value is not None}
         for name, service in whole["services"].items()
     }
+
+
+def _insert_objects(service: dict[str, Any], whole: Mapping[str, Any], folder: Path) -> None:
+    """Adds the top-level definitions to a service's references."""
+    for mount in service.get("volumes", ()):
+        if mount["type"] == "volume" and "source" in mount:
+            volume = whole["volumes"][mount["source"]]
+            mount |= {"source": volume["name"], "labels": volume.get("labels", {})}
+    for key, attachment in service.get("networks", {}).items():
+        service["networks"][key] = whole["networks"][key] | (attachment or {})
+    for section in ("secrets", "configs"):
+        for reference in service.get(section, ()):
+            file = folder / whole[section][reference["source"]].get("file", "")
+            if file.is_file():
+                reference["content"] = file.read_text(errors="replace")
 
 
 def differences(spec: StackSpec, services: Mapping[str, Any]) -> Iterator[str]:
@@ -72,6 +101,7 @@ def differences(spec: StackSpec, services: Mapping[str, Any]) -> Iterator[str]:
     # A service that fills a volume has the name of its config, or the label of a version.
     fillers = {
         *spec.configs,
+        *(key for key in spec.services if key.startswith(compose_settings.FILLERS)),
         *(key for key, it in spec.services.items() if RELEASE_LABEL in it.labels),
     }
     if odd := (spec.services.keys() ^ services.keys()) - fillers:
@@ -86,7 +116,7 @@ def differences(spec: StackSpec, services: Mapping[str, Any]) -> Iterator[str]:
             "command": ({mine.command}, {tuple(other.get("command", ()))}),
             "entrypoint": (
                 {mine.entrypoint},
-                {tuple(other["entrypoint"] or [""]) if "entrypoint" in other else ()},
+                {_entrypoint(other)},
             ),
             "ports": ({(it.published, it.target, it.protocol) for it in mine.ports}, _open(other)),
         }
@@ -94,6 +124,12 @@ def differences(spec: StackSpec, services: Mapping[str, Any]) -> Iterator[str]:
             if left != right:
                 yield f"{name}.{key}: ours {left - right}, Compose's {right - left}"
         yield from _mount_differences(mine, other)
+        yield from compose_settings.differences(spec, mine, other)
+
+
+def _entrypoint(service: Mapping[str, Any]) -> tuple[str, ...]:
+    is_cleared = service.get("entrypoint") == [] and service.get("command")
+    return ("",) if is_cleared else tuple(service.get("entrypoint", ()))
 
 
 def _open(service: Mapping[str, Any]) -> set[tuple[int | None, int, str]]:
@@ -122,6 +158,9 @@ def _mount_differences(mine: Service, other: Mapping[str, Any]) -> Iterator[str]
             allowed.append(("bind", source))
         elif each["type"] == "volume":
             allowed = [("volume", source or f"app_{key_of(mine.name + target, 'of')}")]
+            labels = next((m.volume_labels for m in mine.mounts if m.target == target), {})
+            if compose_settings.own(labels) != each.get("labels", {}):
+                yield f"{mine.name}.volumes: ours has the labels {labels}, Compose's {each}"
         found = mounts.pop(target, None)
         if found not in [(*it, each.get("read_only", False)) for it in allowed]:
             yield f"{mine.name}.volumes: ours {found}, Compose's {each}"
@@ -130,28 +169,53 @@ def _mount_differences(mine: Service, other: Mapping[str, Any]) -> Iterator[str]
             yield f"{mine.name}.volumes: only we mount {target}"
 
 
-def _verdict(path: Path, program: str) -> tuple[str, list[str]]:
+def verdict_of(path: Path, program: str) -> tuple[str, list[str]]:
+    """Returns the outcome of the comparison, and the differences or the reasons of a refusal."""
     try:
         services = theirs(path, program)
-        lines = list(differences(ours(path), services))
     except subprocess.CalledProcessError as error:
+        # This must not end in a traceback, either.
+        with suppress(ComposeError):
+            ours(path)
         return "refused by Compose", error.stderr.splitlines()[-1:]
+    try:
+        lines = list(differences(ours(path), services))
     except ComposeError as error:
         return "refused", list(error.problems)
-    return "taken, but different" if lines else "taken and equal", lines
+    return DIFFERENT if lines else EQUAL, lines
+
+
+def _record(program: str) -> None:
+    for path in APPLICATIONS:
+        path.with_suffix(".json").write_text(json.dumps(theirs(path, program), indent=2) + "\n")
+    with tempfile.TemporaryDirectory() as folder, RECORDED_SERIES.open("w") as file:
+        for seed in _RECORDED_SEEDS:
+            path = compose_projects.write(Path(folder, str(seed)), seed)
+            if verdict_of(path, program)[0] in (EQUAL, DIFFERENT):
+                print(json.dumps([seed, theirs(path, program)], separators=(",", ":")), file=file)
 
 
 def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("paths", nargs="*", type=Path)
+    parser.add_argument("--seeds", nargs=2, type=int, metavar=("FIRST", "COUNT"))
+    options = parser.parse_args()
     program = shutil.which("docker-compose") or sys.exit("put docker-compose on the PATH")
-    counts = Counter[str]()
-    for path in map(Path, sys.argv[1:]):
-        verdict, lines = _verdict(path, program)
+    paths, counts = options.paths, Counter[str]()
+    if options.seeds:
+        folder, (first, count) = Path(tempfile.mkdtemp(prefix="compose-")), options.seeds
+        paths = (compose_projects.write(folder / str(n), n) for n in range(first, first + count))
+    elif not paths:
+        _record(program)
+    for path in paths:
+        verdict, lines = verdict_of(path, program)
         counts[verdict] += 1
         for line in lines:
-            print(f"{path}: {verdict}: {line}")
-    for path in () if counts else APPLICATIONS:
-        path.with_suffix(".json").write_text(json.dumps(theirs(path, program), indent=2) + "\n")
+            print(f"{path}: {verdict}: {line}", flush=True)
+        if options.seeds and verdict != DIFFERENT:
+            shutil.rmtree(path)
     print(", ".join(f"{count} {verdict}" for verdict, count in counts.items()) or "recorded")
+    sys.exit(DIFFERENT in counts)
 
 
 if __name__ == "__main__":

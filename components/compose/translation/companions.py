@@ -8,7 +8,8 @@ from components.compose.model import Service, StackSpec
 from components.compose.schedules import SCHEDULE
 
 from .draft import Draft
-from .run_time import mentions, settings_of
+from .project_name import mentions
+from .run_time import settings_of
 
 _HEALER = re.compile(r"autoheal|deunhealth")
 _SCHEDULER = re.compile(r"ofelia|chadburn")

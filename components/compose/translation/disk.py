@@ -87,6 +87,10 @@ class Disk(Protocol):
         """Returns the relative path and object id of each file in the folder's git history."""
         ...
 
+    def empty_submodules(self, path: str) -> Collection[str]:
+        """Returns the submodules that are not checked out: at, below or above ``path``."""
+        ...
+
     def look(self, path: str) -> DiskEntry | None:
         """Returns the file or folder at ``path``, following symlinks; ``None`` if it is missing."""
         ...
@@ -107,3 +111,9 @@ def is_local(path: str) -> bool:
     """Whether a mount's source is a relative path. cloudlet never looks up an absolute or ``~``
     path on the user's computer, because it refers to the host that runs the container."""
     return not path.startswith(("/", "~"))
+
+
+def shown(path: str) -> str:
+    """Formats a path as in a compose file, with ``./`` before a relative one."""
+    is_bare = not path.startswith(("/", "~")) and path.partition("/")[0] not in (".", "..")
+    return f"./{path}" if is_bare else path

@@ -54,6 +54,7 @@ def parse_env(
             known[name[1]] = variables.get(name[1], values[name[1]])
         elif name[1] in variables:
             values[name[1]] = variables[name[1]]
+            report.note_stand_ins(name[1], [name[1]])
     return values
 
 
@@ -103,6 +104,7 @@ def _value(
         return ""
     if result.missing:
         report.problem(place, "needs a variable that has no value; define it in a line above")
+    report.note_stand_ins(name, result.used)
     for used in above.keys() & result.used:
         report.note_shadowing(used, above[used], known)
     if empty_credentials.among(result, template, known, key=name, compose=True):

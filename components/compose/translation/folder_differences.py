@@ -8,11 +8,10 @@ from components.compose.sections import IMPORT
 from components.compose.system_paths import is_missing_below_run, looks_like_file
 from components.project.hints import copy_hint
 
-from .disk import Disk, DiskEntry, is_local
+from .disk import Disk, DiskEntry, is_local, shown
 from .filler import owner
 from .folder_facts import PathUse
 from .folder_roles import FolderFacts
-from .imports import shown
 
 _PHONES_OWN_FOLDER = (
     "To mount the phone's own folder, such as a disk, write the long form with "

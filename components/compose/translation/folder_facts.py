@@ -11,9 +11,8 @@ from components.compose.node import YamlNode
 from components.project.relative_paths import parents
 
 from . import folder_kinds, listing
-from .disk import Disk, DiskEntry
+from .disk import Disk, DiskEntry, shown
 from .folder_roles import FolderFacts
-from .imports import shown
 from .nodes import Keys, entries, text
 from .packing import MAX_FILES, SQLITE_HEADER, fits, is_of_database
 

@@ -25,7 +25,7 @@ from components.compose.yaml_text import Value
 
 from . import folder_differences as differences
 from . import listing, mirrored, shared_files
-from .disk import Disk, DiskEntry, is_local, normalize_path
+from .disk import Disk, DiskEntry, is_local, normalize_path, shown
 from .draft import Draft
 from .filler import (
     NUMERIC_USER,
@@ -39,11 +39,12 @@ from .filler import (
 )
 from .folder_facts import PathUse, mount_for_role, of_mounts, with_content
 from .folder_roles import FolderFacts
-from .imports import COPIED_ONCE, shown, unreadable
+from .imports import COPIED_ONCE, unreadable
 from .nodes import Keys, append, items, mapping, node_like, text
 from .packing import SQLITE_HEADER, PackError, fits, pack
 from .releases import Release
 from .role_choice import role_for
+from .unfetched import check_content
 
 VOLUMES = "data folders that become volumes"
 _CONFIGS = "files that become read-only configs"
@@ -104,6 +105,8 @@ class FolderVolumes:
         for path in paths:
             place = self._uses[path][0].place
             try:
+                if is_local(path) and not self._has_content(path):
+                    continue
                 entry = self._look(path) if is_local(path) else None
                 if entry is not None and entry.kind == "file":
                     self._file(entry)
@@ -114,6 +117,11 @@ class FolderVolumes:
                 place.report.problem(place.path, f"{shown(path)} {error}")
             except OSError as error:
                 place.report.problem(place.path, unreadable(path, error))
+
+    def _has_content(self, path: str) -> bool:
+        is_all = self._facts[path].fits and path not in self._imported
+        hidden = self._done | self._covered(path)
+        return check_content(self._disk, path, self._uses[path][0].place, hidden, is_all=is_all)
 
     def _look(self, path: str) -> DiskEntry | None:
         """Looks up a path. A missing file that has a volume does not turn into a folder."""

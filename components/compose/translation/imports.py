@@ -14,10 +14,11 @@ from components.compose.node import YamlNode
 from components.compose.sections import IMPORT
 from components.compose.storage import volumes_to_pin
 
-from .disk import Disk
+from .disk import Disk, shown
 from .draft import Draft
 from .filler import numeric_user
 from .nodes import Keys, items, node_like, text
+from .unfetched import check_content
 
 COPIED_ONCE = "imported data, which `up` copies only once, and which the phone then owns"
 
@@ -39,6 +40,7 @@ def _add_import(draft: Draft, disk: Disk, key: str, place: YamlNode) -> None:
         return
     try:
         has_files = _has_files(disk, path, place)
+        check_content(disk, path, place)
     except OSError as error:
         place.problem(unreadable(path, error))
         return
@@ -116,12 +118,6 @@ def _without_home(volume: str, services: Mapping[str, Service]) -> Iterator[str]
         is_user = any(mount.source == volume for mount in service.mounts)
         if is_user and volume not in volumes_to_pin(service):
             yield name
-
-
-def shown(path: str) -> str:
-    """Formats a path as in a compose file, with ``./`` before a relative one."""
-    is_bare = not path.startswith(("/", "~")) and path.partition("/")[0] not in (".", "..")
-    return f"./{path}" if is_bare else path
 
 
 def unreadable(path: str, error: OSError) -> str:

@@ -1,6 +1,7 @@
 """Translates a service's ``tmpfs`` and ``shm_size`` into mounts."""
 
 import posixpath
+import re
 from collections.abc import Sequence
 
 from components.compose.node import YamlNode
@@ -25,7 +26,7 @@ def translate_memory(layers: Sequence[Keys], draft: Draft) -> None:
                 "of the two"
             )
     sizes = [layer["shm_size"] for layer in layers if "shm_size" in layer]
-    if sizes and (size := sizes[-1]).value not in (None, ""):
+    if sizes and not _is_unset(size := sizes[-1]):
         mounts.setdefault(
             _SHARED_MEMORY,
             mapping(size, type="tmpfs", target=_SHARED_MEMORY, tmpfs=mapping(size, size=size)),
@@ -37,6 +38,11 @@ def translate_memory(layers: Sequence[Keys], draft: Draft) -> None:
         for key in ("tmpfs", "shm_size"):
             if layer.pop(key, None):
                 draft.note(SWARMS_SETTINGS, key)
+
+
+def _is_unset(size: YamlNode) -> bool:
+    """Returns whether ``shm_size`` is empty or zero. A tmpfs of size 0 would have no limit."""
+    return size.value is None or bool(re.fullmatch(r"([0.]+ ?[kmgt]?b?)?", str(size.value).lower()))
 
 
 def _target(mount: YamlNode) -> str:

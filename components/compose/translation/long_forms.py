@@ -1,5 +1,6 @@
 """Normalizes compose keys to their long syntax, with paths relative to the application's folder."""
 
+import posixpath
 import re
 
 from components.compose.build import REMOTE
@@ -8,12 +9,15 @@ from components.compose.mounts import PROPAGATIONS
 from components.compose.node import YamlNode
 from components.compose.protections import refuses_mount_option
 from components.compose.sections import IMPORT
+from components.compose.stand_ins import explanation, stand_in_of
 from components.compose.yaml_text import go_text
 
 from .disk import normalize_path
-from .nodes import Keys, items, mapping, node_like, text
+from .nodes import Keys, PairList, items, mapping, node_like, text
 
 WRITABLE = "x-cloudlet-writable"
+# Compose takes ./a.env and a.env for two files. This key has a path that is not normalized.
+SPELLING = "spelling"
 _MOUNT_OPTIONS = ("ro", "rw", "z", "Z", "nocopy", "cached", "delegated", "consistent")
 
 
@@ -32,7 +36,9 @@ def long_service(node: YamlNode, folder: str) -> YamlNode:
 def _long_value(service: Keys, key: str, folder: str) -> YamlNode:
     node = service[key]
     match key:
-        case "depends_on" | "networks" if node.is_list:
+        case "depends_on" if node.is_list:
+            return node_like(node, {name.text(): needs_started(name) for name in node.items()})
+        case "networks" if node.is_list:
             return node_like(node, {name.text(): node_like(name, None) for name in node.items()})
         case "depends_on" if node.is_text:
             node.problem(f"must be a list, not {node.shown}; write [{node.shown}]")
@@ -40,8 +46,7 @@ def _long_value(service: Keys, key: str, folder: str) -> YamlNode:
         case "dns" | "dns_search" | "tmpfs":
             return node_like(node, [item for item in items(service, key) if item.value != ""])
         case "env_file" | "label_file":
-            files = [_with_path(file, "path", folder) for file in items(service, key)]
-            return node_like(node, files)
+            return node_like(node, [_variables_file(file, folder) for file in items(service, key)])
         case "volumes":
             return node_like(node, [_mount(mount, folder) for mount in node.items()])
         case "extra_hosts" if node.is_mapping:
@@ -52,6 +57,19 @@ def _long_value(service: Keys, key: str, folder: str) -> YamlNode:
             return long_object(node, folder)
         case _:
             return node
+
+
+def needs_started(place: YamlNode) -> YamlNode:
+    """Returns the options that a name in a ``depends_on`` list stands for."""
+    return mapping(place, condition="service_started", required=True)
+
+
+def _variables_file(node: YamlNode, folder: str) -> YamlNode:
+    written = node.text() if node.is_text else text(node.entries(), "path")
+    keys = _with_path(node, "path", folder).entries()
+    if written != posixpath.normpath(written):
+        keys[SPELLING] = node_like(node, written)
+    return node_like(node, keys)
 
 
 def _host_lines(node: YamlNode) -> YamlNode:
@@ -67,8 +85,6 @@ def _host_lines(node: YamlNode) -> YamlNode:
 
 def _long_build(node: YamlNode, folder: str) -> YamlNode:
     build = _with_path(node, "context", folder).entries()
-    if folder != ".":
-        build.setdefault("context", node_like(node, folder))
     _pairs(build, "args")
     return node_like(node, build)
 
@@ -93,14 +109,36 @@ def _pairs(keys: Keys, *names: str) -> None:
                 key: node_like(node, go_text(node.value)) if isinstance(node.value, bool) else node
                 for key, node in keys[name].pairs().items()
             }
-            keys[name] = node_like(keys[name], pairs)
+            keys[name] = node_like(keys[name], PairList(pairs) if keys[name].is_list else pairs)
 
 
 def _with_path(node: YamlNode, key: str, folder: str) -> YamlNode:
     keys = {key: node} if node.is_text else node.entries()
     if (path := text(keys, key)) and not REMOTE.match(path):
-        keys[key] = node_like(keys[key], normalize_path(folder, path))
+        keys[key] = resolved(keys[key], path, folder)
     return node_like(node, keys)
+
+
+def resolved(place: YamlNode, path: str, folder: str) -> YamlNode:
+    """Returns the ``path`` that is written at ``place``, resolved from ``folder``."""
+    # The names of deployed volumes depend on this meaning.
+    if folder != "." and path.startswith(".") and stand_in_of(place) == "PWD":
+        place.warn(
+            f"${{PWD}} means {folder} here, but for docker compose the folder in which you run "
+            f"it; write a relative path from {folder}"
+        )
+    return node_like(place, normalize_path(folder, path))
+
+
+def _check_target(place: YamlNode, target: str) -> None:
+    if (variable := stand_in_of(place)) and re.search(r"~|\.(/|$)", target):
+        report = place.report.problem if target.startswith("~") else place.report.warn
+        report(place.path, f"in the mount's target, {explanation(variable)}")
+    elif not target.startswith(("/", "~")):
+        place.warn(
+            f"{place.shown}: the target is no absolute path, so cloudlet puts a / before it; "
+            "write SOURCE:/path/in/the/container"
+        )
 
 
 def _mount(node: YamlNode, folder: str) -> YamlNode:
@@ -112,6 +150,7 @@ def _mount(node: YamlNode, folder: str) -> YamlNode:
     if text(keys, "type") == "bind":
         keys = _with_path(node, "source", folder).entries()
     if target := text(keys, "target"):
+        _check_target(keys["target"], target)
         keys["target"] = node_like(keys["target"], normalize_path("/", target))
     if "read_only" in keys and not keys["read_only"].boolean():
         keys[WRITABLE] = node_like(node, True)
@@ -141,13 +180,14 @@ def _short_mount(node: YamlNode) -> YamlNode:
         if not refuses_mount_option(node, option):
             node.warn("Docker ignores an option here; for read-only, write ro")
     is_bind = parts[0].startswith((".", "/", "~"))
-    propagation = next((option for option in options if option in PROPAGATIONS), None)
+    modes = [option for option in options if option in ("ro", "rw")]
+    propagation = next((option for option in reversed(options) if option in PROPAGATIONS), None)
     return mapping(
         node,
         type="bind" if is_bind else "volume",
         source=parts[0],
         target=parts[1],
-        read_only="ro" in options if {"ro", "rw"} & {*options} else None,
+        read_only=modes[-1] == "ro" if modes else None,
         bind={"propagation": propagation} if is_bind and propagation else None,
         volume={"nocopy": True} if not is_bind and "nocopy" in options else None,
     )

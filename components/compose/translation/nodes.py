@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import replace
-from typing import TypeAlias
+from typing import TypeAlias, cast
 
 from components.compose.node import YamlNode
 from components.compose.substitution import Text
@@ -13,6 +13,11 @@ from components.compose.yaml_text import Value
 # The keys of one service, or the entries of one section.
 Keys: TypeAlias = dict[str, YamlNode]
 _OCTAL = re.compile(r"(?:0o?)?[0-7]{1,4}")
+
+
+class PairList(dict[str, YamlNode]):
+    """Entries that Compose holds as a list of ``KEY=value``: those that are written so, and the
+    result of each merge."""
 
 
 def node_like(like: YamlNode, value: Value | Keys | list[YamlNode]) -> YamlNode:
@@ -31,6 +36,13 @@ def mapping(like: YamlNode, **values: Value | YamlNode) -> YamlNode:
         if value is not None
     }
     return node_like(like, keys)
+
+
+def plain(node: YamlNode) -> Value:
+    """Returns a node's value without file locations, to compare it."""
+    if node.is_mapping:
+        return {key: plain(inner) for key, inner in node.entries().items()}
+    return [plain(item) for item in node.items()] if node.is_list else cast("Value", node.value)
 
 
 def entries(keys: Keys, key: str) -> Keys:

@@ -4,14 +4,16 @@ from collections.abc import Iterable
 
 from components.compose.node import YamlNode
 
-from .nodes import Keys, node_like, text, without
+from .nodes import Keys, PairList, node_like, plain, text, without
 
 _REPLACED = {("command",), ("entrypoint",), ("healthcheck", "test")}
 # Lists of a service in which each value, or each target, counts once.
 _SETS = (
     *("cap_add", "cap_drop", "configs", "dns", "dns_opt", "dns_search", "extra_hosts"),
-    *("secrets", "tmpfs", "volumes"),
+    *("group_add", "secrets", "tmpfs", "volumes"),
 )
+# Where a target without a folder is mounted.
+_FOLDERS = {"configs": "/", "secrets": "/run/secrets/"}
 
 
 def overridden(
@@ -31,8 +33,14 @@ def _merged(base: YamlNode, over: YamlNode, path: tuple[str, ...]) -> YamlNode:
         return over
     if over.value is None:
         return base
+    if path[:1] == ("networks",) and path[2:] == ("ipam", "config"):
+        return over
     if base.is_list and over.is_list:
-        return node_like(over, [*base.items(), *over.items()])
+        joined = base.items()
+        for item in over.items():
+            if inside != ("label_file",) or plain(item) not in map(plain, joined):
+                joined.append(item)
+        return node_like(over, joined)
     if not (base.is_mapping and over.is_mapping):
         return over
     older, newer = base.entries(), over.entries()
@@ -40,7 +48,7 @@ def _merged(base: YamlNode, over: YamlNode, path: tuple[str, ...]) -> YamlNode:
         return over
     for key, node in newer.items():
         older[key] = _merged(older[key], node, (*path, key)) if key in older else node
-    return node_like(over, older)
+    return node_like(over, PairList(older) if inside == ("environment",) else older)
 
 
 def remove_repeats(service: Keys) -> None:
@@ -54,4 +62,4 @@ def remove_repeats(service: Keys) -> None:
 def _identity(item: YamlNode, key: str) -> str:
     keys = item.entries() if item.is_mapping else {"source": item}
     name = text(keys, "target") or text(keys, "source")
-    return name.removeprefix("/run/secrets/") if key == "secrets" else name
+    return name.removeprefix(_FOLDERS.get(key, ""))

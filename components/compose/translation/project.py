@@ -1,7 +1,7 @@
 """Merges a Compose project's files: ``.env``, override files, ``include`` and ``extends``."""
 
 import posixpath
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from components.compose.build import REMOTE
@@ -17,13 +17,16 @@ from components.compose.sections import (
     without_extensions,
 )
 from components.compose.substitution import fill
-from components.compose.yaml_text import decoded, parse
+from components.compose.yaml_text import Document, decoded, parse_documents
+from components.project import missing_content
 
 from .disk import Disk, normalize_path
 from .dotenv import parse_env, warn_of_overridden
-from .long_forms import long_object, long_service
+from .includes import add_included, as_base, completed
+from .long_forms import long_object, long_service, resolved
 from .nodes import Keys, entries, items, node_like, text
 from .overriding import overridden
+from .scope import Scope
 
 _MAX_DEPTH = 30
 # Repeated includes can grow exponentially.
@@ -31,21 +34,20 @@ _MAX_FILES = 2000
 
 
 @dataclass(frozen=True, kw_only=True)
-class Scope:
-    """The variables for ``${NAME}`` in a Compose project, and the ``env_files`` that set them."""
-
-    variables: Mapping[str, str]
-    report: Report
-    env_files: tuple[str, ...] = ()
+class _Document:
+    sections: Keys
+    tagged: Sequence[tuple[str, ...]]
 
 
 @dataclass(frozen=True, kw_only=True)
 class _File:
+    """The services that ``extends`` finds in a file. ``service`` returns one in the long syntax."""
+
     path: str
     folder: str
     scope: Scope
-    sections: Keys
-    services: Keys
+    names: Collection[str]
+    service: Callable[[str], YamlNode]
     tagged: Sequence[tuple[str, ...]]
 
 
@@ -54,6 +56,7 @@ class Project:
 
     ``parts`` has the files before merging.
     ``scopes`` maps a pair such as ``("services", "web")`` to the variables that apply there.
+    ``name`` is the last ``name:`` of the files that no other file includes.
     """
 
     def __init__(self, disk: Disk) -> None:
@@ -62,6 +65,7 @@ class Project:
         self._texts: dict[str, str] = {}
         self.scopes: dict[tuple[str, str], Scope] = {}
         self.replaced: dict[str, Replacement] = {}
+        self.name: YamlNode | None = None
         self._bases: dict[tuple[str, int], _File] = {}
 
     def text(self, place: YamlNode, *, required: bool = True) -> str | None:
@@ -69,7 +73,11 @@ class Project:
         path = place.name()
         try:
             if path not in self._texts:
-                self._texts[path] = decoded(self.disk.read(path))
+                data = self.disk.read(path)
+                if why := missing_content.why_unusable(data):
+                    place.problem(f"file {place.shown} {why}")
+                    return None
+                self._texts[path] = decoded(data)
             return self._texts[path]
         except (FileNotFoundError, IsADirectoryError):
             if required:
@@ -98,6 +106,8 @@ class Project:
             values |= assigned
             for name in assigned.keys() - outer.variables.keys():
                 origins[name] = Origin(key=f"{name} in {report.source}", in_env_file=True)
+                if variable := report.with_stand_in.get((report.source, name)):
+                    report.stand_ins[name] = variable
         return Scope(
             variables={**values, **outer.variables},
             report=replace(outer.report, origins={**origins, **outer.report.origins}),
@@ -113,67 +123,112 @@ class Project:
             if place.text() in above or len(above) > _MAX_DEPTH or len(self.parts) > _MAX_FILES:
                 place.problem("the files include each other in a cycle; remove this entry")
                 continue
-            file = self._file(place, folder, scope)
-            sections = {key: node for key, node in file.sections.items() if key != "include"}
-            for item in items(file.sections, "include"):
-                whole = overridden(whole, self._included(item, file, (*above, file.path)), ())
-            for section, node in sections.items():
-                definitions = {
-                    key: self._extended(file, key, ())
-                    if section == "services"
-                    else long_object(child, folder)
-                    for key, child in node.entries().items()
-                }
-                sections[section] = node_like(node, definitions)
-                for key in definitions:
-                    self.scopes.setdefault((section, key), scope)
-            whole = overridden(whole, node_like(whole, sections), file.tagged)
+            for document in self._documents(place, scope):
+                if not above:
+                    self.name = document.sections.get("name", self.name)
+                sections = self._sections(document, folder, scope, (*above, place.text()))
+                whole = overridden(whole, node_like(whole, sections), document.tagged)
         return whole
 
-    def _file(self, place: YamlNode, folder: str, scope: Scope) -> _File:
+    def _documents(self, place: YamlNode, scope: Scope) -> list[_Document]:
         report = scope.report.of(self.disk.shown(place.text()))
-        tagged: list[tuple[str, ...]] = []
-        content = self.text(place)
-        document = {} if content is None else parse(content, source=report.source, tagged=tagged)
-        root = YamlNode(value=document, path="", report=report)
+        documents = parse_documents(self.text(place) or "", source=report.source)
+        return [self._interpolated(document, scope.variables, report) for document in documents]
+
+    def _interpolated(
+        self, document: Document, variables: Mapping[str, str], report: Report
+    ) -> _Document:
+        root = YamlNode(value=document.value, path="", report=report)
         sections = root.fields({*TOP_KEYS, "include", "name"}, refused=TOP_REFUSED)
         check_key_positions(root, sections)
         part = {
             key: node_like(
-                node, fill(without_extensions(document[key]), scope.variables, key, report)
+                node, fill(without_extensions(document.value[key]), variables, key, report)
             )
             for key, node in sections.items()
             if key not in ("name", "version")
         }
         self.parts.append(part)
         self.replaced |= replacements([part])
-        sections = dict(without_replaced([part], self.replaced)[0])
-        return _File(
-            path=place.text(),
-            folder=folder,
-            scope=scope,
-            sections=sections,
-            services=entries(sections, "services"),
-            tagged=tagged,
-        )
+        kept = dict(without_replaced([part], self.replaced)[0])
+        if "name" in sections:
+            # Nothing depends on the name, so its variables need no value.
+            unheard = Report(source=report.source, origins=report.origins, compose=True)
+            name = fill(document.value["name"], variables, "name", unheard)
+            kept["name"] = node_like(sections["name"], name)
+        return _Document(sections=kept, tagged=document.tagged)
 
-    def _included(self, item: YamlNode, file: _File, above: tuple[str, ...]) -> YamlNode:
+    def _sections(
+        self, document: _Document, folder: str, scope: Scope, files: tuple[str, ...]
+    ) -> Keys:
+        """Returns a document in the long syntax, after its ``include`` and then its ``extends``.
+        ``files`` ends with the document's own file."""
+        own: Keys = {}
+        for section, node in document.sections.items():
+            if section not in ("include", "name"):
+                long = long_service if section == "services" else long_object
+                definitions = {key: long(child, folder) for key, child in node.entries().items()}
+                own[section] = node_like(node, definitions)
+        sections = dict(own)
+        for item in items(document.sections, "include"):
+            add_included(sections, own, self._included(item, folder, scope, files), document.tagged)
+        for section, node in sections.items():
+            for key in node.entries():
+                self.scopes.setdefault((section, key), scope)
+        if services := entries(sections, "services"):
+            file = _File(
+                path=files[-1],
+                folder=folder,
+                scope=scope,
+                names=services,
+                service=services.__getitem__,
+                tagged=document.tagged,
+            )
+            extended = {name: self._extended(file, name, ()) for name in services}
+            sections["services"] = node_like(sections["services"], extended)
+        return sections
+
+    def _included(
+        self, item: YamlNode, beside: str, outer: Scope, above: tuple[str, ...]
+    ) -> YamlNode:
         keys = {"path": item} if item.is_text else item.entries()
-        paths = _paths(keys, "path", file.folder)
+        paths = _paths(keys, "path", beside)
         if not paths:
             if not items(keys, "path"):
                 item.problem("has no path; write the path of a compose file")
             return node_like(item, None)
         folder = posixpath.dirname(paths[0].text()) or "."
         if given := text(keys, "project_directory"):
-            folder = normalize_path(file.folder, given)
-        named = _paths(keys, "env_file", file.folder)
+            folder = normalize_path(beside, given)
+        named = _paths(keys, "env_file", beside)
         usual = [node_like(item, normalize_path(folder, ".env"))]
-        scope = self.scope(file.scope, named or usual, required=bool(named))
-        return self.merged(paths, folder, scope, above)
+        scope = self.scope(outer, named or usual, required=bool(named))
+        return completed(self.merged(paths, folder, scope, above), folder, scope)
+
+    def _base_file(self, place: YamlNode, scope: Scope) -> _File:
+        """Reads a file that ``extends`` names. Only the services that are asked for are checked."""
+        documents, folder = self._documents(place, scope), posixpath.dirname(place.text()) or "."
+        layers = [(entries(each.sections, "services"), each.tagged) for each in documents]
+
+        def service(name: str) -> YamlNode:
+            node = node_like(place, None)
+            for services, tagged in layers:
+                if name in services:
+                    long = long_service(services[name], folder)
+                    node = overridden(node, long, tagged, ("services", name))
+            return as_base(node)
+
+        return _File(
+            path=place.text(),
+            folder=folder,
+            scope=scope,
+            names=[name for services, _ in layers for name in services],
+            service=service,
+            tagged=documents[-1].tagged if documents else (),
+        )
 
     def _extended(self, file: _File, name: str, below: tuple[tuple[str, str], ...]) -> YamlNode:
-        node = long_service(file.services[name], file.folder)
+        node = file.service(name)
         keys = node.entries()
         extends = keys.pop("extends", None)
         if extends is None:
@@ -184,17 +239,16 @@ class Project:
         for place in _paths(wanted, "file", file.folder):
             known = (place.text(), id(file.scope))
             if known not in self._bases:
-                folder = posixpath.dirname(place.text()) or "."
-                self._bases[known] = self._file(place, folder, file.scope)
+                self._bases[known] = self._base_file(place, file.scope)
             home = self._bases[known]
         below = (*below, (file.path, name))
         if (home.path, base) in below or len(below) > _MAX_DEPTH:
             extends.problem("the services extend each other in a cycle; remove this key")
-        elif base in home.services:
+        elif base in home.names:
             first = self._extended(home, base, below)
             return overridden(first, node, file.tagged, ("services", name))
         elif not extends.report.has_problem_at(extends.path):
-            extends.problem(no_such("service", base, home.services))
+            extends.problem(no_such("service", base, home.names))
         return node
 
 
@@ -204,5 +258,5 @@ def _paths(keys: Keys, key: str, folder: str) -> list[YamlNode]:
         if REMOTE.match(item.text()):
             item.problem("cloudlet downloads no files; save this file, and write its path here")
         else:
-            paths.append(node_like(item, normalize_path(folder, item.text())))
+            paths.append(resolved(item, item.text(), folder))
     return paths

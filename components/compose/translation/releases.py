@@ -27,12 +27,11 @@ from components.compose.yaml_text import Value
 
 from . import absent_files, bytecode, filler, listing, mirrored, role_advice
 from .absent_files import Files
-from .disk import Disk, DiskEntry, GitError, normalize_path
+from .disk import Disk, DiskEntry, GitError, normalize_path, shown
 from .draft import Draft
 from .folder_facts import PathUse, mount_for_role
 from .folder_kinds import is_cache
 from .folder_roles import FolderFacts
-from .imports import shown
 from .nodes import Keys, append, mapping, node_like
 from .packing import MAX_FILES, RELEASE_CONFIGS, PackError, UnfitError, pack, unpack
 from .renaming import service_key, swarm_name

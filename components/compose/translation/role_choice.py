@@ -6,10 +6,9 @@ from collections.abc import Sequence
 from components.compose.data_folders import ROLE, FolderRole
 
 from . import role_advice
-from .disk import GitError
+from .disk import GitError, shown
 from .folder_facts import PathUse, mount_for_role
 from .folder_roles import FolderFacts, choose_role, may_be_data, needs_written_role
-from .imports import shown
 from .packing import is_of_database
 
 

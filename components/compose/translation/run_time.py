@@ -5,7 +5,7 @@ service's name until its check passes.
 """
 
 import re
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable
 from dataclasses import replace
 
 from components.compose.identifiers import EARLY_NAME_LABEL, RESTART_UNHEALTHY_LABEL
@@ -22,6 +22,7 @@ from components.compose.networks import is_cut_off
 from components.compose.units import SECOND
 
 from .draft import Draft
+from .project_name import mentions, warn_of_other_names, with_container_names
 
 # Docker's defaults.
 _INTERVAL = 30 * SECOND
@@ -36,7 +37,8 @@ def as_at_run_time(spec: StackSpec, draft: Draft) -> StackSpec:
     awaited = {name for service in services.values() for name in service.depends_on_done}
     check_closed_ports(spec, draft)
     for key, service in services.items():
-        services[key] = _with_container_names(service, texts.values(), draft)
+        services[key] = with_container_names(service, texts.values(), draft)
+    warn_of_other_names(spec, texts, draft)
 
     adapted = dict(spec.services)
     for key, service in services.items():
@@ -160,27 +162,6 @@ def _needs_name_early(
 def _has_several(service: Service) -> bool:
     is_one = service.mode == "replicated" and service.replicas == 1
     return not is_one or service.update.order == "start-first"
-
-
-def mentions(text: str, names: Collection[str]) -> bool:
-    """Whether ``text`` has one of ``names`` as a whole word."""
-    words = "|".join(map(re.escape, names))
-    return bool(re.search(rf"(?<![\w-])({words})(?![\w-])", text, re.IGNORECASE))
-
-
-def _with_container_names(service: Service, texts: Iterable[str], draft: Draft) -> Service:
-    """Adds Compose's container name (``notes-db-1``) as a DNS alias if ``texts`` mention it."""
-    name = f"{draft.stack}-{service.name}-1"
-    if not any(mentions(text, [name]) for text in texts):
-        return service
-    draft.note("other names of services", f"{name} for {service.name}")
-    joined = tuple(
-        replace(attachment, aliases=tuple(dict.fromkeys((*attachment.aliases, name))))
-        if attachment.aliases
-        else attachment
-        for attachment in service.attachments
-    )
-    return replace(service, attachments=joined)
 
 
 def check_closed_ports(spec: StackSpec, draft: Draft) -> None:

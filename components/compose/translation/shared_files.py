@@ -22,10 +22,9 @@ from components.compose.system_paths import looks_like_file
 from components.project.hints import copy_hint
 
 from . import listing
-from .disk import Disk, is_local, normalize_path
+from .disk import Disk, is_local, normalize_path, shown
 from .draft import Draft
 from .folder_facts import PathUse, mount_for_role
-from .imports import shown
 from .nodes import Keys, entries, items, text
 
 _SHARED = "files that share the volume of the folder that contains them"

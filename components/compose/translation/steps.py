@@ -7,6 +7,7 @@ from components.compose.data_folders import KnownFolder
 from components.compose.node import YamlNode
 from components.compose.report import Report
 from components.compose.sections import Part, refuse_empty_credentials
+from components.compose.stand_ins import warn_of_stand_ins
 from components.project.program_terms import stack_setting
 
 from .commands import split_commands
@@ -16,8 +17,9 @@ from .folders import translate_folders
 from .networking import translate_networking
 from .nodes import Keys, entries, flag, items, node_like, text
 from .overriding import remove_repeats
-from .project import Project, Scope
+from .project import Project
 from .renaming import rename
+from .scope import Scope
 from .settings import translate_settings
 from .variables import inherit, read_env_files
 
@@ -70,21 +72,24 @@ def translate(
         services={name: node.entries() for name, node in places.items()},
         places=places,
         known_folders=known_folders or {},
+        project_names=_project_names(project, scope),
         objects={section: entries(whole, section) for section in _OBJECTS},
     )
     report.secret_files.update(_secret_files(draft))
     _choose_services(draft, scope.variables.get("COMPOSE_PROFILES", ""))
     for name, service in draft.services.items():
         remove_repeats(service)
-        inherit(service, project.scopes["services", name])
+        inherit(service, scope, project.scopes["services", name])
     for_contents = _used_contents(draft, project) | dict(scope.variables)
     # Only now, because a value that is overridden, or of an inactive profile, reaches no phone.
     for keys in (*draft.services.values(), *draft.objects.values()):
         refuse_empty_credentials(keys.values())
     for name, service in draft.services.items():
-        service_scope = project.scopes["services", name]
-        read_env_files(service, places[name], service_scope, project)
+        warn_of_stand_ins(service)
+        read_env_files(service, places[name], scope, project.scopes["services", name], project)
         split_commands(service)
+    for node in (node for section in draft.objects.values() for node in section.values()):
+        warn_of_stand_ins(node.entries() if node.is_mapping else {})
     for name in sorted(report.used & report.origins.keys()):
         if report.origins[name].is_shared:
             draft.note("variables that get the lab's secret of the same name", name)
@@ -98,6 +103,14 @@ def translate(
         for section, definitions in {"services": services, **draft.objects}.items()
     }
     return Translation(part=part, variables=for_contents, project=project, draft=draft)
+
+
+def _project_names(project: Project, scope: Scope) -> dict[str, str]:
+    """Returns the names that Compose may give the project, each with its form for messages."""
+    names = {scope.variables["COMPOSE_PROJECT_NAME"]: "${COMPOSE_PROJECT_NAME}"}
+    if project.name and project.name.is_text:
+        names[project.name.text()] = project.name.bare
+    return {name: shown for name, shown in names.items() if name}
 
 
 def _secret_files(draft: Draft) -> Iterator[str]:

@@ -3,63 +3,136 @@
 from collections.abc import Container, Mapping
 
 from components.compose.node import YamlNode
+from components.compose.report import Report
+from components.compose.stand_ins import explanation
 from components.compose.templates import literal
+from components.project.typed_passwords import is_credential_name
 
 from .dotenv import parse_env, parse_raw, warn_of_overridden
+from .long_forms import SPELLING
 from .nodes import Keys, entries, flag, items, node_like, text
-from .project import Project, Scope
+from .project import Project
+from .scope import Scope, inherited
 
 
-def inherit(service: Keys, scope: Scope) -> None:
-    """Fills ``environment`` and ``build.args`` entries without a value from ``scope.variables``."""
+def inherit(service: Keys, top: Scope, own: Scope) -> None:
+    """Fills ``environment`` and ``build.args`` entries without a value from the variables of the
+    ``top`` project. ``own`` is the scope of the project that defines the service."""
     if "environment" in service:
-        service["environment"] = _inherited(service["environment"], scope)
+        service["environment"] = _inherited(service["environment"], top, own)
     if "args" in (build := entries(service, "build")):
-        build["args"] = _inherited(build["args"], scope)
+        build["args"] = _inherited(build["args"], top, own)
         service["build"] = node_like(service["build"], build)
 
 
-def _inherited(node: YamlNode, scope: Scope) -> YamlNode:
-    children = node.entries()
-    for name, child in children.items():
-        if child.value is None and name in scope.variables:
-            children[name] = node_like(child, scope.variables[name])
-            scope.report.used.add(name)
-            child.report.mark_variable(child.path, name, scope.variables[name])
-    return node_like(node, children)
+def _inherited(pairs: YamlNode, top: Scope, own: Scope) -> YamlNode:
+    pairs = inherited(pairs, top)
+    for name, child in pairs.entries().items():
+        if child.value is None and own.variables.get(name):
+            _report_unused_value(child, name)
+    return pairs
 
 
-def read_env_files(service: Keys, place: YamlNode, scope: Scope, project: Project) -> None:
-    """Reads a service's ``env_file`` and ``label_file`` into its environment and labels."""
+def _report_unused_value(place: YamlNode, name: str) -> None:
+    """Reports an entry for which Compose does not read the env file of an included project. A
+    password must not silently be missing, or get a default."""
+    report = place.report.problem if is_credential_name(name) else place.report.warn
+    report(
+        place.path,
+        f"as with docker compose, the included project's variables do not apply to {name} here; "
+        "write its value with ${…} in the included compose file, or define the variables in the "
+        "top-level .env",
+    )
+
+
+def read_env_files(
+    service: Keys, place: YamlNode, top: Scope, own: Scope, project: Project
+) -> None:
+    """Reads a service's ``env_file`` and ``label_file`` into its environment and labels. The scopes
+    are those of :func:`inherit`."""
     written = entries(service, "environment")
     known = {name: node.scalar() for name, node in written.items() if node.value is not None}
-    replaced = {name for name, value in known.items() if value == scope.variables.get(name)}
-    from_files = _from_files(
-        items(service, "env_file"), {**known, **scope.variables}, scope, project, replaced
-    )
+    replaced = {name for name, value in known.items() if value == own.variables.get(name)}
+    listed = items(service, "env_file")
+    # A file counts at its first place, with the options of its last entry.
+    files = [*{_identity(file): file for file in listed}.values()]
+    from_files = _from_files(files, {**known, **top.variables}, own, project, replaced)
+    values = {name: node.text() for name, node in from_files.items() if name not in written}
+    if len(files) < len(listed):
+        _warn_of_repeats(
+            listed, _differing(values, listed, {**known, **top.variables}, own, project)
+        )
+    if own is not top:
+        for name in _differing(values, files, {**known, **own.variables}, own, project):
+            _report_unused_value(from_files[name], name)
     environment = {
         name: node if node.value is None else node_like(node, literal(node.scalar()))
         for name, node in (from_files | written).items()
         # The loader warns of a list item with a colon in place of =.
         if node.value is not None or ":" in name
     }
-    if not any(origin.in_env_file for origin in scope.report.origins.values()):
-        scope.report.unfilled.update(written.keys() - environment.keys())
+    if not any(origin.in_env_file for origin in own.report.origins.values()):
+        own.report.unfilled.update(written.keys() - environment.keys())
     service["environment"] = node_like(service.get("environment", place), environment)
-    if labels := _from_files(items(service, "label_file"), {}, scope, project):
+    if labels := _from_files(items(service, "label_file"), None, own, project):
         service["labels"] = node_like(service["label_file"], labels | entries(service, "labels"))
     service.pop("env_file", None)
     service.pop("label_file", None)
 
 
-def _from_files(
+def _identity(file: YamlNode) -> tuple[str, str]:
+    return text(file.entries(), "path"), text(file.entries(), SPELLING)
+
+
+def _differing(
+    values: Mapping[str, str],
     files: list[YamlNode],
     variables: Mapping[str, str],
     scope: Scope,
     project: Project,
+) -> list[str]:
+    """Returns the names of those ``values`` that would differ with these files and variables."""
+    others: dict[str, str] = {}
+    for keys in (file.entries() for file in files if "path" in file.entries()):
+        content = project.text(keys["path"], required=False) or ""
+        for name, value in _parse(content, keys, variables, Report(source=""), others).items():
+            is_labs = _lab_wins(name, keys["path"].text(), scope)
+            others[name] = scope.variables[name] if is_labs else value
+    return [name for name, value in values.items() if others.get(name, value) != value]
+
+
+def _warn_of_repeats(files: list[YamlNode], names: list[str]) -> None:
+    identities = [*map(_identity, files)]
+    repeats = [file for index, file in enumerate(files) if _identity(file) in identities[:index]]
+    if names:
+        repeats[-1].warn(
+            "is listed twice, and counts only at its first place, as with docker compose. That "
+            f"decides the value of {', '.join(names)}; to choose the order, write env_file: "
+            "!override with each file once"
+        )
+
+
+def _parse(
+    content: str,
+    file: Keys,
+    variables: Mapping[str, str],
+    report: Report,
+    earlier: Mapping[str, str],
+) -> dict[str, str]:
+    if text(file, "format") == "raw":
+        return parse_raw(content, variables)
+    return parse_env(content, variables, report, earlier)
+
+
+def _from_files(
+    files: list[YamlNode],
+    variables: Mapping[str, str] | None,
+    scope: Scope,
+    project: Project,
     replaced: Container[str] = (),
 ) -> Keys:
-    """``replaced`` names the entries to which ``environment`` gives the variable of that name."""
+    """``replaced`` names the entries to which ``environment`` gives the variable of that name.
+    Without ``variables``, as for labels, the values of the earlier files take their place."""
     assigned: Keys = {}
     for file in files:
         keys = file.entries()
@@ -69,18 +142,16 @@ def _from_files(
         path = keys["path"].text()
         content = project.text(keys["path"], required=flag(keys, "required", default=True)) or ""
         report = file.report.of(project.disk.shown(path))
-        if text(keys, "format") == "raw":
-            values = parse_raw(content, variables)
-        else:
-            earlier = {name: node.text() for name, node in assigned.items()}
-            values = parse_env(content, variables, report, earlier)
+        earlier = {name: node.text() for name, node in assigned.items()}
+        values = _parse(content, keys, earlier if variables is None else variables, report, earlier)
         warn_of_overridden(values, scope.variables, report)
         for name, value in values.items():
             if name in replaced:
                 report.note_shadowing(name, value, scope.variables)
-            assigned[name] = node_like(
-                file, scope.variables[name] if _lab_wins(name, path, scope) else value
-            )
+            is_labs = _lab_wins(name, path, scope)
+            if not is_labs and (variable := report.with_stand_in.get((report.source, name))):
+                report.warn(name, explanation(variable))
+            assigned[name] = node_like(file, scope.variables[name] if is_labs else value)
             file.report.mark(file.path, assigned[name].text())
     return assigned
 

@@ -14,7 +14,17 @@ import pytest
 
 from components.compose import ComposeError
 from components.compose.published import schema, service_keys
-from tests.unit.compose_comparison import APPLICATIONS, differences, ours, theirs
+from tests.unit import compose_projects
+from tests.unit.compose_comparison import (
+    APPLICATIONS,
+    DIFFERENT,
+    EQUAL,
+    RECORDED_SERIES,
+    differences,
+    ours,
+    theirs,
+    verdict_of,
+)
 
 EACH = pytest.mark.parametrize("folder", APPLICATIONS, ids=lambda path: path.name)
 
@@ -40,6 +50,25 @@ def test_services_agree_with_the_recorded_answer_of_compose(folder: Path) -> Non
 @EACH
 def test_services_agree_with_compose(folder: Path, compose: str) -> None:
     assert list(differences(ours(folder), theirs(folder, compose))) == []
+
+
+@pytest.mark.parametrize(
+    "line", RECORDED_SERIES.read_text().splitlines(), ids=lambda line: line[1:].partition(",")[0]
+)
+def test_a_generated_project_agrees_with_the_recorded_answer(line: str, tmp_path: Path) -> None:
+    """After an edit of the generator, run ``python -m tests.unit.compose_comparison``."""
+    seed, recorded = json.loads(line)
+    assert list(differences(ours(compose_projects.write(tmp_path, seed)), recorded)) == []
+
+
+@pytest.mark.slow
+def test_generated_projects_agree_with_compose(tmp_path: Path, compose: str) -> None:
+    verdicts = {
+        seed: verdict_of(compose_projects.write(tmp_path / str(seed), seed), compose)
+        for seed in range(100, 300)
+    }
+    assert {seed: lines for seed, (kind, lines) in verdicts.items() if kind == DIFFERENT} == {}
+    assert sum(kind == EQUAL for kind, _ in verdicts.values()) > 160
 
 
 def random_env(dice: random.Random) -> str:

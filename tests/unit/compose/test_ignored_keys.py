@@ -13,7 +13,7 @@ import pytest
 
 from components.compose import ComposeError, load, load_compose, loader, published, specification
 from components.compose.translation import project
-from components.compose.yaml_text import parse
+from components.compose.yaml_text import Document, parse
 from components.mounted_folders.app_folder import AppFolder
 from tests.unit.compose_strategies import SERVICE_PARTS, places
 
@@ -44,7 +44,7 @@ IN_BOTH = {
     **because("Swarm makes no folder on a phone", "volumes.[].bind.create_host_path"),
     **because(
         BUILDS,
-        "cache_from cache_to isolation provenance sbom shm_size tags ulimits",
+        "cache_from cache_to isolation no_cache_filter provenance sbom shm_size tags ulimits",
         "services.build.",
     ),
     **because("the Dockerfile's --mount sets it", "gid mode uid", "services.build.secrets.[]."),
@@ -201,8 +201,10 @@ def ignored_keys(form, folder, section):
 def test_only_keys_that_protect_nothing_are_ignored(form, section, tmp_path, monkeypatch):
     # Without the schema, an ignored key takes any sample, and cannot pass as a refused one.
     monkeypatch.setattr(specification, "check", lambda _: None)
-    for module in (loader, project):
-        monkeypatch.setattr(module, "parse", quick_parse)
+    monkeypatch.setattr(loader, "parse", quick_parse)
+    monkeypatch.setattr(
+        project, "parse_documents", lambda text, **keys: [Document(value=quick_parse(text, **keys))]
+    )
     for name in ("one", "two"):
         (tmp_path / name).write_text(f"{name}=7")
     decided = {key for key in IGNORED[form] if key.startswith(f"{section}.")}

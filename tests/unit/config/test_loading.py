@@ -362,3 +362,20 @@ def test_a_rented_server_among_the_phones_is_a_warning(root: Path) -> None:
     (line,) = warnings(phone_2="203.0.113.7")
     assert line.startswith("phones: phone-2 ")
     assert warnings() == warnings(phone_1="203.0.113.6", phone_2="203.0.113.7") == []
+
+
+def test_an_accent_is_read_under_a_locale_without_utf_8(root: Path) -> None:
+    values = handed(changed({"stacks/web/variables": {"TITLE": "cafe"}}))
+    escaped = "café".encode().decode("ascii", "surrogateescape")
+    lab = load({key: text.replace("cafe", escaped) for key, text in values.items()}, root=root)
+    assert lab.stacks["web"].variables["TITLE"] == "café"
+
+
+@pytest.mark.parametrize("stack", [{"compose": "shop"}, {"file": "shop/stack.yml"}])
+def test_a_stack_in_an_empty_submodule_is_named_with_the_remedy(
+    root: Path, stack: dict[str, str]
+) -> None:
+    (root / "shop").mkdir()
+    (root / ".gitmodules").write_text('[submodule "shop"]\n\tpath = shop\n')
+    (line,) = problems({"stacks/shop": stack}, root)
+    assert "git submodule update --init" in line

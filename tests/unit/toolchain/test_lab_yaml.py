@@ -41,3 +41,9 @@ def test_a_common_slip_gets_its_remedy(tmp_path: Path, content: bytes, told: str
     file = tmp_path / "Pulumi.dev.yaml"
     file.write_bytes(content)
     assert told in lab_yaml.mistake(file)
+
+
+def test_the_line_ends_of_an_old_mac_are_named(tmp_path: Path) -> None:
+    file = tmp_path / "Pulumi.dev.yaml"
+    file.write_bytes(b"config:\r  cloudlet:stacks: {}\r")
+    assert "line ends of an old Mac" in lab_yaml.mistake(file)
