@@ -35,6 +35,15 @@ def content(disk: Disk, folder: str, hidden: Collection[str]) -> Iterator[tuple[
     return _walk(disk, folder, lambda path: path in hidden or not is_sent(posixpath.basename(path)))
 
 
+def content_among(
+    disk: Disk, folder: str, paths: Collection[str]
+) -> Iterator[tuple[str, DiskEntry]]:
+    """Like :func:`content`, but lists only these ``paths``, which include their own folders."""
+    return _walk(
+        disk, folder, lambda path: path not in paths or not is_sent(posixpath.basename(path))
+    )
+
+
 def bytecode_of(
     disk: Disk, folder: str, hidden: Collection[str], listed: Mapping[str, DiskEntry]
 ) -> dict[str, DiskEntry]:

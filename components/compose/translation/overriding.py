@@ -62,4 +62,6 @@ def remove_repeats(service: Keys) -> None:
 def _identity(item: YamlNode, key: str) -> str:
     keys = item.entries() if item.is_mapping else {"source": item}
     name = text(keys, "target") or text(keys, "source")
+    if key == "tmpfs":
+        return name.partition(":")[0]
     return name.removeprefix(_FOLDERS.get(key, ""))

@@ -51,16 +51,13 @@ def _candidates(
     if top is None or top.kind == "file":
         yield from [top] if top else []
         return
-    wanted = None if is_all else _tracked(disk, path)
-    if wanted is not None and not wanted:
-        return
-
-    def is_skipped(inner: str) -> bool:
-        is_unwanted = wanted is not None and inner not in wanted
-        return is_unwanted or inner in hidden or not listing.is_sent(posixpath.basename(inner))
-
+    tracked = None if is_all else _tracked(disk, path)
+    if tracked is None:
+        files = listing.content(disk, path, hidden)
+    else:
+        files = listing.content_among(disk, path, tracked - {*hidden}) if tracked else ()
     with suppress(PermissionError):
-        yield from (file for file in disk.walk(path, is_skipped) if file.size)
+        yield from (file for _, file in files if file.size)
 
 
 def _tracked(disk: Disk, path: str) -> set[str] | None:

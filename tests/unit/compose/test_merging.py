@@ -144,6 +144,12 @@ def test_a_later_config_replaces_one_at_its_default_target():
     assert [config.source for config in spec.services["web"].configs] == ["two"]
 
 
+def test_the_last_tmpfs_of_a_target_wins_also_if_it_repeats_an_earlier_one():
+    files = {"a.yaml": web("tmpfs: '/a:size=1'"), "b.yaml": "include: [a.yaml]\n"}
+    files["b.yaml"] += web("tmpfs: '/a:size=2'")
+    assert stack("include: [a.yaml, b.yaml]", files).services["web"].mounts[0].tmpfs_size == 1
+
+
 def test_the_subnets_of_a_later_file_replace_the_earlier_ones():
     networks = "networks: {default: {ipam: {config: [{subnet: 10.%d.0.0/24}]}}}"
     spec = stack(web() + networks % 1, {OVERRIDE: networks % 2})
