@@ -2,7 +2,7 @@
 
 The pools of names and values are small, so that files often set the same key in different forms.
 
-The projects avoid the differences that docs/reference/compose-files.md lists for merging. Because
+The projects avoid most differences that docs/reference/compose-files.md lists for merging. Because
 Compose may drop an entry that repeats an earlier one, no pair or mount is written twice, each
 service has ``extends`` in one file at most, and only one of the top-level files has ``include``.
 """
