@@ -22,6 +22,7 @@ from .phones.facts import Facts
 from .phones.graphical_interface import GraphicalInterface
 from .phones.keywords import PhoneKeywords, read_keywords
 from .phones.open_ports import FirewallPorts, OpenPorts
+from .phones.phones_only import Admitted, PhonesOnly
 from .phones.programs import Programs
 from .phones.scheduler import Scheduler
 from .phones.step import Step
@@ -225,6 +226,16 @@ class Phone(pulumi.ComponentResource):
         self.address = pulumi.Output.from_input(args.address)
         self.register_outputs(
             {"address": self.address, "facts": self.facts, "routing": args.routing}
+        )
+
+    def admit_only(self, admitted: Admitted) -> None:
+        """Closes the ports of Swarm and the registry to everybody else. The swarm calls this."""
+        PhonesOnly(
+            f"{self.name}-phones-only",
+            phone=self.host,
+            address=self.args.address,
+            admitted=admitted,
+            opts=pulumi.ResourceOptions(parent=self, depends_on=self._set_up),
         )
 
     def serve(self, stacks: Collection[StackSpec], node: Node) -> None:

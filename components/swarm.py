@@ -22,6 +22,7 @@ from .members.membership import Membership, MembershipArgs
 from .members.swarm_end import SwarmEnd
 from .members.swarm_init import SwarmInit, SwarmSettings
 from .phone import Phone, PhoneArgs
+from .phones.phones_only import EVERYBODY, Admitted
 from .placement.constraints import Node
 from .placement.groups import volume_groups
 from .project import identities
@@ -172,6 +173,8 @@ class Swarm(pulumi.ComponentResource):
         self._managers = [key for key, member in args.members.items() if member.role == "manager"]
         workers = [key for key in args.members if key not in self._managers]
 
+        # First, because a resource waits only for those parts of a phone that exist by then.
+        self._close_ports()
         known = self._known_managers(workers)
         self.init = self._initialize(known)
         self.access = Access(swarm_id=self.init.id, reachable_through=known.hosts)
@@ -242,6 +245,19 @@ class Swarm(pulumi.ComponentResource):
             data_path_port=self.args.settings.data_path_port,
             registry=phones[self._managers[0]].registry,
         )
+
+    def _close_ports(self) -> None:
+        settings = self.args.settings
+        if EVERYBODY in settings.admit:
+            return
+        admitted = Admitted(
+            phones=[phone.args.address for phone in self.phones.values()],
+            others=settings.admit,
+            data_path_port=settings.data_path_port,
+            registry=self.phones[self._managers[0]].args.registry,
+        )
+        for phone in self.phones.values():
+            phone.admit_only(admitted)
 
     def _known_managers(self, workers: Sequence[str]) -> KnownManagers:
         names = [*self._managers, *workers[: max(0, MAX_KNOWN_PHONES - len(self._managers))]]

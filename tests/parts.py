@@ -41,7 +41,7 @@ SOAK = (
     "standby_kills",
 )
 # The unit tests use all cores, and emulated phones answer too late on a busy computer.
-ALONE = (UNIT, "arm", "mesh", "standby_mesh", "virtual", "zram")
+ALONE = (UNIT, "arm", "mesh", "standby_mesh", "stranger_mesh", "virtual", "zram")
 # For a released SUBJECT/PART, the parts to which tests have moved from it.
 MOVED = {
     "backup/off_site": "shared_backups",

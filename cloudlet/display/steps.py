@@ -23,6 +23,7 @@ _WORDS: Final = {
     "GraphicalInterface": ("switching the graphical interface off",) * 2
     + ("switching the graphical interface on",),
     "OpenPorts": ("opening ports",) * 2 + ("closing ports",),
+    "PhonesOnly": ("admitting only the lab's phones",) * 2 + ("removing its firewall rules",),
     "Scheduler": ("installing the scheduler",) * 2 + ("removing the scheduler",),
     "Condition": ("checking the result", "repairing", ""),
     "Copies": ("installing scheduled backups",) * 2 + ("removing scheduled backups",),

@@ -141,6 +141,7 @@ def read(
             heartbeat=parse_duration(lab.swarm.heartbeat),
             data_path_port=lab.swarm.data_path_port,
             token_epoch=lab.token_epoch,
+            admit=tuple(lab.swarm.admit),
         ),
         stacks=specs,
         contexts=contexts,

@@ -66,6 +66,22 @@ def _network(value: str) -> str:
     return value
 
 
+def _machines(value: str) -> str:
+    try:
+        network = IPv4Network(value, strict=False)
+    except ValueError:
+        raise ValueError(
+            f"{quoted(value)} is neither an IPv4 address nor a network; write one like "
+            "192.168.8.20 or 192.168.8.0/24"
+        ) from None
+    if "/" in value and str(network) != value:
+        raise ValueError(
+            f"{quoted(value)} is not a network's first address and length; write {network} for "
+            f"that network, or {value.partition('/')[0]} for one machine"
+        )
+    return value
+
+
 def _data_path_port(value: int) -> int:
     if value in _SWARM_NUMBERS:
         raise ValueError(
@@ -81,6 +97,7 @@ _IPV4 = WithJsonSchema({"type": "string", "format": "ipv4"})
 Address = Annotated[str, AfterValidator(_address), _IPV4]
 PhoneAddress = Annotated[str, AfterValidator(_phone_address), _IPV4]
 Network = Annotated[str, AfterValidator(_network), text_like(r"^[0-9]+(\.[0-9]+){3}/[0-9]+$")]
+Machines = Annotated[str, AfterValidator(_machines), text_like(r"^[0-9]+(\.[0-9]+){3}(/[0-9]+)?$")]
 Host = Annotated[str, _host, text_like(_HOST)]
 PortNumber = Annotated[int, within(ranges.PORT)]
 RegistryPort = Annotated[int, within(ranges.REGISTRY_PORT)]

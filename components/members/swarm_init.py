@@ -12,6 +12,8 @@ from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, Updat
 from pulumi.output import contains_unknowns
 
 from components.compose.units import SECOND
+from components.config.addresses import Machines
+from components.config.keywords import check_setting
 from components.dial import ELECTION_SECONDS, QUORUM_NEXT_STEPS
 from components.dynamic import Provider, echo, echo_once, plan_words, reporting_phone_errors
 from components.dynamic.props import ManagerProps
@@ -56,8 +58,8 @@ IMMUTABLE_SETTINGS = {
 
 @dataclass(frozen=True, kw_only=True)
 class SwarmSettings:
-    """The swarm's settings. Durations are in nanoseconds. In an existing swarm, only durations and
-    ``token_epoch`` can change. Raises ValueError for a value that Docker refuses."""
+    """The swarm's settings. Durations are in nanoseconds. In an existing swarm, only durations,
+    ``admit`` and ``token_epoch`` can change. Raises ValueError for a value that Docker refuses."""
 
     address_pool: str = "10.20.0.0/16"
     """The range of addresses for overlay networks."""
@@ -71,9 +73,12 @@ class SwarmSettings:
     """The UDP port of overlay networks; ``PhoneArgs`` must have the same."""
     token_epoch: int = 0
     """Changing this number rotates the join tokens."""
+    admit: Sequence[str] = ()
+    """Addresses and networks that reach Swarm's ports and the registry, besides the members."""
 
     def __post_init__(self) -> None:
         check_plain("SwarmSettings", vars(self), "token_epoch")
+        check_setting("SwarmSettings.admit", self.admit, Sequence[Machines])
         masks = ranges.ADDRESS_POOL_MASK.in_program
         shortest = max(masks.lowest, IPv4Network(self.address_pool).prefixlen)
         check_range(

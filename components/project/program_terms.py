@@ -45,6 +45,7 @@ _OF_LAB: Final = {
     "cloudlet:registry": "the RegistryPlace",
     "cloudlet:stacks": "your program",
     "registry.port": "RegistryPlace.port",
+    "swarm.admit": "SwarmSettings(admit=…)",
     "swarm.addressPool": "address_pool",
     "swarm.dataPathPort": "data_path_port",
 }

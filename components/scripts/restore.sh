@@ -6,6 +6,7 @@
 . include/graphical_interface.sh
 . include/services.sh
 . include/nft.sh
+. include/phones_only.sh
 . include/sshd.sh
 
 # Removes what Swarm leaves behind: stopped tasks with their anonymous volumes, and a network that the
@@ -140,6 +141,7 @@ main() {
 		remove_volumes
 	fi
 	close_firewall
+	remove_phones_only
 	if [ "$was_enabled" = no ] && service_is_enabled docker; then
 		service_disable docker
 	fi

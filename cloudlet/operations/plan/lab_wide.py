@@ -41,9 +41,13 @@ def names(steps: Sequence[PreviewStep]) -> Iterator[Item]:
 def settings(steps: Sequence[PreviewStep], *, phones_change: bool) -> Iterator[Item]:
     """Yields an entry of the `up` preview for each lab-wide setting that changes. If the flag
     ``phones_change`` is set, omits settings that are only applied again with the same values."""
+    comes_or_goes = (PlanAction.ADD, PlanAction.REMOVE)
+    whole_lab = any(step.type == "SwarmInit" and step.action in comes_or_goes for step in steps)
     for type_ in _SETTINGS:
         resources = [step for step in steps if step.type == type_]
         if not any(resource.action for resource in resources):
+            continue
+        if type_ == "PhonesOnly" and whole_lab:
             continue
         if item := _setting(type_, resources, phones_change=phones_change):
             yield item
@@ -185,6 +189,10 @@ def _registry(props: Props) -> Props:
     }
 
 
+def _firewall(props: Props) -> Props:
+    return {"Swarm's ports and the registry admit": ["the lab's phones", *props.get("others", ())]}
+
+
 def _failover(props: Props) -> Props:
     stacks = section(props, "stacks")
     return {f"size of {name}": f"{stacks[name]['megabytes']}M" for name in sorted(stacks)}
@@ -193,6 +201,7 @@ def _failover(props: Props) -> Props:
 # By resource type: the key in the lab's config file, and a function that extracts its values.
 _SETTINGS: Final[Mapping[str, tuple[str, Callable[[Props], Props]]]] = {
     "SwarmInit": ("swarm", _swarm),
+    "PhonesOnly": ("firewall", _firewall),
     "Registry": ("registry", _registry),
     "Copies": ("backup", _backup),
     "Failover": ("failover", _failover),

@@ -21,7 +21,7 @@ _LOGIN: Final = {
     "host_key": "hostKey",
 }
 # Resources whose changes follow from other resources, or that report their own repairs.
-_QUIET_PARTS: Final = ("contact", "facts", "condition", "membership", "wifi-joined")
+_QUIET_PARTS: Final = ("contact", "facts", "condition", "membership", "wifi-joined", "phones-only")
 _Settings = Mapping[str, str | None]
 
 

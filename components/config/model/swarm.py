@@ -38,3 +38,8 @@ class WrittenSwarm(Written):
         default=4789,
         description="the UDP port for the traffic between containers on different phones",
     )
+    admit: list[addresses.Machines] = Field(
+        default_factory=list[str],
+        description="addresses and networks that reach Swarm's ports and the registry, besides the "
+        "lab's phones. With 0.0.0.0/0, cloudlet installs no rules for these ports",
+    )

@@ -6,13 +6,20 @@ UNITS=/etc/systemd/system
 # Not empty while systemd has not read a changed unit.
 reload_due=''
 
-# put_service NAME DESCRIPTION COMMAND: fails if the service is written like this already
+# put_service NAME DESCRIPTION COMMAND [before-docker]: fails if the service is written like this already
 put_service() {
+	local in_systemd='After=docker.service'
+	local in_openrc='after docker'
+	if [ "${4-}" = before-docker ]; then
+		in_systemd='After=nftables.service
+Before=docker.service'
+		in_openrc='after firewall; before docker'
+	fi
 	if booted_with_systemd; then
 		put_file "$UNITS/cloudlet-$1.service" 644 "# Made by cloudlet.
 [Unit]
 Description=$2
-After=docker.service
+$in_systemd
 StartLimitIntervalSec=0
 [Service]
 ExecStart=$3
@@ -29,7 +36,7 @@ command=${3%% *}
 command_args=\"${3#* }\"
 respawn_delay=10
 respawn_max=0
-depend() { after docker; }"
+depend() { $in_openrc; }"
 	fi
 }
 

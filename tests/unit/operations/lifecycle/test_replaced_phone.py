@@ -47,7 +47,7 @@ ON_ALL_PHONES = {
 MADE_ANEW = {
     *("Condition", "Contact", "DockerConfig", "Facts", "Step", "Wifi"),  # parts of a Phone
     *("GraphicalInterface", "OpenPorts", "Scheduler"),  # parts of some Phones
-    *("Membership", "Registry"),
+    *("Membership", "PhonesOnly", "Registry"),
 }
 FOLLOW_ONE_MADE_ANEW = {
     *("BuiltImage", "CachedImage"),  # the registry's storage

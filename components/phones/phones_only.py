@@ -1,0 +1,120 @@
+"""Admits only the lab's phones to the ports of Swarm and of the lab's registry, on one phone."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from ipaddress import IPv4Network, collapse_addresses
+from typing import Any
+
+import pulumi
+from pulumi.dynamic import Resource
+
+from components.dynamic import echo, echo_once, plan_words
+from components.images.registry_place import RegistryPlace
+from components.remote import shell
+from components.remote.ssh import COMMAND_TIMEOUT_SECONDS, PhoneError
+
+from . import installed
+
+SCRIPT = "phones_only.sh"
+EVERYBODY = "0.0.0.0/0"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Admitted:
+    """Who reaches Swarm's ports and the registry: the addresses of the swarm's ``phones``, and the
+    addresses or networks ``others``."""
+
+    phones: Sequence[pulumi.Input[str]]
+    others: Sequence[str]
+    data_path_port: int
+    registry: RegistryPlace | None
+
+
+class _Props(installed.InstalledProps):
+    address: str
+    phones: list[str]
+    others: list[str]
+    data_path_port: float
+    pull_ports: list[str]
+    push_port: str
+    script: str  # its digest
+
+
+class PhonesOnlyProvider(installed.Installer):
+    """Installs the rules, and the program that loads them at boot."""
+
+    script, installs = SCRIPT, "its firewall rules for Swarm's ports"
+    updates = (
+        *("phone", "address", "phones", "others", "data_path_port", "pull_ports", "push_port"),
+        *("script", *installed.INCOMPLETE),
+    )
+
+    def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:
+        yield from super().reasons(olds, news)
+        yield from plan_words.difference("swarm.admit", olds["others"], news["others"])
+
+    def call(self, action: str, props: _Props, seconds: float = COMMAND_TIMEOUT_SECONDS) -> str:
+        # The phone has the rules of a different release, which the next `up` replaces.
+        if action == "state" and props["script"] != _digest():
+            return ""
+        arguments = (
+            *(action, props["phone"]["name"], props["address"]),
+            _as_set(props["phones"]),
+            _as_set([*props["phones"], *props["others"]]),
+            f"{props['data_path_port']:.0f}",
+            ", ".join(props["pull_ports"]),
+            props["push_port"],
+        )
+        return installed.run(props, SCRIPT, *arguments, settings=_program(), seconds=seconds)
+
+    def delete(self, _id: str, _props: _Props) -> None:
+        try:
+            self.call("remove", _props)
+        except PhoneError as error:
+            # A phone that is off must not block its removal.
+            echo_once(str(error))
+            echo(
+                f"{_props['phone']['name']} still admits only this lab's phones to Swarm's ports; "
+                "its service cloudlet-phones-only does that"
+            )
+
+
+class PhonesOnly(Resource, module="cloudlet", name="PhonesOnly"):
+    """Keeps other machines from a phone's ports for Swarm and the registry while this resource
+    exists. ``address`` is the phone's own."""
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        phone: pulumi.Input[dict[str, Any]],
+        address: pulumi.Input[str],
+        admitted: Admitted,
+        opts: pulumi.ResourceOptions | None = None,
+    ) -> None:
+        # All phones close the registry's ports, so that they are closed while the registry moves.
+        registry = admitted.registry
+        props = {
+            "phone": phone,
+            "address": address,
+            "phones": pulumi.Output.all(*admitted.phones).apply(sorted),
+            "others": sorted(admitted.others),
+            "data_path_port": admitted.data_path_port,
+            "pull_ports": [str(registry.port), str(registry.cache_port)] if registry else [],
+            "push_port": str(registry.push_port) if registry else "",
+            "script": _digest(),
+        }
+        super().__init__(PhonesOnlyProvider(), name, props, opts)
+
+
+def _as_set(addresses: Iterable[str]) -> str:
+    """Returns addresses and networks as the elements of a set of nft, which must not overlap."""
+    return ", ".join(map(str, collapse_addresses(map(IPv4Network, addresses))))
+
+
+def _program() -> dict[str, str]:
+    return {"KEEP_RULES": shell.program("keep_rules.sh")}
+
+
+def _digest() -> str:
+    return shell.digest(shell.script(SCRIPT, _program()))

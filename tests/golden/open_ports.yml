@@ -1,0 +1,11 @@
+# Each port that another machine on the wifi reaches in a lab from `new-lab`, with the reason why it is open. The lab
+# has Portainer, monitoring, a built image and an application from the catalogue. tests/lab/swarm/stranger compares.
+every phone:
+  22/tcp: SSH, by which cloudlet and the other phones log in. It takes no password over the wifi.
+manager:
+  80/tcp: The proxy. It serves the front page and the root certificate, and redirects all else to HTTPS.
+  443/tcp: The proxy, with a login in front of each application that has none from cloudlet.
+  5353/udp: mDNS, which answers for the hostnames that end in .local.
+  8000/tcp: The page of stacks/hello, whose file publishes this port.
+manager without a firewall:
+  random/udp of avahi-daemon: The port from which the mDNS server asks other servers. It ignores what it has not asked for.
