@@ -59,15 +59,15 @@ class Names:
 
     ``domain`` is empty for mDNS. ``authority`` (the CA) and ``certificate`` are PEM texts with a
     private key. The first `up` creates the CA, which is unused if there is a ``certificate``.
-    ``network`` says whether stacks share one network with the proxy (``shared``) or have one each
-    (``perStack``). ``passwords`` has the proxy's basic-auth password for each hostname.
+    ``is_shared`` says whether stacks share one network with the proxy, instead of having one each.
+    ``passwords`` has the proxy's basic-auth password for each hostname.
     """
 
     targets: Mapping[str, Target]
     domain: str
     authority: SecretStr | None
     certificate: SecretStr | None
-    network: str | None = None
+    is_shared: bool = False
     passwords: Mapping[str, SecretStr] = field(default_factory=dict[str, SecretStr])
     image: str = PROXY_IMAGE
 
@@ -79,11 +79,6 @@ class Names:
             for key, target in self.targets.items()
             if target.login and key not in self.passwords
         ]
-
-    @property
-    def is_shared(self) -> bool:
-        is_public = any(target.public for target in self.targets.values())
-        return self.network == "shared" or (self.network is None and not is_public)
 
     @property
     def suffix(self) -> str:

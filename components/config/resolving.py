@@ -143,7 +143,7 @@ def _names(written: Configuration) -> Names | None:
     }
     return Names(
         targets=targets,
-        network=written.proxy_network,
+        is_shared=written.proxy_network == "shared",
         image=written.proxy_image,
         domain=written.domain or "",
         authority=written.authority,

@@ -86,7 +86,6 @@ class Hostnames:
                 every, routes, shared=names.is_shared, image=names.image, later=later
             )
             specs |= public.own_stacks(lab.name, lab.swarm, names, routes, every)
-            warnings += proxy.warnings(names, routes, known)
             warnings += public.warnings(lab.stacks, names, loaded)
         without_port = {target.service for target in self.awaited if target.port is None}
         errors += (

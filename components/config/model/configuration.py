@@ -118,10 +118,10 @@ class Configuration(Written):
         default_factory=dict[str, LoginPassword],
         description="the passwords (secret) of the hostnames with login, by name; `up` writes them",
     )
-    proxy_network: Literal["perStack", "shared"] | None = Field(
-        default=None,
+    proxy_network: Literal["perStack", "shared"] = Field(
+        default="perStack",
         description="perStack keeps stacks with hostnames apart. With shared, all services with "
-        "hostnames reach each other's ports. The default is shared, unless a hostname is public",
+        "hostnames reach each other's ports, also past a login",
     )
     proxy_image: ProxyImage = Field(
         default=PROXY_IMAGE, description="the image of Caddy, the proxy for the hostnames"

@@ -57,7 +57,14 @@ def configure(lab, image):
     (lab.folder / "wiki/data/film").write_bytes(os.urandom(25 * 2**20))
     app.write_database(lab.folder / "small", [])
     names = {"wiki": {"service": "wiki_web:8080", "login": True}}
-    lab.configure(stacks=stacks, names=names, registry={"phone": PHONE}, lock=str(lock_file(lab)))
+    lab.configure(
+        stacks=stacks,
+        names=names,
+        # The releases' default, so that an upgrade has no reason to restart the wiki.
+        proxyNetwork="shared",
+        registry={"phone": PHONE},
+        lock=str(lock_file(lab)),
+    )
     with marker_stack.editing(lab, "ssh") as ssh:
         # Outside of both checkouts, so that both write the same path, as after `git pull`.
         ssh["privateKeyFile"] = str(shutil.copy(ROOT / ssh["privateKeyFile"], lab.folder / "key"))

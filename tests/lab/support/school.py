@@ -111,6 +111,8 @@ def record():
         lab = Lab(folder, len(ROLES))
         stacks = {name: {"file": str(folder / f"{name}.yml")} for name in ("go_coffee", "site")}
         settings = {"stacks": stacks, "names": {"page": "site_page:8000"}}
+        # The release's default, so that the upgrade moves no service to a different network.
+        settings["proxyNetwork"] = "shared"
         small_swarm.configure(lab, ROLES, **settings)
         try:
             lab.lab_up("--blank")

@@ -93,9 +93,11 @@ def test_a_hostname_takes_over_a_closed_port_like_an_open_one(
         lab(address, {"service": "wiki_web", "keepPort": True})
 
 
-def test_the_proxys_service_is_the_same_for_all_names(tmp_path: Path) -> None:
-    more = read(tmp_path, names={"wiki": "wiki_web:80", "notes": "notes_web"})
-    assert more.stacks[proxy.STACK] == read(tmp_path).stacks[proxy.STACK]
+def test_with_a_shared_network_the_proxys_service_is_the_same_for_all_names(tmp_path: Path) -> None:
+    more = read(
+        tmp_path, names={"wiki": "wiki_web:80", "notes": "notes_web"}, proxyNetwork="shared"
+    )
+    assert more.stacks[proxy.STACK] == read(tmp_path, proxyNetwork="shared").stacks[proxy.STACK]
     assert more.names.site.routes == {
         "notes-our-school.local": "notes_web:80",
         "wiki-our-school.local": "wiki_web:80",
@@ -238,7 +240,7 @@ def test_a_stacks_own_proxy_keeps_its_name_and_the_labs_proxy_does_not_restart(
     tmp_path: Path,
 ) -> None:
     usual, beside = (
-        read(tmp_path, more=more).stacks[proxy.STACK].services["proxy"]
+        read(tmp_path, more=more, proxyNetwork="shared").stacks[proxy.STACK].services["proxy"]
         for more in ("", "  proxy: {image: mine}\n")
     )
     assert [it.aliases for it in beside.attachments if it.network == "applications"] == [()]

@@ -47,11 +47,8 @@ def public_caddyfile(lab):
     return lab.stacks[proxy.PUBLIC_STACK].configs["caddyfile"].data.decode()
 
 
-@pytest.mark.parametrize(("setting", "warnings"), [({}, 1), ({"proxyNetwork": "shared"}, 0)])
-def test_an_older_lab_keeps_its_shared_network_and_restarts_no_application(
-    tmp_path, setting, warnings
-):
-    lab = read(tmp_path, names=TWO, **setting)
+def test_an_older_lab_that_keeps_its_shared_network_restarts_no_application(tmp_path):
+    lab = read(tmp_path, names=TWO, proxyNetwork="shared")
     digests = {
         spec.name: spec_digest(service, [])
         for spec in lab.stacks.values()
@@ -65,11 +62,11 @@ def test_an_older_lab_keeps_its_shared_network_and_restarts_no_application(
     }
     networks = lab.stacks["cloudlet-network"].networks
     assert [key + network_suffix(each) for key, each in networks.items()] == ["names-032221db"]
-    assert [line.partition(":")[0] for line in lab.warnings] == ["proxyNetwork"] * warnings
+    assert not lab.warnings
 
 
 def test_without_the_shared_network_a_named_service_meets_only_the_proxy(tmp_path):
-    lab = read(tmp_path, names=TWO, proxyNetwork="perStack")
+    lab = read(tmp_path, names=TWO)
     assert neighbours(lab, "wiki_web") == neighbours(lab, "notes_web") == {"cloudlet-names_proxy"}
     assert lab.warnings == stack_order.arrange(lab.stacks).warnings == ()
     assert proxy.PUBLIC_STACK not in lab.stacks
@@ -77,7 +74,7 @@ def test_without_the_shared_network_a_named_service_meets_only_the_proxy(tmp_pat
 
 def test_a_second_name_of_a_stack_restarts_no_proxy(tmp_path):
     one, two = (
-        read(tmp_path, names=TWO | more, proxyNetwork="perStack").stacks[proxy.STACK]
+        read(tmp_path, names=TWO | more).stacks[proxy.STACK]
         for more in ({}, {"diary": "notes_web"})
     )
     assert one == two

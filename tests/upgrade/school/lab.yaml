@@ -58,6 +58,7 @@ config:
       secure: v1:H3v1Oe53XwTLMJJR:lglV1NKMIexliseDF/sVDfNyrcFW9G9KL72bnjM=
   cloudlet:names:
     page: site_page:8000
+  cloudlet:proxyNetwork: shared
   cloudlet:backupPassword:
     secure: v1:NzkXq38KaRqvzGN/:15RJciooogcZmMTpVzdLUu74mGJHkez0ivUm6m9YNEKfXfQiZA==
   cloudlet:authority:

@@ -16,6 +16,8 @@ pytestmark = pytest.mark.slow
 
 STACKS = ["wiki", "notes"]
 NAMES = {"wiki": "wiki_web:80", "notes": "notes_web"}
+# With one network, the first hostname of a stack does not restart the proxy.
+SHARED = {"proxyNetwork": "shared"}
 WIKI, NOTES = "https://wiki-dev.local/", "https://notes-dev.local/"
 PROXY = "$(docker ps -q -f name=cloudlet-names_proxy)"
 READER = """
@@ -55,7 +57,7 @@ class TestALabChangesItsNames:
         preview(lab, "--expect-no-changes").ok()
 
     def test_the_lab_gets_names_while_the_application_has_port_80(self, lab, own_stack):
-        configure(lab, STACKS, names=NAMES)
+        configure(lab, STACKS, names=NAMES, **SHARED)
         own_stack.write(READER)
         assert "creates the lab's authority" in lab.operations("preview", "--verbose").ok().output
         assert "authority: is missing" in preview(lab).output
@@ -68,9 +70,8 @@ class TestALabChangesItsNames:
             "wiki <b>& more</b>": WIKI.rstrip("/"),
         }
 
-    def test_as_in_an_older_lab_the_stacks_share_a_network_and_get_one_warning(self, lab):
-        plan = preview(lab, "--expect-no-changes").ok().output
-        assert plan.count("proxyNetwork: all services") == 1
+    def test_stacks_that_share_a_network_reach_each_other(self, lab):
+        preview(lab, "--expect-no-changes").ok()
         assert reaches(lab, "wiki_web", "notes_web", 80)
 
     def test_a_visitor_finds_the_names_by_mdns(self, visitor):
@@ -111,7 +112,7 @@ class TestALabChangesItsNames:
         lab.on("phone-1", "rc-service cloudlet-name-wiki-dev stop")
         lab.on("phone-3", "rm /var/lib/cloudlet/names/www/index.html")
         lab.pulumi("refresh", "--yes", "--skip-preview").ok()
-        configure(lab, [*STACKS, "blog"], names=NAMES | {"blog": "blog_web:80"})
+        configure(lab, [*STACKS, "blog"], names=NAMES | {"blog": "blog_web:80"}, **SHARED)
         own_stack.write(READER)
         plan = preview(lab).ok().output
         assert "phone-1: wiki-dev.local is not announced" in plan
@@ -146,7 +147,7 @@ class TestALabChangesItsNames:
             lab.lab("kill", first).ok()
             assert wait_for(lambda: len(holders(lab, others)) == 1, 30)
             assert wait_for(lambda: "<form" in visitor.get(WIKI), 30)
-        configure(lab, STACKS, names=NAMES)
+        configure(lab, STACKS, names=NAMES, **SHARED)
         assert "It gets the names and the certificate at the next" in lab.up().ok().output
         lab.lab("start", first).ok()
         assert wait_for(lambda: "caddy" in lab.on(first, "docker ps || true"), 120)
@@ -171,7 +172,6 @@ class TestALabChangesItsNames:
             assert f"*.{DOMAIN}. A {ADDRESS}" in lab.up().ok().output
         assert f"https://wiki.{DOMAIN} is PUBLIC" in plan
         assert f"notes.{DOMAIN} is PUBLIC" not in plan
-        assert "proxyNetwork" not in plan
         assert rented_server.has_both_tunnels()
         preview(lab, "--expect-no-changes").ok()
         swarm = "docker service inspect tunnel_ssh; docker service logs tunnel_ssh 2>&1"

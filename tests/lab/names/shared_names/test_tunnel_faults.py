@@ -79,11 +79,7 @@ def test_the_name_answers_within_a_minute_after_the_tunnels_phone_is_killed(lab,
 
 class TestTheOwnerEditsTheTunnel:
     def test_a_name_that_is_private_again_does_not_answer_outside(self, lab, visitor):
-        change_settings(
-            lab,
-            names=HOSTNAMES | {"wiki": HOSTNAMES["wiki"] | {"public": False}},
-            proxyNetwork="perStack",
-        )
+        change_settings(lab, names=HOSTNAMES | {"wiki": HOSTNAMES["wiki"] | {"public": False}})
         lab.up().ok()
         assert visitor.get(WIKI, "-w '%{http_code}'") == "404"
 
