@@ -41,6 +41,8 @@ def shop(echo: Callable[[str], None]) -> Generator[Shop]:
         stack="plain",
         variables={
             "ENTRY_ADDRESS": ADDRESS,
+            # The containers publish their ports at ADDRESS only, whatever the file says.
+            "CLOUDLET_HTTP_BIND": "0.0.0.0",  # noqa: S104
             "POSTGRES_PASSWORD": PASSWORD,
             "RABBITMQ_PASSWORD": PASSWORD,
         },

@@ -13,7 +13,9 @@ from functools import partial
 from typing import Any
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.labs import DeployedLab, open_without_secrets
+from cloudlet.operations.services import forward
+from cloudlet.toolchain.terminal import say
 from components.project.hints import hint
 from components.project.polling import Deadline, clock
 from components.remote.reasons import reason
@@ -25,6 +27,7 @@ from .watch import read_swarm
 # The queues for barista and kitchen, and for their reports to the counter.
 QUEUES = ("barista-order-queue", "kitchen-order-queue", "counter-order-queue")
 STACK = "go_coffee"
+_BROKER, _BROKER_PORT = f"{STACK}_rabbitmq", 15672
 RESPONSE_TIMEOUT_SECONDS = 20.0
 LIST_TIMEOUT_SECONDS = 180.0
 SETTLE_TIMEOUT_SECONDS = 90.0
@@ -101,7 +104,7 @@ def open_shop(lab: DeployedLab) -> Shop:
     pages = lab.pages
     secret = lab.configured.secrets.get("RABBITMQ_PASSWORD")
     stack = lab.configured.stacks.get(STACK)
-    if "The shop" not in pages or "RabbitMQ" not in pages or secret is None or stack is None:
+    if "The shop" not in pages or secret is None or stack is None:
         raise OperationError(
             f"the lab {lab.stack.name} has no shop; write the stack {STACK} under "
             f"cloudlet:stacks, and run `{hint('up')}`"
@@ -110,8 +113,7 @@ def open_shop(lab: DeployedLab) -> Shop:
         api = json.loads(answer.read())["url"]
     user = stack.variables.get("RABBITMQ_USER", "coffee")
     login = f"{user}:{secret.get_secret_value()}"
-    broker = _broker(lab, pages["RabbitMQ"])
-    return Shop(api=api, broker=broker, login=login, original=is_original(pages["The shop"]))
+    return Shop(api=api, broker=_broker(lab), login=login, original=is_original(pages["The shop"]))
 
 
 def is_original(page: str) -> bool:
@@ -123,16 +125,21 @@ def is_original(page: str) -> bool:
         return b"<title>CoffeeShop POS</title>" in answer.read()
 
 
-def _broker(lab: DeployedLab, page: str) -> str:
-    """Returns the URL of the shop's RabbitMQ. With the setting ``routing: host``, its port is open
-    only on the phone that runs it, and the floating IP address may be on a different phone."""
+def _broker(lab: DeployedLab) -> str:
+    """Returns the URL of the shop's RabbitMQ, which leads through SSH unless its port is published.
+    With the setting ``routing: host``, that port is open only on the phone that runs it, and the
+    floating IP address may be on a different phone."""
+    page = lab.pages.get("RabbitMQ", "")
+    if not page.endswith(f":{_BROKER_PORT}"):
+        recorded = open_without_secrets(lab.stack)
+        return f"http://{forward.in_background(recorded, _BROKER, _BROKER_PORT, say)}"
     if lab.configured.floating_address is None or lab.configured.routing != "host":
         return page
     with any_manager(lab.managers, lab.swarm_id) as manager:
-        places = read_swarm(manager).places.get(f"{STACK}_rabbitmq", ())
+        places = read_swarm(manager).places.get(_BROKER, ())
     if not places:
         raise OperationError("the shop's broker does not run")
-    return f"http://{lab.configured.phones[places[0]].address}:{page.rpartition(':')[2]}"
+    return f"http://{lab.configured.phones[places[0]].address}:{_BROKER_PORT}"
 
 
 def ask(

@@ -2,7 +2,12 @@
 #
 # With cloudlet: PORTAINER_ADMIN_PASSWORD (12 characters or more) and PORTAINER_AGENT_SECRET
 # belong under cloudlet:secrets.
-# With `docker stack deploy`: export PORTAINER_AGENT_SECRET, and first make the secret:
+# Whoever logs in is root on all phones, so cloudlet keeps port 9000 closed on real ones. Write
+#   portainer: https://portainer_portainer:9443
+# under cloudlet:names. The stack's variable CLOUDLET_HTTP_BIND: 0.0.0.0 opens port 9000.
+#
+# With `docker stack deploy`, which always opens it: export PORTAINER_AGENT_SECRET, and first make
+# the secret:
 #   printf %s "$PORTAINER_ADMIN_PASSWORD" | docker secret create portainer_admin -
 
 services:
@@ -40,7 +45,7 @@ services:
       AGENT_SECRET: ${PORTAINER_AGENT_SECRET:?}
     depends_on: [agent]
     ports:
-      - "9000:9000" # the page
+      - "${CLOUDLET_HTTP_BIND:-127.0.0.1}:9000:9000" # the page without HTTPS
     volumes:
       - data:/data
     networks: [agents]

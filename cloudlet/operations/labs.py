@@ -36,6 +36,8 @@ class DeployedLab:
     hosts: Mapping[str, Host]
     swarm_id: str
     pages: Mapping[str, str] = field(default_factory=dict[str, str])
+    closed_pages: Mapping[str, Any] = field(default_factory=dict[str, Any])
+    """The ``service`` and ``port`` of each web UI that only `forward` reaches, by title."""
     declared_groups: Sequence[VolumeGroup] = ()
     """The volumes as the program declares them now, after :func:`as_declared`."""
 
@@ -185,6 +187,7 @@ def _lab(stack: PulumiStack, lab: Configured, known: Mapping[str, Any]) -> Deplo
         hosts=hosts(lab, known.get("phones") or {}),
         swarm_id=known.get("swarmId") or "",
         pages=known.get("pages") or {},
+        closed_pages=known.get("closedPages") or {},
     )
 
 

@@ -33,6 +33,8 @@ def export(lab: LabArgs, phones: Mapping[str, Phone], swarm: Swarm) -> None:
     named = lab.names.pages if lab.names else None
     urls = pages(lab.stacks.values(), lab.entry_address, named, at_localhost=lab.at_localhost)
     pulumi.export("pages", urls)
+    if closed := web_pages.closed(lab.stacks.values()):
+        pulumi.export("closedPages", closed)
     if lab.applications:
         pulumi.export("applications", lab.applications)
     pulumi.export("phones", {name: phone(made) for name, made in phones.items()})

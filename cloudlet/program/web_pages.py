@@ -6,6 +6,7 @@ from urllib.parse import urlsplit
 
 from components.compose import Service, StackSpec
 from components.compose.identifiers import PAGE_LABEL
+from components.compose.labels import closed_pages
 from components.project import localhost
 
 # A path after the port stays out of the link, because it may contain a secret.
@@ -19,12 +20,12 @@ def labelled(
     *,
     at_localhost: bool = False,
 ) -> Iterator[tuple[str, str]]:
-    """Yields the title and URL of each page. Skips a label without a valid port."""
+    """Yields the title and URL of each page. Skips a label without a valid, open port."""
     for stack in stacks:
         for service in filter(has_tasks, stack.services.values()):
             for label, title in service.labels.items():
                 page = _PAGE.fullmatch(label)
-                if page is None:
+                if page is None or label in closed_pages(service):
                     continue
                 port = page[1]
                 address = f"http://{entry_address}:{port}"
@@ -35,6 +36,20 @@ def labelled(
                 # Pulumi cannot encrypt the key of a map, and visitors read the front page.
                 is_secret = _is_secret(service, label, secrets)
                 yield f"{stack.name}_{service.name}:{port}" if is_secret else title, address
+
+
+def closed(stacks: Iterable[StackSpec]) -> dict[str, dict[str, str | int]]:
+    """Maps the title of each page whose port stays closed to the arguments of `forward`."""
+    pages: dict[str, dict[str, str | int]] = {}
+    for stack in stacks:
+        for service in filter(has_tasks, stack.services.values()):
+            name = f"{stack.name}_{service.name}"
+            for label, port in closed_pages(service).items():
+                title = service.labels[label]
+                if title in pages or _is_secret(service, label, ()):
+                    title = f"{name}:{port.target}"
+                pages[title] = {"service": name, "port": port.target}
+    return pages
 
 
 def has_tasks(service: Service) -> bool:

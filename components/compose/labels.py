@@ -12,7 +12,7 @@ from .identifiers import (
     PAGE_LABEL,
     RESTART_UNHEALTHY_LABEL,
 )
-from .model import Mount, Port
+from .model import Mount, Port, Service
 from .node import YamlNode, one_of
 from .spelling import nearest
 
@@ -36,6 +36,15 @@ _SPELLINGS = {
 def is_on(labels: Mapping[str, str], switch: str, *, default: bool = False) -> bool:
     """Returns the boolean label ``switch``, or ``default`` if it is missing or not a boolean."""
     return _SPELLINGS.get(labels.get(switch, "").lower(), default)
+
+
+def closed_pages(service: Service) -> dict[str, Port]:
+    """Returns the labels ``cloudlet.page.PORT`` whose port stays closed, each with that port."""
+    return {
+        label: port
+        for port in service.closed_ports
+        if port.protocol == "tcp" and (label := f"{PAGE_LABEL}{port.published}") in service.labels
+    }
 
 
 def check_places(on_containers: YamlNode, on_service: Container[str]) -> None:
@@ -71,7 +80,7 @@ def check_names(on_service: YamlNode, mounts: Iterable[Mount], stack: str) -> No
 
 
 def check_pages(on_service: YamlNode, ports: Sequence[Port]) -> None:
-    """Warns if a label ``cloudlet.page.PORT`` declares a web UI on a port that is not published."""
+    """Warns if a label ``cloudlet.page.PORT`` declares a web UI on a port that ``ports`` lacks."""
     published = dict.fromkeys(str(port.published) for port in ports if port.published)
     hint = one_of(f"{PAGE_LABEL}{port}" for port in published) if published else ""
     for name, node in on_service.pairs().items():

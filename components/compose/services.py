@@ -92,7 +92,7 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
     if deployed.labels:
         on_service = deploy_node.entries()["labels"]
         check_names(on_service, mounted, around.stack)
-        check_pages(on_service, networking.declared_ports)
+        check_pages(on_service, (*networking.declared_ports, *networking.closed_ports))
     stack_label = {NAMESPACE_LABEL: around.stack}
 
     added, dropped = capabilities(fields)

@@ -18,6 +18,7 @@ from components.compose.identifiers import (
     PAGE_LABEL,
     PROXY_STACKS,
 )
+from components.compose.labels import closed_pages
 from components.compose.model import services_by_name, with_defaults
 from components.compose.spelling import nearest
 from components.compose.translation.run_time import is_on_host
@@ -133,9 +134,7 @@ def routes(
         else:
             stack, service = services[target.service]
             port = target.port or _tcp_ports(service)[0].target
-            titles = (
-                service.labels.get(_page_label(mapping)) for mapping in _tcp_ports(service, port)
-            )
+            titles = map(service.labels.get, _page_labels(service, port, https=target.https))
             title = next(filter(None, titles), name)
             main = names.targets[name]
             valid_routes.append(
@@ -158,18 +157,6 @@ def routes(
     return valid_routes, problems
 
 
-def warnings(names: Names, named: Sequence[Route], stacks: Mapping[str, StackSpec]) -> list[str]:
-    """Warns that the stacks can reach each other through a shared proxy network, if the setting
-    ``cloudlet:proxyNetwork`` is absent. Labs created by older cloudlet releases lack it."""
-    line = (
-        "proxyNetwork: all services with names reach all ports of each other; to separate the "
-        "stacks, write cloudlet:proxyNetwork: perStack, which restarts these services and the "
-        "proxy once. To end this warning only, write shared"
-    )
-    is_older = names.is_shared and names.network is None
-    return [line] if is_older and len(stacks_of(named, stacks)) > 1 else []
-
-
 def stacks_of(named: Sequence[Route], stacks: Mapping[str, StackSpec]) -> list[StackSpec]:
     """Returns the stacks that the proxy reaches through an overlay network."""
     overlaid = [route for route in named if not route.on_host]
@@ -185,7 +172,7 @@ def own_stacks(
     others: Mapping[str, StackSpec],
     named: Sequence[Route] = (),
     *,
-    shared: bool = True,
+    shared: bool = False,
     image: str = PROXY_IMAGE,
     later: Collection[str] = (),
 ) -> dict[str, StackSpec]:
@@ -220,7 +207,7 @@ def own_stacks(
 
 
 def behind_proxy(
-    stacks: Mapping[str, StackSpec], named: Sequence[Route], *, shared: bool = True
+    stacks: Mapping[str, StackSpec], named: Sequence[Route], *, shared: bool = False
 ) -> dict[str, StackSpec]:
     """Attaches services with a hostname to the proxy's network, and unpublishes their ports."""
     changed = dict(stacks)
@@ -354,6 +341,8 @@ def _without_ports(service: Service, named: Sequence[Route]) -> Service:
     ]
     host_ports = tuple(port for port in service.host_ports or () if port not in closed)
     pages = {_page_label(port) for port in closed}
+    for route in (route for route in named if route.port in served):
+        pages.update(_page_labels(service, route.port, https=route.https))
     return replace(
         service,
         ports=tuple(port for port in service.ports if port not in closed),
@@ -368,6 +357,14 @@ def _without_ports(service: Service, named: Sequence[Route]) -> Service:
 def _tcp_ports(service: Service, target: int | None = None) -> list[Port]:
     ports = service.host_ports or (*service.ports, *service.closed_ports)
     return [port for port in ports if port.protocol == "tcp" and target in (None, port.target)]
+
+
+def _page_labels(service: Service, port: int, *, https: bool) -> list[str]:
+    """Returns the labels of the page that a hostname for ``port`` shows. An HTTPS port that the
+    file does not list has the same page as the service's closed HTTP port."""
+    labels = [*map(_page_label, _tcp_ports(service, port))]
+    closed = [*closed_pages(service)]
+    return closed if https and not labels and len(closed) == 1 else labels
 
 
 def _page_label(port: Port) -> str:

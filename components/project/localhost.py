@@ -15,11 +15,21 @@ FRONT_PAGE = f"http://localhost:{PORT}"
 # monitoring, Grafana, RabbitMQ's page.
 ENTRY_PORTS = (5000, 8888, 9000, 8000, 9091, 9190, 15672)
 _FIRST_PHONE = "10.213.1.11"
+# The networks of all simulated labs, before and after their router is replaced.
+_SIMULATED = ("10.213.", "10.214.")
 
 
 def applies(entry_address: str, managers: Iterable[str]) -> bool:
     """Returns whether a lab with these addresses is the simulated lab `dev`."""
     return entry_address == ADDRESS and _FIRST_PHONE in managers
+
+
+def is_only_entry(entry_address: str, phones: Iterable[str]) -> bool:
+    """Returns whether these are the addresses of any simulated lab, whose published ports no other
+    computer reaches. Real phones may have one of the two signs, such as a tunnel from loopback."""
+    return entry_address.startswith("127.") and all(
+        phone.startswith(_SIMULATED) for phone in phones
+    )
 
 
 def address_for(port: int | None) -> str:

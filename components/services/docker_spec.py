@@ -10,6 +10,7 @@ from typing import Any, TypeVar, cast
 
 from components.compose import Attachment, FileReference, Mount, Port, Service, UpdatePolicy
 from components.compose.identifiers import PERIODIC_LABEL
+from components.compose.labels import closed_pages
 from components.compose.model import Healthcheck, RestartPolicy
 from components.compose.storage import folders_constraint, home_constraint, is_remote
 from components.compose.units import SECOND
@@ -75,9 +76,12 @@ def service_spec(
         Networks=[_network(item, around) for item in service.attachments],
     )
     ports = [_port(port) for port in sorted(_ports(service), key=_port_order)]
+    # Monitoring on the phones would report a page with a closed port as dead.
+    closed = closed_pages(service)
+    labels = {key: value for key, value in service.labels.items() if key not in closed}
     spec = ServiceSpec(
         Name=f"{around.stack}_{service.name}",
-        Labels=_texts(service.labels, around),
+        Labels=_texts(labels, around),
         UpdateConfig=_policy(_with_default_delay(service)),
         RollbackConfig=_policy(service.rollback),
         Mode=_mode(service),

@@ -84,7 +84,7 @@ services:
       RABBITMQ_DEFAULT_USER: ${RABBITMQ_USER:-coffee}
       RABBITMQ_DEFAULT_PASS: ${RABBITMQ_PASSWORD:?}
     ports:
-      - "15672:15672" # the management page
+      - "${CLOUDLET_HTTP_BIND:-127.0.0.1}:15672:15672" # the management page; closed on real phones
     healthcheck:
       # The broker listens once it has started in full. rabbitmq-diagnostics would start an Erlang
       # machine of its own for each probe, which keeps a phone's processor busy for seconds; this

@@ -24,7 +24,8 @@ services:
     secrets: [password]
     depends_on: [prometheus]
     ports:
-      - "9190:3000"
+      # Closed on real phones, because the login needs HTTPS. Give monitoring_grafana:3000 a hostname.
+      - "${CLOUDLET_HTTP_BIND:-127.0.0.1}:9190:3000"
     deploy:
       labels: {cloudlet.page.9190: Grafana}
       resources:

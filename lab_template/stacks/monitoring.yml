@@ -86,7 +86,8 @@ services:
     configs:
       - {source: page, target: /www/cgi-bin/index.cgi, mode: 0555}
     ports:
-      - "9091:8080"
+      # Closed on real phones, because the page has no login. Give it a hostname with login: true.
+      - "${CLOUDLET_HTTP_BIND:-127.0.0.1}:9091:8080"
     deploy:
       labels: {cloudlet.page.9091: The last day}
       placement: *managers

@@ -70,7 +70,7 @@ services:
       RABBITMQ_DEFAULT_USER: ${RABBITMQ_USER:-coffee}
       RABBITMQ_DEFAULT_PASS: ${RABBITMQ_PASSWORD:?}
     ports:
-      - "15672:15672" # the management page
+      - "${CLOUDLET_HTTP_BIND:-127.0.0.1}:15672:15672" # the management page; closed on real phones
     healthcheck:
       test: [CMD, bash, -c, "exec 3<>/dev/tcp/127.0.0.1/5672"]
       interval: 5s

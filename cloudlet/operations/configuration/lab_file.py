@@ -24,6 +24,8 @@ SHOPS = {"original": "stacks/go_coffee.yml", "cloudlet": "stacks/shop/stack.yml"
 _MAINTAINED_TAGS = "{POSTGRES_TAG: 17-alpine, RABBITMQ_TAG: 4-management-alpine}"
 NO_SHOP = "none"
 _PORTAINER = "portainer: {file: stacks/portainer.yml}"
+# Portainer's own HTTPS port, so that the password is encrypted from the proxy's phone on, too.
+_PORTAINER_NAME = 'portainer: "https://portainer_portainer:9443"'
 _EXAMPLE = """\
 # An example to copy: a lab of four phones on their own wifi. `make new-lab NAME=<lab>` asks a few
 # questions and writes such a file with your answers and secrets."""
@@ -132,6 +134,8 @@ def text(answers: Answers, name: str = "") -> str:
         lines += [
             "  # For Portainer, a web page for Docker, write this line under cloudlet:stacks:",
             f"  #   {_PORTAINER}",
+            "  # and this one under cloudlet:names:",
+            f"  #   {_PORTAINER_NAME}",
         ]
     if answers.shop != NO_SHOP:
         tags = f", variables: {_MAINTAINED_TAGS}" if answers.has_maintained_tags else ""
@@ -140,6 +144,19 @@ def text(answers: Answers, name: str = "") -> str:
             f"{SHOPS['cloudlet']},",
             "    # and needs the registry.",
             f"    go_coffee: {{file: {SHOPS[answers.shop]}{tags}}}",
+        ]
+    if answers.has_portainer and name:
+        lines += [
+            "  # HTTPS hostnames. Portainer has no other open port.",
+            "  cloudlet:names:",
+            f"    {_PORTAINER_NAME}",
+        ]
+    elif answers.has_portainer:
+        # A hostname needs the secret `authority`, which `pulumi config set` cannot generate.
+        lines += [
+            "  # Portainer has no open port; `make forward` reaches it. For an HTTPS hostname,",
+            "  # write this, and run `make up`:",
+            f"  # cloudlet:names: {{{_PORTAINER_NAME}}}",
         ]
     if answers.has_copies:
         lines += [
@@ -159,8 +176,6 @@ def text(answers: Answers, name: str = "") -> str:
         "  # mesh: published ports are open on every phone. Kernels without ip_vs need host: then",
         "  # they are open on the first manager only.",
         f"  cloudlet:routing: {answers.routing}",
-        "  # A service with a name cannot connect to those of other stacks.",
-        "  cloudlet:proxyNetwork: perStack",
     ]
     return "\n".join(lines) + "\n" + ("" if name else _SECRETS)
 

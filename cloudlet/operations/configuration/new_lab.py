@@ -11,6 +11,7 @@ import string
 import sys
 from collections.abc import Callable, Mapping
 from dataclasses import replace
+from datetime import UTC, datetime
 from functools import partial
 from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
@@ -26,6 +27,8 @@ from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.toolchain.environment import PASSPHRASES
 from components import config
 from components.config.addresses import DEFAULT_PREFIX
+from components.config.names import LOCAL
+from components.names import certificates
 from components.project import public_passphrase, user_files
 from components.project.hints import hint, option_hint
 
@@ -79,6 +82,9 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
             "phone, invent a better one now; `adopt` offers to set it."
         )
     known = _secrets(answers)
+    if answers.has_portainer:
+        # Its hostname needs this, and plain `pulumi up` cannot write the lab's file.
+        known["authority"] = certificates.new_authority(stack.name, LOCAL, datetime.now(UTC))
     _check(text, known)
     invents_passphrase = _ask_for_passphrase()
     _write(stack, text, known, has_stack=size is not None)

@@ -15,7 +15,8 @@ from .summary import Row, Summary
 def facts(whole: Summary, stand_ins: Sequence[str]) -> list[Row]:
     """Returns what the summary says, so that the next `up` can tell what is new."""
     phones = map(_without_battery, whole.phones)
-    return [*whole.places, *whole.logins, *whole.passwords, *phones, tuple(stand_ins)]
+    access = [*whole.places, *whole.closed, *whole.logins, *whole.passwords]
+    return [*access, *phones, tuple(stand_ins)]
 
 
 def lines(
@@ -36,11 +37,15 @@ def lines(
         [row for row in whole.phones if _without_battery(row) not in known]
     )
     only_new = Summary(
-        places=new(whole.places), logins=new(whole.logins), passwords=new(whole.passwords)
+        places=new(whole.places),
+        closed=new(whole.closed),
+        logins=new(whole.logins),
+        passwords=new(whole.passwords),
     )
     new_first = replace(
         only_new,
         places=sorted(whole.places, key=lambda row: row in known),
+        closed=sorted(whole.closed, key=lambda row: row in known),
         logins=sorted(whole.logins, key=lambda row: row in known),
     )
     last = summary.addresses(new_first)

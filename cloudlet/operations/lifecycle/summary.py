@@ -19,6 +19,7 @@ class Summary:
     """The rows of each section of `up`'s summary."""
 
     places: Sequence[Row] = field(default_factory=list[Row])
+    closed: Sequence[Row] = field(default_factory=list[Row])
     logins: Sequence[Row] = field(default_factory=list[Row])
     passwords: Sequence[Row] = field(default_factory=list[Row])
     phones: Sequence[Row] = field(default_factory=list[Row])
@@ -45,10 +46,13 @@ def of(outputs: Mapping[str, Any], stack: str) -> Summary:
     logins = [
         (name, _login(login, stack)) for name, login in with_login.items() if "secret" in login
     ]
-    secrets = [PASSWORDS[title] for title in outputs.get("pages") or () if title in PASSWORDS]
+    closed: Mapping[str, Any] = outputs.get("closedPages") or {}
+    titles = [*(outputs.get("pages") or ()), *closed]
+    secrets = [PASSWORDS[title] for title in titles if title in PASSWORDS]
     phones: Mapping[str, Any] = outputs.get("phones") or {}
     return Summary(
         places=places,
+        closed=[(title, forward_hint(page, stack)) for title, page in closed.items()],
         logins=logins,
         passwords=[(hint("secret", get=secret, stack=stack),) for secret in secrets],
         phones=[_row(name, phone) for name, phone in phones.items() if "facts" in phone],
@@ -60,12 +64,20 @@ def addresses(rows: Summary) -> list[str]:
     lines: list[str] = []
     if rows.places:
         lines += ["", "Where to look", *table(rows.places, indent="  ")]
+    if rows.closed:
+        lines += ["", "These pages are closed to the network. To open one on this computer:"]
+        lines += [f"  {line}" for line in whole(rows.closed)]
     if rows.logins:
         lines += ["", "How to log in", *(f"  {line}" for line in whole(rows.logins))]
     if rows.passwords:
         lines += ["", "Passwords are in the configuration. To see them:"]
         lines += [f"  {line}" for line in whole(rows.passwords)]
     return lines
+
+
+def forward_hint(page: Mapping[str, Any], stack: str | None = None) -> str:
+    """Returns the command that opens an entry of the output ``closedPages``."""
+    return hint("forward", service=page["service"], port=str(int(page["port"])), stack=stack)
 
 
 def phone_table(phones: Sequence[Row]) -> list[str]:

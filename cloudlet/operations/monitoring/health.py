@@ -9,6 +9,7 @@ from functools import cached_property, partial
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab, RecordedLab
+from cloudlet.operations.lifecycle.summary import forward_hint
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.operations.recorded import RecordedState, not_up
@@ -300,6 +301,10 @@ def notes(seen: HealthReport) -> list[str]:
         *(
             f"{stack} is stopped; `{hint('start', app=stack)}` starts it"
             for stack in sorted(stopped)
+        ),
+        *(
+            f'the page "{title}" is closed to the network; `{forward_hint(page)}` opens it here'
+            for title, page in seen.lab.closed_pages.items()
         ),
         *foreign.note(service.name for service in unmanaged),
         *phone_problems.batteries(limits.ceiling, seen.cluster, untried=limits.untried_switches),

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.problems import Problem
+from cloudlet.operations.services.running import NOTHING
 from components.project import atomic_file
 
 from . import health, health_report, last_day, page
@@ -30,7 +31,7 @@ def write(file: Path, seen: health.HealthReport, problems: Sequence[Problem]) ->
             problems=[problem.message for problem in problems],
             notes=health.notes(seen),
             at=datetime.now().astimezone(),
-            graphs=last_day.graphs(lab, answering),
+            graphs=last_day.graphs(lab, seen.running or NOTHING, answering),
         )
     )
     try:

@@ -4,6 +4,7 @@ import socket
 import threading
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from typing import NoReturn
 
 from cloudlet.operations.errors import OperationError
@@ -34,24 +35,40 @@ def serve(
     """
     local, port = ports
     host, task = task_exec.find(lab, name, phone)
-
-    def connect(here: socket.socket) -> None:
-        # Swarm may have replaced the task since the last connection.
-        with here:
-            try:
-                fault = _relay(here, *task_exec.find(lab, task.service, phone), port)
-            except CloudletError as error:
-                fault = str(error)
-            if fault:
-                echo(fault)
-
     with listen(local, port) as listener:
         echo(
             f"{LOOPBACK}:{listener.getsockname()[1]} leads to port {port} of {task.service} on "
             f"{host.name}. Ctrl-C ends it."
         )
-        while True:
-            threading.Thread(target=connect, args=(listener.accept()[0],), daemon=True).start()
+        _accept(listener, partial(task_exec.find, lab, task.service, phone), port, echo)
+
+
+def in_background(lab: RecordedLab, service: str, port: int, echo: Callable[[str], None]) -> str:
+    """Forwards a free local port to the service until this process ends. Returns ``HOST:PORT``."""
+    listener = socket.create_server((LOOPBACK, 0))
+    find = partial(task_exec.find, lab, service)
+    threading.Thread(target=_accept, args=(listener, find, port, echo), daemon=True).start()
+    return f"{LOOPBACK}:{listener.getsockname()[1]}"
+
+
+def _accept(
+    listener: socket.socket,
+    find: Callable[[], tuple[Host, Task]],
+    port: int,
+    echo: Callable[[str], None],
+) -> NoReturn:
+    def connect(here: socket.socket) -> None:
+        # Swarm may have replaced the task since the last connection.
+        with here:
+            try:
+                fault = _relay(here, *find(), port)
+            except CloudletError as error:
+                fault = str(error)
+            if fault:
+                echo(fault)
+
+    while True:
+        threading.Thread(target=connect, args=(listener.accept()[0],), daemon=True).start()
 
 
 def listen(local: int | None, port: int) -> socket.socket:

@@ -109,10 +109,16 @@ def _ports(name: str, node: YamlNode, draft: Draft) -> YamlNode:
             opened |= {port: mapping(item, **vars(port)) for port in port_by_target.values()}
         else:
             closed |= dict.fromkeys(port_by_target.values(), item)
+    items = [*opened.values()]
+    taken = {(port.published, port.protocol) for port in opened}
     for port, item in closed.items():
         if port not in opened:
             draft.close(name, port, item)
-    return node_like(node, list(opened.values()))
+        # A hostname or a page's label may refer to a closed port.
+        if (port.published, port.protocol) not in taken:
+            taken.add((port.published, port.protocol))
+            items.append(mapping(item, **vars(port), host_ip="127.0.0.1"))
+    return node_like(node, items)
 
 
 def _host_ports(name: str, node: YamlNode, draft: Draft) -> YamlNode:

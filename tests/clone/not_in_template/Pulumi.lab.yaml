@@ -17,6 +17,9 @@ config:
     # The original shop is stacks/go_coffee.yml. cloudlet's shop is stacks/shop/stack.yml,
     # and needs the registry.
     go_coffee: {file: stacks/shop/stack.yml}
+  # Portainer has no open port; `make forward` reaches it. For an HTTPS hostname,
+  # write this, and run `make up`:
+  # cloudlet:names: {portainer: "https://portainer_portainer:9443"}
   # Phones back up each volume to other phones. `false` switches that off.
   # cloudlet:backup: {every: 6h, keep: 14}
   # The managers share this address, so that the ingress phone may die. Before you
@@ -28,8 +31,6 @@ config:
   # mesh: published ports are open on every phone. Kernels without ip_vs need host: then
   # they are open on the first manager only.
   cloudlet:routing: mesh
-  # A service with a name cannot connect to those of other stacks.
-  cloudlet:proxyNetwork: perStack
   # The secrets are missing here. `make preview STACK=<lab>` names them; set each one as in
   #   pulumi config set --stack <lab> --secret wifiPassword
   #   pulumi config set --stack <lab> --secret --path secrets.POSTGRES_PASSWORD

@@ -57,7 +57,7 @@ def test_a_new_lab_is_written_and_can_be_previewed(empty: Lab) -> None:
             assert done.returncode == 0, done.stdout + done.stderr
         assert "cloudlet:index:Phone phone-3 create" in done.stdout
         text = file.read_text()
-        assert text.count("secure: v1:") == 7
+        assert text.count("secure: v1:") == 8
         assert "Copies phone-3-copies create" in done.stdout
         assert "drawer-1234" not in text
         assert "attic-wifi-5678" not in text

@@ -11,6 +11,7 @@ from types import SimpleNamespace
 import pytest
 
 from cloudlet.operations.monitoring import last_day
+from cloudlet.operations.services.running import NOTHING
 from components.remote.ssh import Host, PhoneError
 from tests.unit.operations_samples import lab
 
@@ -38,10 +39,9 @@ def test_the_graphs_come_over_ssh_from_the_first_manager_that_has_them(
 
     monkeypatch.setattr(last_day, "connect", connect)
     made = lab(tmp_path, dict.fromkeys(answers, "manager"))
-    assert last_day.graphs(made, made.managers) == ""
+    assert last_day.graphs(made, NOTHING, made.managers) == ""
     assert asked == []
-    made = replace(made, pages={"The last day": "http://127.0.0.1:9091"})
-    assert last_day.graphs(made, made.managers) == TABLE
-    address = made.configured.phones["phone-3"].address
-    assert f"'http://{address}:9091/?graphs'" in asked[-1]
-    assert last_day.graphs(made, made.managers[:2]) == ""
+    made = replace(made, closed_pages={"The last day": {"service": "watch_page", "port": 8080}})
+    assert last_day.graphs(made, NOTHING, made.managers) == TABLE
+    assert "service.name=watch_page " in asked[-1]
+    assert last_day.graphs(made, NOTHING, made.managers[:2]) == ""

@@ -5,13 +5,16 @@ services:
     restart: unless-stopped
     mem_limit: 256m
     ports:
-      - "${WIKI_PORT}:80"
+      # Not for the network, because the login needs HTTPS.
+      - "${CLOUDLET_HTTP_BIND:-127.0.0.1}:${WIKI_PORT}:80"
     environment:
       ADMIN_PASSWORD: ${WIKI_PASSWORD:?choose one in .env}
     volumes:
       - ./data:/var/lib/dokuwiki/data
       - ./users:/var/lib/dokuwiki/acl
       - ./local.php:/etc/dokuwiki/local.php:ro
+    deploy:
+      labels: ["cloudlet.page.${WIKI_PORT}=Wiki"]
 
   # DokuWiki never removes old files from its cache.
   cleaner:
