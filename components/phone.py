@@ -92,7 +92,7 @@ class PhoneArgs:
     key_in_agent: bool = False
     """Whether ssh-agent has the key, as it must if the key has a passphrase."""
     admission: Admission = field(default_factory=Admission)
-    """Who else may log in, and where passwords are allowed."""
+    """Who else may log in, and where passwords are allowed: by default, over the cable only."""
     after: tuple[pulumi.Resource, ...] = ()
     """Nothing changes on the phone before these resources exist."""
     graphical_interface: bool = True

@@ -191,7 +191,7 @@ def _lab(
 def _phones(lab: config.LabConfig, root: Path, stacks: LabStacks) -> dict[str, PhoneArgs]:
     specs, ssh = stacks.specs, lab.ssh
     admission = Admission(cable_only=ssh.allow_passwords == "cable", admins=ssh.admins)
-    login = ssh_login.read(ssh.private_key_file, admission, is_chosen=bool(ssh.allow_passwords))
+    login = ssh_login.read(ssh.private_key_file, admission)
     common: dict[str, Any] = {
         **dict(lab.engine),
         **dict(lab.battery),

@@ -46,7 +46,7 @@ class SshConfig:
 
     user: str
     private_key_file: Path
-    allow_passwords: str | None = None
+    allow_passwords: str = "cable"
     admins: Mapping[str, str] = field(default_factory=dict[str, str])
 
 

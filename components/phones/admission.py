@@ -9,7 +9,7 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Literal, TypedDict
+from typing import Any, Final, Literal, TypedDict
 
 from components.dynamic import echo, plan_words
 from components.project.hints import hint
@@ -25,6 +25,7 @@ SCRIPT = "admission.sh"
 RELOAD_TIMEOUT_SECONDS = 30.0
 _RELOAD_POLL_SECONDS = 0.05
 _MARK = "cloudlet"
+CLOSES: Final = "password logins over the wifi close; keys and the USB cable still work"
 
 
 class AdmissionProps(TypedDict):
@@ -37,10 +38,10 @@ class AdmissionProps(TypedDict):
 @dataclass(frozen=True, kw_only=True)
 class Admission:
     """A phone's SSH access policy. ``admins`` maps names to public keys, which replace the SSH
-    keys that cloudlet installed at its first login. If ``cable_only`` is set, sshd accepts
-    passwords only over the phone's USB network link."""
+    keys that cloudlet installed at its first login. With ``cable_only``, the default, sshd
+    accepts the passwords of the lab's user and of root only over the phone's USB network link."""
 
-    cable_only: bool = False
+    cable_only: bool = True
     admins: Mapping[str, str] = field(default_factory=dict[str, str])
 
     @property
@@ -48,6 +49,7 @@ class Admission:
         return "cable" if self.cable_only else "anywhere"
 
     def to_inputs(self) -> dict[str, Any]:
+        # A state without this input is that of a phone without a rule.
         if not self.cable_only and not self.admins:
             return {}
         return {"admission": {"passwords": self.passwords, "admins": dict(self.admins)}}
@@ -63,6 +65,8 @@ def changes(old: Admission, new: Admission) -> Iterator[str]:
     yield from plan_words.difference(
         setting_name("ssh.allowPasswords"), old.passwords, new.passwords
     )
+    if new.cable_only and not old.cable_only:
+        yield CLOSES
     for name in sorted({*old.admins, *new.admins}):
         if name not in new.admins:
             yield f"{setting_name('ssh.admins')}: {name} is removed"
@@ -92,7 +96,7 @@ def differences(host: Host, wanted: Admission) -> list[str]:
         "keys": f"~/.ssh/authorized_keys differs from {setting_name('ssh.admins')}",
     }
     with connect(host) as session:
-        aspects = _values(_run(session, "look", wanted), "differs")
+        aspects = _values(_run(session, "look", wanted.passwords, _keys(host, wanted)), "differs")
     return [messages[aspect] for aspect in aspects if aspect in messages]
 
 
@@ -102,10 +106,7 @@ def apply(host: Host, wanted: Admission) -> None:
     Raises:
         PhoneError: the change failed, and the phone rolls it back within two minutes.
     """
-    with connect(host) as session:
-        report = _run(session, "look", wanted)
-    if _values(report, "differs"):
-        _change(host, wanted)
+    report = _apply(host, wanted.passwords, _keys(host, wanted))
     for mark in _values(report, "removed"):
         if mark == _MARK:
             echo(
@@ -124,16 +125,31 @@ def apply(host: Host, wanted: Admission) -> None:
         )
 
 
+def apply_passwords(host: Host, *, cable_only: bool) -> None:
+    """Works like :func:`apply`, but leaves the keys as they are. It is for commands that prepare a
+    phone for `up`, and may not know all admins."""
+    _apply(host, Admission(cable_only=cable_only).passwords, {"KEYS": "", "ONLY": "no"})
+
+
 def public_key(key_file: str) -> str:
     """Returns ``ssh-ed25519 AAAA…`` for a private key. Raises the errors of :func:`load_key`."""
     key = load_key(key_file)
     return f"{key.get_name()} {key.get_base64()}"
 
 
-def _change(host: Host, wanted: Admission) -> None:
+def _apply(host: Host, passwords: str, keys: Mapping[str, str]) -> str:
+    """Changes what differs, and returns the script's report from before the change."""
+    with connect(host) as session:
+        report = _run(session, "look", passwords, keys)
+    if _values(report, "differs"):
+        _change(host, passwords, keys)
+    return report
+
+
+def _change(host: Host, passwords: str, keys: Mapping[str, str]) -> None:
     # A shared login may have used the password, and would prove nothing about the key.
     with connect(host, fresh=True) as before:
-        folder = _run(before, "change", wanted).strip()
+        folder = _run(before, "change", passwords, keys).strip()
         try:
             _confirm(host, folder)
         except PhoneError as error:
@@ -160,15 +176,18 @@ def _confirm(host: Host, folder: str) -> None:
         run_script(after, SCRIPT, "confirm", folder)
 
 
-def _run(session: Session, task: str, wanted: Admission) -> str:
-    host = session.host
+def _keys(host: Host, wanted: Admission) -> dict[str, str]:
+    """Returns the script's variables for the phone's authorized keys."""
     lines = [f"{key} {_MARK}:{name}" for name, key in sorted(wanted.admins.items())]
-    settings = {
+    return {
         "KEYS": "\n".join(lines) or f"{public_key(host.key_file)} {_MARK}",
         "ONLY": "yes" if lines else "no",
-        "ROLL_BACK": shell.script(SCRIPT) if task == "change" else "",
     }
-    return run_script(session, SCRIPT, task, host.user, wanted.passwords, settings=settings)
+
+
+def _run(session: Session, task: str, passwords: str, keys: Mapping[str, str]) -> str:
+    settings = {**keys, "ROLL_BACK": shell.script(SCRIPT) if task == "change" else ""}
+    return run_script(session, SCRIPT, task, session.host.user, passwords, settings=settings)
 
 
 def _values(printed: str, name: str) -> list[str]:

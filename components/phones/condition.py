@@ -28,8 +28,9 @@ from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, UnreachableError
 from components.run import shared
 
-from . import access, admission, daemon_json, docker_config, settings_text, wifi
+from . import access, admission, daemon_json, docker_config, settings_text, stock_pin, wifi
 from .admission import Admission, AdmissionProps
+from .contact import replace_public_pin
 from .survey import Survey, cached_survey, invalidate_survey, survey
 from .wifi import Wifi, WifiSettings
 
@@ -38,6 +39,8 @@ from .wifi import Wifi, WifiSettings
 SECRETS = ("password", "wifi_password")
 # The output in which a refresh records drift in the phone's SSH access.
 LOGINS_DIFFER: Final = "logins_differ"
+# True if the configured password is the image's. As an output: the phone no longer has that one.
+REPLACES_PIN: Final = "replaces_pin"
 
 
 class _Outputs(TypedDict):
@@ -49,6 +52,7 @@ class _Outputs(TypedDict):
     wifi_settings: WifiSettings  # empty without a wifi
     admission: NotRequired[AdmissionProps]
     logins_differ: NotRequired[str]
+    replaces_pin: NotRequired[bool]
 
 
 class _Inputs(_Outputs):
@@ -83,8 +87,9 @@ class ConditionProvider(Provider):
         # The setup steps have just applied every aspect. But the first contact may be from an
         # earlier `up` with different admins.
         host = Host.from_inputs(props["phone"])
-        if "admission" in props:
-            admission.apply(host, Admission.from_inputs(props))
+        admission.apply(host, Admission.from_inputs(props))
+        if props.get(REPLACES_PIN):
+            replace_public_pin(host, props["password"])
         return CreateResult(host.name, _without_secrets(props))
 
     def read(self, id_: str, props: _Outputs) -> ReadResult:
@@ -110,6 +115,8 @@ class ConditionProvider(Provider):
             echo_once(f"{name}: {words}; {settings_text.advise(aspect, actual) or repair_hint()}")
         for words in admission.changes(Admission.from_inputs(_olds), Admission.from_inputs(_news)):
             echo_once(words)
+        if _pin_is_due(_olds, _news):
+            echo_once(f"{name}: {stock_pin.PLANNED}")
         if differ := _olds.get(LOGINS_DIFFER):
             echo_once(f"{name}: {differ}; {repair_hint()}")
         keys = changed_keys(_olds, _news, self.updates)
@@ -162,6 +169,10 @@ class Condition(Resource, module="cloudlet", name="Condition"):
     def __init__(
         self, name: str, args: ConditionArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
+        # None leaves the input out.
+        is_public = pulumi.Output.from_input(args.password).apply(
+            lambda password: password == stock_pin.PUBLIC or None
+        )
         inputs = {
             **settings_text.wanted(ssid=args.wifi.ssid if args.wifi else None, daemon=args.daemon),
             "phone": args.phone,
@@ -172,6 +183,7 @@ class Condition(Resource, module="cloudlet", name="Condition"):
             "steps": dict(args.steps),
             "programs": dict(args.programs),
             **args.admission.to_inputs(),
+            REPLACES_PIN: pulumi.Output.unsecret(is_public),
             "password": pulumi.Output.secret(args.password),
             "wifi_password": pulumi.Output.secret(args.wifi.password if args.wifi else ""),
         }
@@ -183,25 +195,33 @@ def _without_secrets(props: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _logins_change(olds: _Outputs, news: _Inputs) -> bool:
-    return olds.get("admission") != news.get("admission") or bool(olds.get(LOGINS_DIFFER))
+    differs = olds.get("admission") != news.get("admission") or bool(olds.get(LOGINS_DIFFER))
+    return differs or _pin_is_due(olds, news)
+
+
+def _pin_is_due(olds: _Outputs, news: _Inputs) -> bool:
+    return news.get(REPLACES_PIN) is True and not olds.get(REPLACES_PIN)
 
 
 def _update_logins(olds: _Outputs, news: _Inputs) -> dict[str, Any]:
-    """Applies the SSH access policy, and returns resource outputs. For an unreachable phone, the
-    outputs keep the old policy, so that the next preview shows the change again."""
+    """Applies the SSH access policy, replaces a public PIN, and returns resource outputs. For an
+    unreachable phone, the outputs stay, so that the next preview shows the change again."""
     outputs = _without_secrets(news)
-    if "admission" not in olds and "admission" not in news:
+    if "admission" not in news and not _logins_change(olds, news):
         return outputs
     host, wanted = Host.from_inputs(news["phone"]), Admission.from_inputs(news)
     try:
         with connect(host) as session:
             access.install_root_rule(session, news["password"])
         admission.apply(host, wanted)
+        if _logins_change(olds, news):
+            replace_public_pin(host, news["password"])
     except UnreachableError:
         if _logins_change(olds, news):
             echo_once(admission.offline_warning(host.name, Admission.from_inputs(olds), wanted))
-        outputs.pop("admission", None)
-        outputs |= {key: olds.get(key) for key in ("admission", LOGINS_DIFFER) if key in olds}
+        logins = ("admission", LOGINS_DIFFER, REPLACES_PIN)
+        outputs = {key: value for key, value in outputs.items() if key not in logins}
+        outputs |= {key: olds.get(key) for key in logins if key in olds}
     return outputs
 
 

@@ -5,6 +5,7 @@ restores the phone's original settings, and must not fail or hang if the phone i
 """
 
 import base64
+import os
 import time
 from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
@@ -25,22 +26,27 @@ from components.dynamic import (
     reporting_phone_errors,
 )
 from components.dynamic.props import HostProps
-from components.project import identities, ownership, run_options
-from components.project.hints import DEFAULT_STACK, hint
+from components.project import identities, ownership, public_passphrase, run_options
+from components.project.hints import DEFAULT_STACK, hint, set_secret
 from components.project.hook_threads import in_thread
 from components.project.identities import Saved
-from components.project.program_terms import lab_source
+from components.project.program_terms import by_form, lab_source
 from components.project.saved_state import SavedResource, of_type
 from components.remote import shell
 from components.remote.logins import connect
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, OtherLabError, PhoneError
 
-from . import access, claiming
+from . import access, claiming, stock_pin
 from . import cleanup as cleanup_setting
 from .admission import Admission, AdmissionProps, apply, public_key
 
 FOUND = ("docker_enabled", "docker_running", "in_docker_group")
+# The rules that restore.sh leaves on a phone, by the names under which it prints their files.
+_KEPT_RULES = {
+    "root_rule": "the rule for root",
+    "password_rule": "the rule against passwords over the wifi",
+}
 
 
 class _Inputs(TypedDict):
@@ -102,10 +108,12 @@ class ContactProvider(Provider):
             # In the form of `ssh-keygen -l` on the phone, so that the user can compare.
             blob = base64.b64decode(contacted["host_key"].split()[1])
             echo(f"{host.name}: host key recorded, {paramiko.Ed25519Key(data=blob).fingerprint}")
-        claimed = _claim(host.with_host_key(contacted["host_key"]))
-        # Applied now, while no other step runs, because sshd briefly refuses connections.
-        if "admission" in props:
-            apply(host.with_host_key(contacted["host_key"]), Admission.from_inputs(props))
+        known = host.with_host_key(contacted["host_key"])
+        claimed = _claim(known)
+        # Applied now, while no other step runs, because sshd briefly refuses connections. Also
+        # without the input, because `adopt` or an earlier lab may have left a rule.
+        apply(known, Admission.from_inputs(props))
+        replace_public_pin(known, props["password"])
         return CreateResult(host.name, {**props, **contacted, **claimed})
 
     def update(self, _id: str, _olds: _Outputs, _news: _Inputs) -> UpdateResult:
@@ -213,14 +221,29 @@ def _print_leftovers(host: Host, printed: str) -> None:
     if _is_deleted_with_lab(host):
         return
     for line in printed.splitlines():
-        if not line.startswith("root_rule="):
+        if line.partition("=")[0] not in _KEPT_RULES:
             echo(f"{host.name}: {line}")
-    if rule := shell.parse_facts(printed).get("root_rule"):
+    files = shell.parse_facts(printed)
+    if rules := [f"{words} ({files[key]})" for key, words in _KEPT_RULES.items() if key in files]:
         echo_once(
-            f"Your key (~/.ssh/authorized_keys) and the rule for root ({rule}) stay on the phones, "
-            f"so that the next `{hint('up')}` needs no password. Remove both before you give a "
-            "phone away"
+            f"The phones keep your key (~/.ssh/authorized_keys) and {' and '.join(rules)}, so the "
+            f"next `{hint('up')}` needs no password. Before you give a phone away, remove the "
+            "rules in one `sudo` command, then your key, and reboot"
         )
+
+
+def replace_public_pin(host: Host, password: str) -> None:
+    """Replaces the image's public PIN if the phone has it: by the configured ``password`` if that
+    is private, or else by a generated one. Raises PhoneError."""
+    if not stock_pin.is_set(host):
+        return
+    chosen = stock_pin.choose(password, is_public=public_passphrase.is_in(os.environ))
+    stock_pin.replace(host, chosen)
+    setter = by_form(
+        lab=f"`{set_secret(f'phonePasswords.{host.name}')}`", program="Phone(password=…)"
+    )
+    advice = f". Without your SSH key, only this PIN gets you in, so store it with {setter}"
+    echo(stock_pin.describe(host, chosen) + ("" if chosen else advice))
 
 
 def first_contact(host: Host, password: str) -> Contacted:

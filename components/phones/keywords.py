@@ -47,8 +47,7 @@ class PhoneKeywords(TypedDict, total=False):
     host_key: str
     """The phone's ``ssh-ed25519`` key. Without it, the key of the first login is recorded."""
     allow_passwords: AllowPasswords
-    """``cable`` lets the password log in over the USB cable only. Without this argument, it logs in
-    anywhere, and cloudlet warns."""
+    """Where the password logs in: over the USB ``cable`` only, by default, or ``anywhere``."""
     admins: Mapping[str, str]
     """The public keys that log in, by name. Yours must be among them."""
     routing: Routing
@@ -87,14 +86,13 @@ def read_keywords(name: str, given: Mapping[str, Any]) -> dict[str, Any]:
     if isinstance(rest.get("password"), int):
         rest["password"] = str(rest["password"])
     admins = check_setting("Phone.admins", {**rest.pop("admins", {})}, dict[AdminName, PublicKey])
-    admission = Admission(cable_only=rest.pop("allow_passwords", "") == "cable", admins=admins)
+    admission = Admission(cable_only=rest.pop("allow_passwords", "cable") == "cable", admins=admins)
     file = Path(rest.setdefault("key_file", "~/.ssh/id_ed25519")).expanduser()
     with reading_keywords("Phone"):
         login = ssh_login.read(
             # A test must not depend on the developer's own key, or record it.
             None if is_mocked() else file,
             rest.pop("admission", admission),
-            is_chosen="allow_passwords" in given or "admission" in given,
         )
     return phone_fields(name, login, **rest)
 

@@ -25,5 +25,6 @@ def only_keys(phone: str, key_file: str) -> str:
     return (
         f"{phone} does not accept the key {key_file}, and takes no password over this network. "
         f"Ask an admin to add your key to {setting_name('ssh.admins')} and to run `{hint('up')}`; "
-        f"or connect the phone's USB cable and {use_cable}"
+        f"or connect the phone's USB cable and {use_cable}. On a machine without such a cable, "
+        "add your key to ~/.ssh/authorized_keys at its keyboard"
     )

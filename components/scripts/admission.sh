@@ -2,17 +2,47 @@
 # Decides who may log in over SSH: with which keys, and from where with a password.
 # look prints what differs. change makes it so, and prints a FOLDER with the old files. The phone puts these
 # back by itself, unless `confirm` comes in time.
-# These variables come before this text: KEYS has the wanted lines of authorized_keys; ONLY is yes if the keys
-# of earlier first contacts must go, too; ROLL_BACK is this script, for the phone's timer.
+# These variables come before this text: KEYS has the wanted lines of authorized_keys, or is empty if the keys
+# stay as they are; ONLY is yes if the keys of earlier first contacts must go, too; ROLL_BACK is this script, for
+# the phone's timer.
 # shellcheck shell=sh
+. include/passwords.sh
 . include/sshd.sh
 
 CONFIRM_SECONDS=120
+WAY_OUT='To keep passwords over the wifi, set ssh.allowPasswords to anywhere'
+
+# The users whose passwords open the phone, one in a line. An earlier user of the lab keeps its root rule, and
+# anybody can become the image's user while that has the public PIN. Other users keep their logins.
+guarded_users() {
+	{
+		printf '%s\n' root "$user"
+		sed -n 's/^Match User \([^ ]*\)$/\1/p' "$SSHD_FILE" 2>/dev/null | tr , '\n'
+		if [ "$user" != user ] && has_password user 147147 >/dev/null 2>&1; then
+			echo user
+		fi
+	} | sort -u
+}
 
 # `PasswordAuthentication no` would not be enough: postmarketOS also asks for the password through PAM.
 # Linux answers for the cable's address on the wifi, too, so the other side must also be on the cable.
-# The second Match is for IPv6, where the address names its interface.
+# The second Match is for IPv6, where the address names its interface. The first Match that fits counts.
 cable_only() {
+	local users
+	users=$(printf '%s' "$guarded" | tr '\n' ,)
+	cat <<-END
+		# Made by cloudlet: passwords of these users over the USB cable only.
+		Match User $users LocalAddress 172.16.42.1 Address 172.16.42.0/24,!172.16.42.1
+		AuthenticationMethods any
+		Match User $users Address fe80::*%usb0
+		AuthenticationMethods any
+		Match User $users
+		AuthenticationMethods publickey
+	END
+}
+
+# The rule of releases up to 0.10.0. It stays, because an upgrade must not open the logins of other users.
+cable_only_for_all() {
 	cat <<-'END'
 		# Made by cloudlet: passwords over the USB cable only.
 		AuthenticationMethods publickey
@@ -24,12 +54,51 @@ cable_only() {
 }
 
 wanted_settings() {
-	if [ "$passwords" = cable ]; then
+	[ "$passwords" = cable ] || return 0
+	if [ "$(cat "$SSHD_FILE" 2>/dev/null)" = "$(cable_only_for_all)" ]; then
+		cable_only_for_all
+	else
 		cable_only
 	fi
 }
 
-settings_differ() { [ "$(cat "$SSHD_FILE" 2>/dev/null)" != "$(wanted_settings)" ]; }
+# The owner's settings may have a Match for the phone's own network. The first address stands for all others.
+sample_addresses() {
+	echo 192.0.2.1
+	ip -4 -o address show 2>/dev/null | awk '$2 !~ /^(lo$|usb|docker|br-)/ { sub(/\/.*/, "", $4); print $4 }'
+}
+
+# settings_for USER ADDRESS: what sshd would do with this login. With PAM, Alpine's sshd has a different name.
+settings_for() {
+	"$(command -v sshd.pam || command -v sshd || echo sshd)" -T -C "user=$1,host=wifi,addr=$2,laddr=$2,lport=22" 2>&1
+}
+
+# takes_only_keys SETTINGS: an sshd that ignores our file may still refuse passwords.
+takes_only_keys() {
+	printf '%s\n' "$1" | grep -qix 'authenticationmethods publickey' ||
+		[ "$(printf '%s\n' "$1" | grep -ciE '^(password|kbdinteractive)authentication no$')" = 2 ]
+}
+
+# Prints why a password may still log in over the wifi, or nothing.
+rule_problem() {
+	local address name said
+	[ "$passwords" = cable ] || return 0
+	for address in $(sample_addresses); do
+		for name in $guarded; do
+			if ! said=$(settings_for "$name" "$address"); then
+				echo "sshd refuses its settings, so they stay as they were: $said"
+				return
+			elif ! takes_only_keys "$said"; then
+				echo "sshd does not obey $SSHD_FILE, and would take the password of $name over the wifi;" \
+					"write \`Include ${SSHD_FILE%/*}/*.conf\` into the first line of ${SSHD_FILE%.d/*} on the" \
+					"phone, and remove other AuthenticationMethods"
+				return
+			fi
+		done
+	done
+}
+
+settings_differ() { [ "$(cat "$SSHD_FILE" 2>/dev/null)" != "$(wanted_settings)" ] || [ -n "$(rule_problem)" ]; }
 
 # sort_keys lines|report: prints the new lines of authorized_keys, or `removed=NAME` for each key that goes and
 # `unlisted=NAME` for each foreign key that stays. Our lines end in `cloudlet`, or in `cloudlet:ADMIN`. A key that must
@@ -71,21 +140,23 @@ sort_keys() {
 		}' "$keys_file"
 }
 
-keys_differ() { [ "$(sort_keys lines)" != "$(cat "$keys_file")" ]; }
+keys_differ() { [ -n "$KEYS" ] && [ "$(sort_keys lines)" != "$(cat "$keys_file")" ]; }
 
 # The folder of a change that nobody has confirmed.
 unconfirmed() { find "$CLOUDLET_DIR" -maxdepth 1 -name 'admission.*' 2>/dev/null || true; }
 
-# read_arguments USER cable|anywhere: sets $passwords and $keys_file
+# read_arguments USER cable|anywhere: sets $user, $passwords, $guarded and $keys_file
 read_arguments() {
 	local home
+	user=$1
 	passwords=$2
+	guarded=$(guarded_users)
 	home=$(getent passwd "$1" 2>/dev/null | cut -d: -f6)
 	if [ -z "$home" ]; then
 		home=$(awk -F: -v user="$1" '$1 == user { print $6 }' /etc/passwd)
 	fi
 	keys_file=$home/.ssh/authorized_keys
-	[ -f "$keys_file" ] || die "$keys_file is missing, so cloudlet cannot decide which keys log in"
+	[ -z "$KEYS" ] || [ -f "$keys_file" ] || die "$keys_file is missing, so cloudlet cannot decide which keys log in"
 }
 
 look() {
@@ -99,7 +170,9 @@ look() {
 	if [ -n "$(unconfirmed)" ]; then
 		echo differs=unconfirmed
 	fi
-	sort_keys report
+	if [ -n "$KEYS" ]; then
+		sort_keys report
+	fi
 }
 
 # replace FILE <TEXT: in one step, with the file's owner and mode. A full disk leaves the old file.
@@ -168,20 +241,13 @@ give_up() {
 	die "$*"
 }
 
-# What sshd would do with a login over the wifi. With PAM, Alpine's sshd has a different name.
-settings_on_wifi() {
-	"$(command -v sshd.pam || command -v sshd || echo sshd)" -T -C user=nobody,host=wifi,addr=192.0.2.2,laddr=192.0.2.1 2>&1
-}
-
 change_settings() {
-	local said
+	local problem
 	cat "$SSHD_FILE" >"$folder/settings" 2>/dev/null || true
 	if [ "$passwords" = cable ]; then
-		put_file "$SSHD_FILE" 644 "$(cable_only)" || true
-		said=$(settings_on_wifi) || give_up "ssh.allowPasswords: sshd refuses its settings, so they stay as they were: $said"
-		printf '%s\n' "$said" | grep -qix 'authenticationmethods publickey' ||
-			give_up "ssh.allowPasswords: sshd does not obey $SSHD_FILE; write \`Include ${SSHD_FILE%/*}/*.conf\`" \
-				"into the first line of ${SSHD_FILE%.d/*} on the phone, and remove other AuthenticationMethods"
+		put_file "$SSHD_FILE" 644 "$(wanted_settings)" || true
+		problem=$(rule_problem)
+		[ -z "$problem" ] || give_up "ssh.allowPasswords: $problem. $WAY_OUT"
 	else
 		rm -f "$SSHD_FILE"
 	fi

@@ -85,10 +85,11 @@ remove_settings() {
 	fi
 }
 
-allow_passwords() {
-	[ -e "$SSHD_FILE" ] || return 0
-	rm "$SSHD_FILE"
-	sshd_reload || echo "sshd refuses passwords over the wifi until the phone reboots"
+# Prints the file that refuses passwords over the wifi. It stays, because sshd, the wifi and the root rule stay.
+password_rule() {
+	if [ -e "$SSHD_FILE" ]; then
+		printf 'password_rule=%s\n' "$SSHD_FILE"
+	fi
 }
 
 # Prints the file that lets USER become root without a password. The file and our key stay, because the
@@ -158,10 +159,10 @@ main() {
 			delgroup "$user" docker >/dev/null
 		fi
 	fi
-	allow_passwords
 	restore_graphical_interface
 	rm -rf "$CLOUDLET_DIR" /run/cloudlet-steps
 	root_rule "$user"
+	password_rule
 }
 
 main "$@"

@@ -4,7 +4,6 @@
 """
 
 from collections.abc import Callable, Collection
-from functools import partial
 from itertools import chain
 from pathlib import Path
 
@@ -22,6 +21,7 @@ from cloudlet.operations.swarm import sole_manager, swarm_folder
 from cloudlet.operations.updates import from_backup
 from cloudlet.operations.volumes import restore_plan, volume_restore
 from components.mounted_folders.receipts import Receipts
+from components.phones.admission import apply_passwords
 from components.phones.contact import first_contact
 from components.project.hints import hint
 from components.project.program_terms import by_form
@@ -208,7 +208,12 @@ def _install_keys(lab: DeployedLab, remains: LabBeforeRestore, echo: Callable[[s
     logins, sshd refuses every login for a while, so `up` could not reach the phone.
     """
     hosts = {name: lab.hosts[name].with_host_key(key) for name, key in remains.new_keys.items()}
-    contact = partial(_contact, lab)
+
+    def contact(host: Host) -> None:
+        _contact(lab, host)
+        # The phone is on the wifi, and `up` may come much later.
+        apply_passwords(host, cable_only=lab.configured.ssh.allow_passwords == "cable")
+
     answers = query_all(contact, hosts, CONTACT_TIMEOUT_SECONDS, "was not ready in time")
     for name, answer in answers.items():
         echo(str(answer) if isinstance(answer, PhoneError) else f"{name} accepts the login")

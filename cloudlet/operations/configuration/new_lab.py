@@ -26,6 +26,7 @@ from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.toolchain.environment import PASSPHRASES
 from components import config
 from components.config.addresses import DEFAULT_PREFIX
+from components.phones import stock_pin
 from components.project import public_passphrase, user_files
 from components.project.hints import hint, option_hint
 
@@ -75,8 +76,8 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
     text = lab_file.text(answers, stack.name)
     if answers.user == stock_image.USER and not os.environ.get(PHONE_PASSWORD):
         echo(
-            f"A downloaded image has the public password {stock_image.PUBLIC_PASSWORD}. For such a "
-            "phone, invent a better one now; `adopt` offers to set it."
+            f"A downloaded image has the public password {stock_pin.PUBLIC}. For such a "
+            "phone, invent a better one now; `adopt` sets it."
         )
     known = _secrets(answers)
     _check(text, known)

@@ -1,6 +1,7 @@
 """Adopts one phone over its USB cable, where every phone has the same address.
 
-The phone joins the lab's wifi and gets the SSH key; the lab config gets its address and host key.
+The phone gets the SSH key and the lab's rule for passwords, and only then joins the lab's wifi. The
+lab config gets its address and host key.
 """
 
 import re
@@ -9,6 +10,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
+from cloudlet.operations import passphrase
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import open_lab, own_values
 from cloudlet.operations.lifecycle import state_edits
@@ -66,11 +68,7 @@ def adopt(
 
     echo(f"{phone}: installing your SSH key")
     first_contact(host, password)
-    traits = stock_image.detect_traits(host)
-    if traits.has_public_password:
-        # All phones with this image have the same hostname.
-        with connect(host) as session:
-            run_script(session, "hostname.sh", phone)
+    traits = stock_image.secure(host, of_lab, echo, is_public=passphrase.is_public(stack))
     if settings.wifi is not None:
         echo(f"{phone}: joining wifi {settings.wifi.ssid!r}")
         join_wifi(settings, host, fixed)
@@ -80,8 +78,7 @@ def adopt(
         stack.replace_state(state_edits.replace_phone(state, phone, shown))
         echo(f"{phone}: removed the old phone of this name from Pulumi's state")
     _write(stack, settings, phone, changes(settings, host, address, traits), echo)
-    if traits.has_public_password:
-        stock_image.offer_new_password(stack, of_lab, [host], echo, yes=yes)
+    stock_image.store_password(stack, of_lab, host, traits.new_password, echo)
     there = host_on_wifi(settings, host, address)
     echo(wifi_problem(there) or f"{phone} answers over wifi, at {there.host}:{there.port}")
     if is_replaced and stored_outputs(state):

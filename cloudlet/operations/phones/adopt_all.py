@@ -10,6 +10,7 @@ from concurrent.futures import Future
 from dataclasses import dataclass, field, replace
 from functools import partial
 
+from cloudlet.operations import passphrase
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import own_values
 from cloudlet.operations.lifecycle import state_edits
@@ -17,16 +18,18 @@ from cloudlet.operations.plural import count_of
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.toolchain.tables import table
+from components.phones import stock_pin
 from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.project.polling import Deadline, clock
 from components.remote.parallel import gather
-from components.remote.ssh import UnreachableError, load_key
+from components.remote.ssh import Host, UnreachableError, load_key
 
 from . import adopt, cabled_phone, cables, contact_settings, free_places, stock_image
 from .cabled_phone import Adopted, CabledPhone
 from .cables import Cable
 from .progress_lines import progress_lines
+from .stock_image import Traits
 
 # A batch is complete when no cable has been connected for this long. That also covers the second
 # for which a booting phone disconnects.
@@ -96,6 +99,7 @@ class _Adoption:
     step: str = "starting"
     entry: _PendingWrite | None = None
     adopted: Adopted | None = None
+    notes: list[str] = field(default_factory=list[str])
     problem: str = ""
     ended: bool = False
     pulled: bool = False
@@ -167,6 +171,7 @@ class _AdoptAll:
             )
         load_key(adopt.host_on_cable(settings, "", cables.PHONE).key_file)
         adopt.require_usable_key(settings)
+        self._is_public = passphrase.is_public(self._stack)
         state = self._stack.read_state()
         contacted = state_edits.contacted_host_keys(state)
         self._keys = contacted | state_edits.host_keys(state) | settings.host_keys
@@ -316,6 +321,10 @@ class _AdoptAll:
         listed = [(cable.port, cable.model, *rows[cable]) for cable in batch if cable in rows]
         for line in table([("USB PORT", "MODEL", "NAME", "ADDRESS", "STATE"), *listed]):
             self._echo(line)
+        # A killed run may not have said this.
+        for phone in phones.values():
+            if phone.finished and stock_pin.file_of(phone.host).exists():
+                self._echo(stock_pin.describe_saved(phone.host))
         for problem in problems.values():
             self._echo(problem)
 
@@ -364,9 +373,14 @@ class _AdoptAll:
             )
             job.entry.written.result()
 
+        def secure(host: Host) -> Traits:
+            return stock_image.secure(host, settings, job.notes.append, is_public=self._is_public)
+
         try:
             step = partial(setattr, job, "step")
-            job.adopted = cabled_phone.adopt_phone(job.phone, settings, job.fixed, step, record)
+            job.adopted = cabled_phone.adopt_phone(
+                job.phone, settings, job.fixed, step, record, secure
+            )
             there = adopt.host_on_wifi(settings, job.adopted.host, job.address)
             job.problem = adopt.wifi_problem(there) or ""
         except CloudletError as error:
@@ -375,7 +389,7 @@ class _AdoptAll:
             job.ended = True
 
     def _finish_stock_images(self, jobs: Sequence[_Adoption]) -> None:
-        """Offers to replace default passwords. Only the main thread may prompt the user."""
+        """Stores the phones' new passwords. Only the main thread may write the lab's file."""
         graphical = [
             job.name
             for job in jobs
@@ -383,11 +397,11 @@ class _AdoptAll:
         ]
         if graphical:
             self._echo(adopt.graphical_note(graphical, self._stack))
-        done = (job.adopted for job in jobs if job.adopted and not job.pulled)
-        public = [phone.host for phone in done if phone.traits.has_public_password]
-        stock_image.offer_new_password(
-            self._stack, self._settings, public, self._echo, yes=self._yes
-        )
+        for phone in (job.adopted for job in jobs if job.adopted):
+            password = phone.traits.new_password
+            stock_image.store_password(
+                self._stack, self._settings, phone.host, password, self._echo
+            )
 
     def _note(self, job: _Adoption) -> None:
         key = job.phone.host.host_key
@@ -397,5 +411,7 @@ class _AdoptAll:
             self._failed.pop(key, None)
         else:
             self._failed[key] = job.cable.port
+        for note in job.notes:
+            self._echo(note)
         if problem := f"{job.name}: {_PULLED}" if job.pulled else job.problem:
             self._echo(f"USB port {job.cable.port}, {problem}")

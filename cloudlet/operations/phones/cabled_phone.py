@@ -84,16 +84,18 @@ def adopt_phone(
     fixed: str | None,
     step: Callable[[str], None],
     record: Callable[[Mapping[str, str]], None],
+    secure: Callable[[Host], Traits],
 ) -> Adopted:
     """Installs the lab's SSH key on the phone, and joins it to the wifi with the static IP address
     ``fixed``, or by DHCP if that is None. ``step`` receives progress messages. ``record`` receives
-    the settings for the phone's entry in the lab's configuration file."""
+    the settings for the phone's entry in the lab's configuration file. ``secure`` makes the phone
+    safe for the wifi."""
     settings = settings.for_phone(phone.host.name)
     step("installing your SSH key")
     login = replace(phone.host, user=settings.ssh.user)
     host, password = stock_image.find_login(login, settings.phone_password, on_cable=True)
     first_contact(host, password)
-    traits = stock_image.detect_traits(host)
+    traits = secure(host)
     if not phone.known:
         with logins.connect(host) as session:
             run_script(session, "hostname.sh", host.name)

@@ -3,34 +3,31 @@
 They have SSH switched off, one user with a public password, and a graphical interface.
 """
 
-import sys
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
 
-from cloudlet.operations import prompts
-from cloudlet.operations.configuration import public_lab
-from cloudlet.operations.errors import OperationError
+from cloudlet.operations import passphrase
 from cloudlet.operations.pulumi_cli import PulumiStack
+from components.phones import admission, stock_pin
 from components.project.hints import hint
 from components.remote.logins import connect
 from components.remote.scripts import run_script
 from components.remote.shell import parse_facts
-from components.remote.ssh import AuthenticationError, Host, PhoneError, UnreachableError
+from components.remote.ssh import AuthenticationError, Host, UnreachableError
 
 from .contact_settings import ContactSettings
 
 USER = "user"
-PUBLIC_PASSWORD = "147147"
 START_SSH = "sudo systemctl enable --now sshd"
 _START_SSH_WITH_OPENRC = "sudo service sshd start"
-_SCRIPT = "stock_image.sh"
 
 
 @dataclass(frozen=True, kw_only=True)
 class Traits:
-    """Whether a phone still has the default password and the GUI of a postmarketOS image."""
+    """What ``adopt`` has found of a postmarketOS image. ``new_password`` has replaced its public
+    one; it is empty if the phone has come with a private password."""
 
-    has_public_password: bool = False
+    new_password: str = field(default="", repr=False)
     is_graphical: bool = False
 
 
@@ -39,7 +36,7 @@ def ssh_is_off(phone: str) -> UnreachableError:
     return UnreachableError(
         f"{phone} answers, but SSH is switched off, as on a downloaded image. Unlock the phone, "
         f"open its terminal (Console), and type this line:\n  {START_SSH}\n"
-        f"The image's PIN and password are {PUBLIC_PASSWORD}. If the phone has no systemctl, type "
+        f"The image's PIN and password are {stock_pin.PUBLIC}. If the phone has no systemctl, type "
         f"`{_START_SSH_WITH_OPENRC}`. Then adopt the phone again"
     )
 
@@ -55,10 +52,10 @@ def find_login(host: Host, password: str, *, on_cable: bool) -> tuple[Host, str]
     try:
         return _logged_in(host, password), password
     except AuthenticationError as refusal:
-        if not on_cable or (host.user, password) == (USER, PUBLIC_PASSWORD):
+        if not on_cable or (host.user, password) == (USER, stock_pin.PUBLIC):
             raise
         try:
-            return _logged_in(replace(host, user=USER), PUBLIC_PASSWORD), PUBLIC_PASSWORD
+            return _logged_in(replace(host, user=USER), stock_pin.PUBLIC), stock_pin.PUBLIC
         except AuthenticationError:
             advice = "" if host.user == USER else f". A downloaded image has the user `{USER}`"
             raise AuthenticationError(f"{refusal}{advice}") from None
@@ -69,86 +66,51 @@ def _logged_in(host: Host, password: str) -> Host:
         return host.with_host_key(session.host_key)
 
 
-def detect_traits(host: Host) -> Traits:
-    """Logs in with the lab's SSH key, and checks whether the phone still has postmarketOS's default
-    password and graphical interface. Raises PhoneError if the login or the check fails."""
+def secure(
+    host: Host, settings: ContactSettings, echo: Callable[[str], None], *, is_public: bool
+) -> Traits:
+    """Makes a phone that accepts the lab's SSH key safe for the wifi: applies the lab's rule for
+    passwords, and replaces the image's public one. ``is_public`` is whether anybody can decrypt the
+    lab's file. Raises PhoneError."""
+    admission.apply_passwords(host, cable_only=settings.ssh.allow_passwords == "cable")
     with connect(host) as session:
-        settings = {"PASSWORD": PUBLIC_PASSWORD}
-        facts = parse_facts(run_script(session, _SCRIPT, "look", host.user, settings=settings))
-    return Traits(
-        has_public_password=facts["has_password"] == "yes",
-        is_graphical=facts["is_graphical"] == "yes",
-    )
+        public = {"PASSWORD": stock_pin.PUBLIC}
+        facts = parse_facts(
+            run_script(session, stock_pin.SCRIPT, "look", host.user, settings=public)
+        )
+        if facts["has_password"] == "yes":
+            # All phones with this image have the same hostname.
+            run_script(session, "hostname.sh", host.name)
+    if facts["has_password"] == "yes":
+        written = (settings.for_phone(host.name).phone_password, settings.phone_password)
+        chosen = stock_pin.choose(*written, is_public=is_public)
+        password = stock_pin.replace(host, chosen)
+        echo(stock_pin.describe(host, chosen))
+    elif (password := stock_pin.saved(host)) and not stock_pin.is_set(host, password):
+        # The owner has changed the PIN of an earlier run.
+        password = ""
+    return Traits(new_password=password, is_graphical=facts["is_graphical"] == "yes")
 
 
-def offer_new_password(
+def store_password(
     stack: PulumiStack,
     settings: ContactSettings,
-    hosts: Sequence[Host],
+    host: Host,
+    password: str,
     echo: Callable[[str], None],
-    *,
-    yes: bool,
 ) -> None:
-    """Offers to replace postmarketOS's default password on all ``hosts``, with one prompt. Then
-    stores each phone's actual password in the lab's Pulumi configuration file."""
-    if not hosts:
+    """Writes a phone's new ``password``, if it has one, into the lab's file, unless anybody can
+    decrypt that file."""
+    if password in ("", settings.for_phone(host.name).phone_password):
         return
-    wanted = _new_passwords(stack, settings, [host.name for host in hosts], echo, yes=yes)
-    for host in hosts:
-        password = _replace(host, wanted[host.name], echo)
-        if password != settings.for_phone(host.name).phone_password:
-            stack.set_secret(f'cloudlet:phonePasswords["{host.name}"]', password)
-            echo(f"{stack.file.name}: phonePasswords.{host.name} has the phone's password")
-        if password == PUBLIC_PASSWORD:
-            echo(
-                f"warning: {host.name} keeps its public password. To replace it, run "
-                f"`{hint('adopt', phone=host.name, stack=stack.name)}` on a terminal"
-            )
-
-
-def _new_passwords(
-    stack: PulumiStack,
-    settings: ContactSettings,
-    phones: Sequence[str],
-    echo: Callable[[str], None],
-    *,
-    yes: bool,
-) -> dict[str, str]:
-    """Maps each phone to its new password, or to "" if it keeps the default password."""
-    passwords = {phone: _private_password(settings, phone) for phone in phones}
-    new = "the password in the lab's file" if all(passwords.values()) else "a new one"
-    question = (
-        f"{', '.join(phones)} {'has' if len(phones) == 1 else 'have'} the image's password "
-        f"{PUBLIC_PASSWORD}, which everybody knows. Replace it by {new}?"
-    )
-    if not (yes or prompts.agrees(question)):
-        return dict.fromkeys(phones, "")
-    if all(passwords.values()) or not sys.stdin.isatty():
-        return passwords
-    try:
-        public_lab.refuse_real_secret(stack, f"phonePasswords.{phones[0]}")
-    except OperationError as refusal:
-        # The phone is adopted by now, and the rest of the command must still run.
-        echo(f"warning: {refusal}")
-        return passwords
-    typed = prompts.typed_secret("the new password", twice=True)
-    return {phone: password or typed for phone, password in passwords.items()}
-
-
-def _private_password(settings: ContactSettings, phone: str) -> str:
-    written = (settings.for_phone(phone).phone_password, settings.phone_password)
-    return next((password for password in written if password not in ("", PUBLIC_PASSWORD)), "")
-
-
-def _replace(host: Host, password: str, echo: Callable[[str], None]) -> str:
-    """Sets the phone's login password. Returns it, or the default password if nothing changed."""
-    if password in ("", PUBLIC_PASSWORD):
-        return PUBLIC_PASSWORD
-    try:
-        with connect(host) as session:
-            run_script(session, _SCRIPT, "set_password", host.user, settings={"PASSWORD": password})
-    except PhoneError as error:
-        echo(str(error))
-        return PUBLIC_PASSWORD
-    echo(f"{host.name}: replaced the public password; the new one also unlocks the screen")
-    return password
+    if passphrase.is_public(stack):
+        echo(
+            f"warning: {stack.file.name} has a public passphrase, so it does not get the PIN in "
+            f"{stock_pin.file_of(host)}. Without your SSH key, only that PIN gets you in. To store "
+            f"it, run `{hint('passphrase', change=True, stack=stack.name)}`, and adopt "
+            f"{host.name} again"
+        )
+        return
+    stack.set_secret(f'cloudlet:phonePasswords["{host.name}"]', password)
+    reader = hint("secret", get=f"phonePasswords.{host.name}", stack=stack.name)
+    echo(f"{stack.file.name} has the password of {host.name}; `{reader}` prints it")

@@ -112,6 +112,22 @@ def _remarks(changes: Sequence[ValueChange], parts: Mapping[str, PreviewStep]) -
         yield "joins the swarm again"
     if _is_repaired(parts.get("condition")):
         yield "is repaired"
+    if condition := parts.get("condition"):
+        yield from _login_remarks(condition)
+
+
+def _login_remarks(condition: PreviewStep) -> Iterator[str]:
+    """Compares with the outputs, because the inputs also change while a phone is off."""
+    if condition.action is not PlanAction.CHANGE:
+        return
+    # Imported late, because they load SSH, which is slow.
+    from components.phones import admission, stock_pin  # noqa: PLC0415
+
+    old, new = map(admission.Admission.from_inputs, (condition.outputs, condition.new))
+    if new.cable_only and not old.cable_only:
+        yield admission.CLOSES
+    if condition.new.get("replaces_pin") is True and not condition.outputs.get("replaces_pin"):
+        yield stock_pin.PLANNED
 
 
 def _old_settings(

@@ -117,10 +117,10 @@ class WrittenSsh(Written):
     private_key_file: fields.KeyFile = Field(
         description="the path of the private key, for example ~/.ssh/id_ed25519"
     )
-    allow_passwords: Literal["cable", "anywhere"] | None = Field(
-        default=None,
-        description="where the phones' password logs in: cable (over the USB cable only) or "
-        "anywhere. If this setting is missing, it logs in anywhere, and cloudlet warns",
+    allow_passwords: Literal["cable", "anywhere"] = Field(
+        default="cable",
+        description="where the passwords of the lab's user and of root log in: cable (over the USB "
+        "cable only) or anywhere",
     )
     admins: dict[AdminName, PublicKey] = Field(
         default_factory=dict[str, str],

@@ -85,7 +85,9 @@ def wifi(lab: Lab, phone: str) -> int:
     return lab.value("phones")[phone]["ssh"]["port"]
 
 
-def logs_in(port: int, key: Path | None = None) -> bool:
+def logs_in(
+    port: int, key: Path | None = None, *, user: str = "cloudlet", password: str = PASSWORD
+) -> bool:
     """Whether ``key`` logs in. Without one: whether the password does, in either of SSH's two ways.
 
     After three refusals within seconds, sshd refuses this computer for a while.
@@ -94,11 +96,11 @@ def logs_in(port: int, key: Path | None = None) -> bool:
         transport.banner_timeout = transport.auth_timeout = 60
         transport.start_client(timeout=60)
         ways = [
-            lambda: transport.auth_password("cloudlet", PASSWORD, fallback=False),
-            lambda: transport.auth_interactive("cloudlet", lambda *ask: [PASSWORD] * len(ask[2])),
+            lambda: transport.auth_password(user, password, fallback=False),
+            lambda: transport.auth_interactive(user, lambda *ask: [password] * len(ask[2])),
         ]
         if key:
-            ways = [lambda: transport.auth_publickey("cloudlet", paramiko.PKey.from_path(key))]
+            ways = [lambda: transport.auth_publickey(user, paramiko.PKey.from_path(key))]
         for way in ways:
             try:
                 way()

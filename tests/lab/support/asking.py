@@ -38,6 +38,7 @@ def whole(lab: Lab, phone: str) -> dict[str, str]:
         "rules": lab.on(phone, "nft list ruleset 2>/dev/null | sed 's/packets.*bytes [0-9]*//'"),
         "dockerd": lab.on(phone, "pidof dockerd"),
         "record": lab.on(phone, "find /var/lib/cloudlet -maxdepth 1 -type f | sort | xargs cat"),
+        "sshd": lab.on(phone, "cat /etc/ssh/sshd_config.d/*"),
         "keys": lab.on(phone, "cat /home/cloudlet/.ssh/authorized_keys"),
     }
 

@@ -45,12 +45,12 @@ def started_at_boot(lab: Lab, phone: str) -> str:
 def snapshot(lab: Lab, phone: str) -> dict[str, str]:
     """What `destroy` must leave as it was: /etc, boot entries, groups, Docker.
 
-    Left out is what the promise leaves out: the key and the rule that let the controller in, wifi,
-    and on a phone that had no Docker its package.
+    Left out is what the promise leaves out: the key and the rule that let the controller in, the
+    rule that keeps passwords out, wifi, and on a phone that had no Docker its package.
     """
     etc = (
         "find /etc -type f ! -name '*-' ! -path '/etc/sudoers.d/*cloudlet*' "
-        "! -path '/etc/doas.d/*cloudlet*' "
+        "! -path '/etc/doas.d/*cloudlet*' ! -path '/etc/ssh/sshd_config.d/*cloudlet*' "
         "! -name resolv.conf ! -name group ! -name gshadow -exec sha256sum {} + | sort -k 2"
     )
     packaged = lab.on(phone, f"cd {DOCKER_PACKAGE} 2>/dev/null && find etc -type f || true").split()

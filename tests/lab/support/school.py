@@ -122,7 +122,7 @@ def record():
             make_authority(lab)
             with released.at_work(code):
                 lab.up().ok()
-            # The release would refuse this key. It only ends a warning.
+            # The release would refuse this key. With it, the upgrade leaves the logins as they are.
             lab.pulumi("config", "set", "--path", "cloudlet:ssh.allowPasswords", "anywhere").ok()
             (SCHOOL / "lab.yaml").write_text(lab.config.read_text().replace(str(folder), FOLDER))
             save_state(lab, SCHOOL / RELEASED)

@@ -20,6 +20,7 @@ from components.images.registry_place import RegistryPlace
 from components.members.swarm_init import SwarmSettings
 from components.mocks import Mocks
 from components.mounted_folders.image_mounts import ImageMounts
+from components.phones.admission import Admission
 from components.storage import declared_stacks, planning
 
 DATABASE = "services: {db: {image: db, volumes: ['data:/d']}}\nvolumes: {data}"
@@ -340,14 +341,17 @@ def test_a_swarm_refuses_a_port_that_the_firewalls_do_not_open():
     run(lambda: Swarm("s", managers=[phone(data_path_port=7789)], settings=settings))
 
 
-def test_a_program_warns_once_of_passwords_on_the_wifi_until_it_chooses(monkeypatch):
-    monkeypatch.setattr(pulumi, "warn", (warned := []).append)
-    made, _ = run(lambda: phone(allow_passwords="cable"))
+def test_passwords_log_in_over_the_cable_only_unless_the_program_says_otherwise():
+    made, _ = run(lambda: [phone(), phone("two", allow_passwords="anywhere")])
     assert made.one("one-contact").inputs["admission"]["passwords"] == "cable"
-    assert not warned
-    run(lambda: [phone(), phone("two")])
-    (warning,) = warned
-    assert 'Write Phone(allow_passwords="cable")' in warning
+    assert "admission" not in made.one("two-contact").inputs
+    assert Admission().cable_only
+
+
+def test_only_a_phone_with_the_public_pin_has_an_input_for_its_replacement():
+    made, _ = run(lambda: [phone(password="147147"), phone("two", password="private")])
+    assert made.one("one-condition").inputs["replaces_pin"] is True
+    assert "replaces_pin" not in made.one("two-condition").inputs
 
 
 def test_a_pin_written_as_a_number_logs_in_as_text():

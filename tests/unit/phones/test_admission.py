@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import MagicMock, Mock
 
 import pytest
 
@@ -15,7 +16,7 @@ from components.phones.condition import ConditionProvider
 from components.remote.ssh import AuthenticationError, Host, PhoneError, UnreachableError
 
 HOST = Host(name="phone-9", host="h", port=22, user="cloudlet", key_file="k")
-BEFORE = Admission(admins={"ada": "key a", "bob": "key b", "cy": "key c"})
+BEFORE = Admission(cable_only=False, admins={"ada": "key a", "bob": "key b", "cy": "key c"})
 AFTER = Admission(cable_only=True, admins={"ada": "key a", "cy": "key d", "di": "key e"})
 
 
@@ -35,6 +36,7 @@ def test_the_plan_names_each_change(capsys: pytest.CaptureFixture[str]) -> None:
     assert ConditionProvider().diff(HOST.name, props(BEFORE), props(AFTER)).changes
     assert capsys.readouterr().out.splitlines() == [
         "ssh.allowPasswords anywhere → cable",
+        "password logins over the wifi close; keys and the USB cable still work",
         "ssh.admins: bob is removed",
         "ssh.admins: cy has a different key",
         "ssh.admins: di is added",
@@ -45,7 +47,7 @@ def test_the_plan_names_each_change(capsys: pytest.CaptureFixture[str]) -> None:
     ("old", "still"),
     [
         (BEFORE, "the key of bob and the key of cy and its password over the wifi"),
-        (Admission(), "its password over the wifi"),
+        (Admission(cable_only=False), "its password over the wifi"),
     ],
 )
 def test_a_phone_that_is_off_is_named_and_stays_in_the_next_plan(
@@ -103,3 +105,27 @@ def test_a_change_after_which_the_key_fails_is_rolled_back(monkeypatch: pytest.M
     with pytest.raises(PhoneError, match="so the phone rolls the change back"):
         admission.apply(HOST, AFTER)
     assert done == ["look", "login", "change", "roll_back"]
+
+
+def test_the_rule_for_passwords_alone_is_proven_with_the_key_too(monkeypatch):
+    done = steps(monkeypatch, None, None)
+    admission.apply_passwords(HOST, cable_only=True)
+    assert done == ["look", "login", "change", "login", "confirm"]
+
+
+def test_a_running_lab_loses_the_public_pin_once_and_also_if_the_phone_was_off(monkeypatch, capsys):
+    old = props(AFTER)
+    new = {**old, "password": "147147", condition.REPLACES_PIN: True}
+    provider = ConditionProvider()
+    monkeypatch.setattr(condition, "connect", Mock(side_effect=UnreachableError("off")))
+    still = provider.update(HOST.name, old, new).outs
+    assert provider.diff(HOST.name, still, new).changes
+    assert "phone-9: gets a generated PIN" in capsys.readouterr().out
+
+    monkeypatch.setattr(condition, "connect", MagicMock())
+    monkeypatch.setattr(condition.access, "install_root_rule", Mock())
+    monkeypatch.setattr(admission, "apply", Mock())
+    monkeypatch.setattr(condition, "replace_public_pin", replace := Mock())
+    done = provider.update(HOST.name, still, new).outs
+    replace.assert_called_once_with(HOST, "147147")
+    assert not provider.diff(HOST.name, done, new).changes

@@ -53,6 +53,8 @@ def test_a_recorded_host_key_is_printed_as_its_fingerprint(
         contact, "first_contact", lambda host, password: {"host_key": key.decode(), "found": {}}
     )
     monkeypatch.setattr(contact.claiming, "claim", lambda *_: None)
+    monkeypatch.setattr(contact, "apply", lambda *_: None)
+    monkeypatch.setattr(contact.stock_pin, "is_set", lambda _: False)
     inputs = {"phone": HOST.to_inputs(), "password": "x", "cleanup": []}
     assert ContactProvider().create(inputs).outs
     digest = base64.b64encode(hashlib.sha256(base64.b64decode(key.split()[1])).digest())
@@ -67,6 +69,7 @@ def test_destroy_says_once_what_lets_the_next_up_in(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     told = "volume shop_data could not be removed\nroot_rule=/etc/sudoers.d/zz-cloudlet-cloudlet\n"
+    told += "password_rule=/etc/ssh/sshd_config.d/10-cloudlet.conf\n"
     monkeypatch.setattr(contact, "connect", lambda _host: nullcontext())
     monkeypatch.setattr(contact, "run_script", lambda *_: told)
     found = dict.fromkeys(contact.FOUND, "no")
@@ -75,10 +78,12 @@ def test_destroy_says_once_what_lets_the_next_up_in(
         state = {"phone": phone, "host_key": RECORDED, "found": found, "cleanup": []}
         ContactProvider().delete(name, state)
     assert capsys.readouterr().out == (
-        "phone-7: volume shop_data could not be removed\nYour key (~/.ssh/authorized_keys) and "
-        "the rule for root (/etc/sudoers.d/zz-cloudlet-cloudlet) stay on the phones, so that the "
-        "next `make up` needs no password. Remove both before you give a phone away\nphone-8: "
-        "volume shop_data could not be removed\n"
+        "phone-7: volume shop_data could not be removed\nThe phones keep your key "
+        "(~/.ssh/authorized_keys) and the rule for root (/etc/sudoers.d/zz-cloudlet-cloudlet) and "
+        "the rule against passwords over the wifi (/etc/ssh/sshd_config.d/10-cloudlet.conf), so "
+        "the next `make up` needs no password. Before you give a phone away, remove the rules in "
+        "one `sudo` command, then your key, and reboot\nphone-8: volume shop_data could not be "
+        "removed\n"
     )
 
 

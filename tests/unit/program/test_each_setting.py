@@ -93,7 +93,7 @@ CHANGES = {
     "phones.a.graphicalInterface": Change(False, "a-graphical-interface"),
     "ssh.user": Change("me", LOGINS),
     "ssh.privateKeyFile": Change("other", "roll-call a-contact a-condition entry"),
-    "ssh.allowPasswords": Change("cable", "a-contact a-condition"),
+    "ssh.allowPasswords": Change("anywhere", "a-contact a-condition"),
     "ssh.admins.a": Change(KEY, "a-contact a-condition"),
     "password": Change("147147", "roll-call a-contact a-condition"),
     "phonePasswords.a": Change("147147", "roll-call a-contact a-condition"),

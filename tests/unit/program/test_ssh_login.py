@@ -13,7 +13,6 @@ from keys import agent, private_key, public_key
 
 from cloudlet.program import inputs
 from components.phone import PhoneArgs
-from components.phones import ssh_login
 from components.phones.admission import Admission
 
 
@@ -38,10 +37,10 @@ def read(key: Path, **ssh: Any) -> PhoneArgs:
     return inputs.read(values, encrypted=(), project="cloudlet", root=key.parent).phones["a"]
 
 
-def test_an_older_lab_has_no_new_inputs_and_one_warning(own: Path, warned: list[str]) -> None:
-    assert read(own).admission.to_inputs() == {}
+def test_passwords_log_in_over_the_cable_only_unless_the_file_says_otherwise(own, warned) -> None:
+    assert read(own).admission.to_inputs() == {"admission": {"passwords": "cable", "admins": {}}}
     assert read(own, allowPasswords="anywhere").admission.to_inputs() == {}
-    assert warned == [ssh_login.open_to_passwords()]
+    assert not warned
 
 
 @pytest.mark.parametrize("kind", ["ed25519", "ecdsa", "rsa"])

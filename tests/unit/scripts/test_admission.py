@@ -12,7 +12,9 @@ ADA, BOB, EVE = (f"ssh-ed25519 AAAA{name}" for name in ("ada", "b+b/", "eve="))
 SSHD = """
 root=${STATE%/*}/root
 [ ! -e "$STATE/broken" ] || { echo 'line 3: Bad configuration option'; exit 255; }
-if [ -e "$STATE/includes" ]; then head -n 2 "$root"/etc/ssh/sshd_config.d/*; fi
+cat "$STATE/own" 2>/dev/null
+case $3 in *",addr=$(cat "$STATE/open" 2>/dev/null),"*) exit 0 ;; esac
+if [ -e "$STATE/includes" ]; then grep -hs publickey "$root"/etc/ssh/sshd_config.d/* || true; fi
 """
 
 
@@ -20,7 +22,12 @@ if [ -e "$STATE/includes" ]; then head -n 2 "$root"/etc/ssh/sshd_config.d/*; fi
 def contacted(phone: FakePhone, request: pytest.FixtureRequest) -> FakePhone:
     if request.param == "systemd":
         phone.with_systemd()
-    for name, body in {"sshd.pam": SSHD, "getent": "", "systemd-run": ""}.items():
+    for name, body in {
+        "sshd.pam": SSHD,
+        "getent": "",
+        "systemd-run": "",
+        "unix_chkpwd": "exit 1",
+    }.items():
         phone.program(name, body)
     # No timer starts.
     phone.program("setsid", '[ "$1" = sh ] || exec "$@"\n')
@@ -131,12 +138,72 @@ def test_a_rule_that_would_not_work_fails_and_leaves_nothing(
     assert contacted.files() == before
 
 
-def test_destroy_allows_passwords_again(contacted: FakePhone) -> None:
+def test_destroy_keeps_the_rule_and_names_it(contacted: FakePhone) -> None:
     change(contacted, "cable")
-    contacted.calls()
-    contacted.succeeds("restore.sh", "phone-2", "me", "yes", "yes", "yes")
+    printed = contacted.succeeds("restore.sh", "phone-2", "me", "yes", "yes", "yes")
+    assert f"password_rule={contacted.root / RULE}\n" in printed
+    assert "differs" not in look(contacted, "cable")
+
+
+def guarded(phone: FakePhone) -> str:
+    *_, match, rule = phone.read(RULE).splitlines()
+    assert rule == "AuthenticationMethods publickey"
+    return match.removeprefix("Match User ")
+
+
+def test_the_rule_covers_root_and_each_user_that_the_lab_has_had(contacted: FakePhone) -> None:
+    change(contacted, "cable")
+    assert guarded(contacted) == "me,root"
+    contacted.succeeds("admission.sh", "change", "next", "cable", KEYS="", ROLL_BACK="")
+    assert guarded(contacted) == "me,next,root"
+
+
+def test_the_rule_covers_the_images_user_if_that_has_the_public_pin(contacted: FakePhone) -> None:
+    contacted.program("unix_chkpwd", """[ "$1 $(tr '\\0' .)" = 'user 147147.' ]\n""")
+    change(contacted, "cable")
+    assert guarded(contacted) == "me,root,user"
+
+
+def test_an_upgrade_does_not_open_the_logins_of_other_users(contacted: FakePhone) -> None:
+    released = (
+        "# Made by cloudlet: passwords over the USB cable only.\n"
+        "AuthenticationMethods publickey\n"
+        "Match LocalAddress 172.16.42.1 Address 172.16.42.0/24,!172.16.42.1\n"
+        "AuthenticationMethods any\nMatch Address fe80::*%usb0\nAuthenticationMethods any\n"
+    )
+    contacted.write(RULE, released)
+    assert look(contacted, "cable") == ""
+    change(contacted, "cable", bob=BOB)
+    assert contacted.read(RULE) == released
+    change(contacted, "anywhere")
     assert not (contacted.root / RULE).exists()
-    assert reloads(contacted) == 1
+
+
+def test_adopt_changes_no_admins_key(contacted: FakePhone) -> None:
+    contacted.write(KEYS, keys := f"{BOB} cloudlet:bob\n{ADA} cloudlet\n")
+    only_rule = {"KEYS": "", "ONLY": "no", "ROLL_BACK": ""}
+    printed = contacted.succeeds("admission.sh", "look", "me", "cable", **only_rule)
+    assert printed == "differs=passwords\n"
+    contacted.succeeds("admission.sh", "change", "me", "cable", **only_rule)
+    assert (contacted.read(KEYS), guarded(contacted)) == (keys, "me,root")
+
+
+@pytest.mark.parametrize("interactive", ["no", "yes"])
+def test_an_sshd_without_include_passes_only_if_it_takes_no_password(contacted, interactive):
+    (contacted.state / "includes").unlink()
+    own = f"passwordauthentication no\nkbdinteractiveauthentication {interactive}\n"
+    (contacted.state / "own").write_text(own)
+    done = contacted.run("admission.sh", "change", "me", "cable", settings=wanting())
+    assert (done.returncode == 0) == (interactive == "no")
+    assert ("set ssh.allowPasswords to anywhere" in done.stderr) == (interactive == "yes")
+
+
+def test_the_owners_exception_for_the_wifi_is_found_and_refused(contacted: FakePhone) -> None:
+    contacted.program("ip", "echo '2: wlan0    inet 192.168.8.11/24 scope global wlan0'\n")
+    change(contacted, "cable")
+    (contacted.state / "open").write_text("192.168.8.11")
+    assert look(contacted, "cable") == "differs=passwords\n"
+    assert "does not obey" in contacted.fails("admission.sh", "change", "me", "cable", **wanting())
 
 
 def test_no_key_goes_if_the_old_ones_cannot_be_saved(contacted: FakePhone) -> None:

@@ -78,6 +78,15 @@ def test_a_password_reaches_no_command_line_and_no_second_user(phone):
     assert phone.asked() == {"chpasswd"}
 
 
+def test_a_generated_pin_is_set_only_after_root_alone_can_read_it_on_the_phone(phone):
+    phone.program("chpasswd", 'cat >"$STATE/given"\n')
+    change = ("stock_image.sh", "set_password", "user")
+    assert "cannot save" in phone.fails(*change, f"{phone.root}/no/pin", PASSWORD="123")
+    assert not (phone.state / "given").exists()
+    phone.succeeds(*change, f"{phone.root}/pin", PASSWORD="123")
+    assert phone.files()["root/pin"] == (0o100600, "123\n")
+
+
 @pytest.mark.parametrize(("socket", "sshd"), [(False, [".enabled", ".on"]), (True, [".on"])])
 def test_after_first_contact_the_phone_stays_awake_and_starts_ssh_at_boot(phone, socket, sshd):
     phone.with_systemd()

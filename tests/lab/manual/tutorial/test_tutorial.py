@@ -9,11 +9,11 @@ import re
 import shutil
 from contextlib import contextmanager
 
-import paramiko
 import pytest
 import yaml
 
 from tests.lab.support import real_programs, recipes
+from tests.lab.support.access import cable, logs_in
 from tests.lab.support.harness import (
     NAME,
     PLUGIN_ON_PATH,
@@ -142,15 +142,6 @@ def may_suspend(lab):
     return lab.on(PHONE, f"busctl call {manager} CanSuspend").split() != ["s", '"no"']
 
 
-def logs_in(password):
-    with paramiko.Transport((ADDRESS, 22)) as transport:
-        try:
-            transport.connect(username="user", password=password)
-        except paramiko.AuthenticationException:
-            return False
-    return True
-
-
 def test_adopt_says_which_line_starts_ssh_on_the_phone(lab, reader, printed):
     assert wait_for(lambda: lab.on(PHONE, "cat /sys/power/state").startswith("mem"), 60)
     lab.lab("usb", "plug", PHONE).ok()
@@ -180,11 +171,13 @@ def test_a_key_with_the_mode_777_changes_nothing_on_the_phone(lab, reader):
 
 def test_adopt_replaces_the_public_password_and_leaves_the_screen_on(lab, reader, printed):
     with adopting(reader, status=0) as terminal:
-        terminal.answer("Replace it", "")
+        pass
     assert INVENTED not in keep(printed, terminal.screen)
     lab.lab("usb", "pull", PHONE).ok()
-    assert logs_in(INVENTED)
-    assert not logs_in(PUBLIC)
+    assert not logs_in(NAMES.phone(1).ssh_port, user="user", password=INVENTED)
+    with cable(lab, PHONE) as port:
+        assert logs_in(port, user="user", password=INVENTED)
+        assert not logs_in(port, user="user", password=PUBLIC)
     assert interface(lab) == ["active", "enabled"]
     assert not may_suspend(lab)
 

@@ -77,8 +77,8 @@ def found(blank: Lab) -> dict[str, dict[str, str]]:
 
 @pytest.fixture(scope="module")
 def older(blank: Lab, found: dict[str, dict[str, str]]) -> Lab:
-    """A running lab without the settings."""
-    configure(blank)
+    """A running lab whose phones have no rule for passwords."""
+    configure(blank, allowPasswords="anywhere")
     blank.up().ok()
     return blank
 
@@ -108,9 +108,8 @@ def kill_up_in_the_change(lab: Lab) -> None:
     assert unconfirmed(lab) == list(KINDS)
 
 
-def test_an_older_lab_keeps_its_password_and_gets_one_warning(older: Lab) -> None:
-    printed = older.pulumi("preview", "--expect-no-changes", "--suppress-progress").ok().output
-    assert printed.partition("Diagnostics:")[2].count("ssh.allowPasswords: is missing") == 1
+def test_a_lab_that_says_so_keeps_its_password(older: Lab) -> None:
+    older.pulumi("preview", "--expect-no-changes").ok()
     assert [logs_in(wifi(older, phone)) for phone in KINDS] == [True, True]
 
 
@@ -204,7 +203,7 @@ def test_refresh_and_up_repair_logins_that_somebody_changed(older: Lab) -> None:
 def test_if_the_key_fails_after_the_change_the_password_still_logs_in(older: Lab) -> None:
     admins = {"ada": public_key(OWN)}
     configure(older, allowPasswords="anywhere", admins=admins)
-    assert "allowPasswords: is missing" not in older.up().ok().output
+    older.up().ok()
     # The owner's setting, which sshd has not read yet.
     older.on("phone-2", f"echo AuthorizedKeysFile .ssh/elsewhere >{SETTINGS}/owner.conf")
     configure(older, allowPasswords="cable", admins=admins)
@@ -266,4 +265,4 @@ def test_a_key_with_a_passphrase_does_everything_through_the_agent(
         older.environment["SSH_AUTH_SOCK"] = socket
         older.destroy().ok()
     assert {phone: snapshot(older, phone) for phone in KINDS} == found
-    assert [logs_in(wifi(older, phone)) for phone in KINDS] == [True, True]
+    assert [logs_in(wifi(older, phone)) for phone in KINDS] == [False, False]

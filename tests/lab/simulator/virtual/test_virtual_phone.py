@@ -143,4 +143,4 @@ def test_a_name_leads_to_both_tasks_with_https_and_the_mesh_closes_their_port(ph
 def test_destroy_leaves_it_on_its_wifi_without_a_swarm(phone: Lab) -> None:
     phone.destroy().ok()
     assert who_answers() == ""
-    assert logs_in(WIFI_PORT)
+    assert [logs_in(CABLE_PORT), logs_in(WIFI_PORT)] == [True, False]

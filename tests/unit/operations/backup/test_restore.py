@@ -61,6 +61,8 @@ class World:
         monkeypatch.setattr(lost_lab, "engine", lambda _: nullcontext(self.docker))
         monkeypatch.setattr(lost_lab, "_prepare", Mock())
         monkeypatch.setattr(lost_lab, "first_contact", self._first_contact)
+        self.closed: dict[str, bool] = {}
+        monkeypatch.setattr(lost_lab, "apply_passwords", self._apply_passwords)
         monkeypatch.setattr(lost_lab, "_restore_swarm", lambda _, host, *__: self.put.append(host))
         monkeypatch.setattr(
             lost_lab, "_remove_replaced", lambda _, names, __: self.removed.extend(sorted(names))
@@ -82,6 +84,9 @@ class World:
     def _first_contact(self, host: Host, password: str) -> dict[str, Any]:
         self.let_in[host.name] = host.host_key
         return {}
+
+    def _apply_passwords(self, host: Host, *, cable_only: bool) -> None:
+        self.closed[host.name] = cable_only
 
     def _refresh(self) -> None:
         self.refreshed += 1
@@ -207,6 +212,7 @@ def test_replaced_phones_are_reported_and_made_anew_by_up(
     assert not [urn for urn in urns if "phone-" in urn]
     assert world.put[0].host_key == NEW
     assert world.let_in == {"phone-1": NEW, "phone-2": "ssh-ed25519 AAAA-other"}
+    assert world.closed == {"phone-1": True, "phone-2": True}
     assert world.removed == ["phone-2"]
     assert (
         f"- phone-1 shows a different host key than at the backup ({NEW})"

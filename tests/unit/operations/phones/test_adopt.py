@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -15,7 +16,14 @@ from cloudlet.operations import passphrase, prompts
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.phones import adopt, cables, contact_settings, stock_image
 from cloudlet.operations.pulumi_cli import PulumiStack
-from components.remote.ssh import AuthenticationError, Host, PortClosedError, UnreachableError
+from components.phones import admission, stock_pin
+from components.remote.ssh import (
+    AuthenticationError,
+    Host,
+    PhoneError,
+    PortClosedError,
+    UnreachableError,
+)
 from tests.unit.keys import private_key
 from tests.unit.operations_samples import host_key, state_of
 
@@ -53,6 +61,11 @@ class Cable:
         monkeypatch.setattr(adopt, "connect", self.connect)
         monkeypatch.setattr(stock_image, "connect", self.connect)
         monkeypatch.setattr(stock_image, "run_script", self.stock_script)
+        monkeypatch.setattr(stock_pin, "connect", self.connect)
+        monkeypatch.setattr(stock_pin, "run_script", self.stock_script)
+        monkeypatch.setattr(stock_pin, "lab_folder", lambda: folder)
+        monkeypatch.setattr(admission, "apply_passwords", self.apply_passwords)
+        monkeypatch.setattr(passphrase, "is_public", lambda _: False)
         monkeypatch.setattr(adopt, "first_contact", self.first_contact)
         monkeypatch.setattr(adopt, "run_script", lambda *_, **__: "192.168.8.13\n")
         monkeypatch.setattr(adopt.wifi, "switch", self.join)
@@ -65,25 +78,33 @@ class Cable:
         )
 
     @contextmanager
-    def connect(self, host: Host, password: str | None = None) -> Generator[Any]:
+    def connect(self, host: Host, password: str | None = None, **_: bool) -> Generator[Any]:
         self.users.add(host.user)
         self.dialled.append((host.host, host.port))
         if self.off_the_cable and host.host != "172.16.42.1":
             raise UnreachableError(f"{host.name} does not answer at {host.host}: no answer.")
         if not self.runs_ssh:
             raise PortClosedError(f"{host.name} does not answer: connection refused")
-        if self.login and not self.has_key and (host.user, password) != self.login:
+        takes_key = self.has_key and self.login and host.user == self.login[0]
+        if self.login and not takes_key and (host.user, password) != self.login:
             raise AuthenticationError(f"{host.user} accepts neither the key nor the password")
         yield SimpleNamespace(host_key=self.key)
 
     def first_contact(self, host: Host, password: str) -> None:
-        assert (host.host_key, password) == (self.key, self.login[1] if self.login else "1234")
+        assert host.host_key == self.key
+        assert self.has_key or password == (self.login[1] if self.login else "1234")
         self.did.append("contact")
         self.has_key = True
 
-    def stock_script(self, _session, _name, task, user, settings):
-        login = (user, settings["PASSWORD"])
+    def apply_passwords(self, _host: Host, *, cable_only: bool) -> None:
+        self.did.append("cable" if cable_only else "anywhere")
+
+    def stock_script(self, _session, name, task, *arguments, settings=None):
+        if name == "hostname.sh":
+            return ""
+        login = (arguments[0], settings["PASSWORD"])
         if task == "set_password":
+            self.did.append("pin")
             self.login = login
         words = {True: "yes", False: "no"}
         return f"has_password={words[self.login == login]}\nis_graphical={words[self.is_graphical]}"
@@ -117,7 +138,7 @@ def cable(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Cable:
 
 def test_a_phone_that_is_new_in_the_file_gets_its_address_and_key_there(cable: Cable) -> None:
     told = cable.adopt()
-    assert cable.did == ["contact", "wifi"]
+    assert cable.did == ["contact", "cable", "wifi"]
     assert cable.written == {
         'cloudlet:phones["phone-3"].address': "192.168.8.13",
         'cloudlet:phones["phone-3"].hostKey': KEY,
@@ -157,7 +178,7 @@ def test_a_fixed_address_is_what_the_file_gives_the_phone(cable: Cable) -> None:
 def test_a_wired_machine_keeps_its_network_and_a_phone_joins_its_own_wifi(cable: Cable) -> None:
     cable.phones = {"phone-3": {"address": "192.168.8.20", "wifi": False, "ssh": {"user": "pi"}}}
     cable.adopt()
-    assert cable.did == ["contact"]
+    assert cable.did == ["contact", "cable"]
     assert cable.written == {'cloudlet:phones["phone-3"].hostKey': KEY}
     assert cable.users == {"pi"}
     cable.phones = {"phone-3": {"wifi": {"ssid": "ut-public"}}}
@@ -295,11 +316,11 @@ OWN_PASSWORD = 'cloudlet:phonePasswords["phone-3"]'
 
 @pytest.fixture
 def stock(cable, monkeypatch):
-    """A phone with a downloaded image. ``typed`` has a person's answers; None means no terminal."""
-    cable.login, cable.is_graphical, cable.typed = PUBLIC, True, None
-    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: cable.typed is not None, raising=False)
-    monkeypatch.setattr("builtins.input", lambda _: cable.typed.pop(0))
-    monkeypatch.setattr(prompts.getpass, "getpass", lambda _: cable.typed.pop(0))
+    """A phone with a downloaded image, at a terminal where nobody answers."""
+    cable.login, cable.is_graphical = PUBLIC, True
+    monkeypatch.setattr(prompts.sys.stdin, "isatty", lambda: True, raising=False)
+    monkeypatch.setattr("builtins.input", pytest.fail)
+    monkeypatch.setattr(prompts.getpass, "getpass", pytest.fail)
     return cable
 
 
@@ -312,7 +333,6 @@ def test_a_phone_without_ssh_gets_the_line_to_type(stock):
 
 
 def test_a_downloaded_image_joins_a_lab_with_a_different_user(stock):
-    stock.typed = [""]
     told = stock.adopt()
     assert stock.written['cloudlet:phones["phone-3"].ssh.user'] == "user"
     assert stock.written['cloudlet:phones["phone-3"].graphicalInterface'] == "false"
@@ -326,34 +346,56 @@ def test_a_graphical_interface_that_the_user_wants_stays(stock):
     assert not [key for key in stock.written if "graphical" in key]
 
 
-@pytest.mark.parametrize("typed", [None, ["maybe", "no"]])
-def test_the_public_password_stays_without_a_yes_and_the_file_knows_it(stock, typed):
-    stock.typed = typed
-    assert "warning: phone-3 keeps its public password" in stock.adopt()
-    assert (stock.login, stock.secrets) == (PUBLIC, {OWN_PASSWORD: "147147"})
-
-
-def test_a_script_replaces_the_public_password_by_the_labs(stock):
+@pytest.mark.parametrize("allowed", ["cable", "anywhere"])
+def test_the_rule_and_the_labs_password_come_unasked_and_before_the_wifi(stock, allowed):
+    stock.values["ssh"]["allowPasswords"] = allowed
     stock.values["phonePasswords"] = {"phone-3": "147147"}
-    stock.adopt(yes=True)
+    stock.adopt()
+    assert stock.did == ["contact", allowed, "pin", "wifi"]
     assert (stock.login, stock.secrets) == (("user", "1234"), {OWN_PASSWORD: "1234"})
 
 
-def test_a_lab_with_the_public_password_asks_for_a_new_one(stock):
+def test_a_phone_whose_sshd_keeps_passwords_does_not_join_the_wifi(cable, monkeypatch):
+    monkeypatch.setattr(admission, "apply_passwords", Mock(side_effect=PhoneError("not obeyed")))
+    with pytest.raises(PhoneError, match="not obeyed"):
+        cable.adopt()
+    assert cable.did == ["contact"]
+
+
+def test_a_lab_with_the_public_password_gets_a_generated_one(stock):
     stock.values["password"] = "147147"
-    assert "keeps its public password" in stock.adopt(yes=True)
-    stock.typed = ["yes", "drawer", "drawer"]
-    stock.phones = {"phone-3": {"ssh": {"user": "user"}}}
-    assert "drawer" not in stock.adopt()
-    assert (stock.login, stock.secrets) == (("user", "drawer"), {OWN_PASSWORD: "drawer"})
+    told = stock.adopt()
+    assert stock.login == ("user", stock.secrets[OWN_PASSWORD]) != PUBLIC
+    assert "make secret GET=phonePasswords.phone-3" in told
+    assert stock.login[1] not in told
 
 
-def test_no_typed_password_is_stored_under_the_public_passphrase(stock, monkeypatch):
+@pytest.mark.parametrize("is_changed", [False, True])
+def test_the_next_adopt_stores_the_pin_of_a_failed_one_if_the_phone_still_has_it(
+    stock, monkeypatch, is_changed
+):
+    stock.values["password"] = "147147"
+    with monkeypatch.context() as failing:
+        failing.setattr(adopt.wifi, "switch", Mock(side_effect=PhoneError("no wifi")))
+        with pytest.raises(PhoneError):
+            stock.adopt()
+    if is_changed:
+        stock.login = ("user", "drawer")
+    stock.adopt()
+    assert stock.secrets == ({} if is_changed else {OWN_PASSWORD: stock.login[1]})
+
+
+@pytest.mark.parametrize("written", ["147147", "1234"])
+def test_under_the_public_passphrase_the_new_pin_is_not_in_the_labs_file(
+    stock, monkeypatch, tmp_path, written
+):
     monkeypatch.setattr(passphrase, "is_public", lambda _: True)
-    stock.values["password"] = "147147"
-    stock.typed = ["yes", "drawer", "drawer"]
-    assert "first run `make passphrase CHANGE=1" in stock.adopt()
-    assert (stock.login, stock.secrets) == (PUBLIC, {})
+    stock.values["password"] = written
+    told = stock.adopt()
+    (file,) = (tmp_path / ".cloudlet" / "pins").iterdir()
+    assert (stock.login, stock.secrets) == (("user", file.read_text().strip()), {})
+    assert stock.login[1] != written
+    assert str(file) in told
 
 
 def test_the_public_password_is_tried_only_on_the_cable(stock):

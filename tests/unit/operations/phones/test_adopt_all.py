@@ -51,6 +51,7 @@ class Desk:
         monkeypatch.setattr("platform.release", lambda: "6.12.0-amd64")
         monkeypatch.setattr(adopt_all, "QUIET_SECONDS", 0.2)
         monkeypatch.setattr(adopt_all, "_POLL_SECONDS", 0.01)
+        monkeypatch.setattr(adopt_all.passphrase, "is_public", lambda _: False)
         monkeypatch.setattr(adopt, "wifi_problem", lambda _: None)
         monkeypatch.setattr(cables, "find", lambda: list(self.plugged))
         monkeypatch.setattr(cabled_phone, "probe", self.look)
@@ -74,7 +75,9 @@ class Desk:
         name = next((name for name in keys if keys[name] == shown), "")
         return CabledPhone(host=replace(host, name=name), known=bool(name))
 
-    def take(self, found: CabledPhone, lines: Any, fixed: str, _step: Any, record: Any) -> Adopted:
+    def take(
+        self, found: CabledPhone, lines: Any, fixed: str, _step: Any, record: Any, _secure: Any
+    ) -> Adopted:
         letter = found.host.host_key[-1]
         self.taken.append(letter)
         self.meanwhile.get(letter, lambda: None)()
@@ -225,17 +228,16 @@ def test_a_phone_counts_as_adopted_only_if_the_file_has_it(
     assert "".join(desk.printed).count("the disk is full") == 3
 
 
-def test_one_offer_covers_all_downloaded_images_of_a_batch(desk, monkeypatch):
-    offered = []
-
-    def offer(_stack, _lines, hosts, _echo, *, yes):
-        offered.append([host.name for host in hosts])
-
-    monkeypatch.setattr(adopt_all.stock_image, "offer_new_password", offer)
+def test_each_downloaded_image_of_a_batch_gets_its_pin_stored(desk, monkeypatch):
+    stored = {}
+    monkeypatch.setattr(PulumiStack, "set_secret", lambda _, key, pin: stored.update({key: pin}))
     desk.plug(*"ABC")
-    desk.traits = dict.fromkeys("AC", Traits(has_public_password=True, is_graphical=True))
+    desk.traits = {letter: Traits(new_password=letter, is_graphical=True) for letter in "AC"}
     desk.run()
-    assert offered == [["phone-1", "phone-3"]]
+    assert stored == {
+        'cloudlet:phonePasswords["phone-1"]': "A",
+        'cloudlet:phonePasswords["phone-3"]': "C",
+    }
     assert "graphical interface of phone-1, phone-3 off" in "".join(desk.printed)
     assert "graphicalInterface" not in desk.phones["phone-2"]
 
