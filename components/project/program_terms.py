@@ -58,7 +58,7 @@ _OF_ONE_PHONE: Final = {
 }
 _KEY_IN_SCRIPT: Final = re.compile(
     r"\b(cloudlet:(routing: host|backup(: false)?|wifi(Password|\.ssid|\.static)?)"
-    r"|ssh\.allowPasswords)\b"
+    r"|ssh\.allowPasswords|swarm\.admit)\b"
 )
 _ADDRESS_IN_SCRIPT: Final = re.compile(r"\bphones\.([\w-]+)\.address\b")
 

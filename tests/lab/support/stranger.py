@@ -1,7 +1,7 @@
 """A machine on the lab's wifi that is no phone of the lab, and what it reaches on the phones.
 
-It writes its own Ethernet frames. So it can send a packet for any address to a phone, as a neighbour
-can, and it works on a simulated lab's bridge as on a virtual phone's wire.
+It writes its own Ethernet frames. So it can send a packet for any address to a phone, as a
+neighbour can, and it works on a simulated lab's bridge as on a virtual phone's wire.
 """
 
 import json

@@ -1,5 +1,6 @@
-"""What another machine on the wifi reaches in a lab with the defaults. The tests build on each other.
+"""What another machine on the wifi reaches in a lab with the defaults.
 
+The tests build on each other.
 phone-1 has no firewall of its own, and OpenRC. phone-2 has postmarketOS's, and systemd.
 """
 
