@@ -81,7 +81,7 @@ class Change:
 
 
 CHANGES = {
-    "phones.a.address": Change("10.0.0.9", f"a-network {LOGINS} {SERVICE}"),
+    "phones.a.address": Change("10.0.0.9", f"a-network a-phones-only {LOGINS} {SERVICE}"),
     "phones.a.role": Change("worker", "swarm-a swarm-managers roll-call", MANAGERS),
     "phones.a.hostKey": Change(KEY, "roll-call a-contact"),
     "phones.a.labels.a": Change("x", "swarm-a volumes", DATA),
@@ -168,7 +168,8 @@ CHANGES = {
     "swarm.addressPoolMask": Change(25, "swarm-init"),
     "swarm.certificateExpiry": Change("99h", "swarm-init"),
     "swarm.heartbeat": Change("9s", "swarm-init"),
-    "swarm.dataPathPort": Change(7789, "swarm-init a-network a-condition"),
+    "swarm.dataPathPort": Change(7789, "swarm-init a-network a-condition a-phones-only"),
+    "swarm.admit": Change(["10.0.0.20"], "a-phones-only"),
     "tokenEpoch": Change(1, "swarm-init"),
     "cleanup": Change(["images"], "a-contact"),
     # Only the check of a running lab's volumes reads it.

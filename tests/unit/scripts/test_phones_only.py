@@ -1,0 +1,79 @@
+"""How the rules for Swarm's ports get onto a phone. tests/lab/swarm/stranger tries the rules."""
+
+import pytest
+
+NFT = """case $* in
+"-f -") cat >"$STATE/rules"; [ ! -e "$STATE/old_kernel" ] ;;
+list*) cat "$STATE/rules" ;;
+delete*) rm "$STATE/rules" ;;
+esac
+"""
+FILE = "etc/nftables.d/59_cloudlet-phones.nft"
+
+
+def call(phone, action, name="phone-2", registry=("5080, 5082", "5081")):
+    phones = "192.168.8.11/32, 192.168.8.12/32"
+    arguments = (action, name, "192.168.8.12", phones, phones, "4789", *registry)
+    return phone.run("phones_only.sh", *arguments, settings={"KEEP_RULES": "sleep 1"})
+
+
+@pytest.fixture(autouse=True)
+def with_nft(phone):
+    phone.program("nft", NFT)
+
+
+@pytest.mark.parametrize("init", ["openrc", "systemd"])
+def test_the_rules_load_before_docker_at_boot_and_leave_no_file(phone, init):
+    if init == "systemd":
+        phone.with_systemd()
+    before = phone.files()
+    assert call(phone, "serve").returncode == 0
+    if init == "systemd":
+        unit = phone.read("etc/systemd/system/cloudlet-phones-only.service")
+        assert "After=nftables.service\nBefore=docker.service\n" in unit
+    else:
+        assert "after firewall; before docker;" in phone.read("etc/init.d/cloudlet-phones-only")
+    assert call(phone, "remove").returncode == 0
+    assert phone.files() == before
+    assert not (phone.state / "rules").exists()
+
+
+def test_a_refresh_names_each_missing_part_and_up_puts_it_back(phone):
+    call(phone, "serve")
+    for part, words in {
+        phone.state / "rules": "ports are open to other machines",
+        phone.root / FILE: "59_cloudlet-phones.nft is missing",
+        phone.root / "var/lib/cloudlet/phones-only": "phones-only is missing",
+        phone.state / "cloudlet-phones-only.on": "does not run",
+    }.items():
+        assert call(phone, "state").stdout == ""
+        part.unlink()
+        assert words in call(phone, "state").stdout
+        call(phone, "serve")
+
+
+def test_rules_that_the_kernel_refuses_are_not_left_for_the_phones_own_firewall(phone):
+    (phone.state / "old_kernel").touch()
+    assert "write 0.0.0.0/0 into swarm.admit" in call(phone, "serve").stderr
+    assert not (phone.root / FILE).exists()
+
+
+def test_a_lab_without_a_registry_closes_none_of_its_ports(phone):
+    call(phone, "serve", registry=("", ""))
+    assert "{  }" not in phone.read(FILE)
+    assert "508" not in phone.read(FILE)
+
+
+def test_a_renamed_phone_keeps_its_rules(phone):
+    phone.write("var/lib/cloudlet/name", "kitchen\n")
+    call(phone, "serve", name="kitchen")
+    call(phone, "remove")
+    assert call(phone, "state", name="kitchen").stdout == ""
+
+
+def test_down_removes_the_rules_even_if_the_state_has_lost_them(phone):
+    before = phone.files()
+    call(phone, "serve")
+    phone.succeeds("restore.sh", "phone-2", "cloudlet", "yes", "yes", "yes")
+    assert phone.files() == before
+    assert not (phone.state / "rules").exists()
