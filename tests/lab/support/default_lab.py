@@ -31,7 +31,10 @@ def write(lab, *answers, stacks=(), **settings):
         written.unlink(missing_ok=True)
     own = yaml.safe_load(lab.config.read_text())["config"]["cloudlet:stacks"]
     own |= {"hello": {"file": "stacks/hello/stack.yml"}, **dict(stacks)}
+    # Like most applications, this one has no password that cloudlet could set.
+    catalogue = shutil.copytree(CATALOGUE, lab.folder / "catalogue")
+    (catalogue / "blueprints/greeter/meta.json").write_text('{"name": "Greeter"}')
     change_settings(
-        lab, stacks=own, registry={"phone": "phone-1"}, catalogue=str(CATALOGUE), **settings
+        lab, stacks=own, registry={"phone": "phone-1"}, catalogue=str(catalogue), **settings
     )
     lab.operations("add", "greeter", "--yes").ok()
