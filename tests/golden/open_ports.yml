@@ -7,5 +7,6 @@ manager:
   443/tcp: The proxy, with a login in front of each application that has none from cloudlet.
   5353/udp: mDNS, which answers for the hostnames that end in .local.
   8000/tcp: The page of stacks/hello, whose file publishes this port.
+  guard/udp: A port from 61000 up for each service with a volume, so that it cannot start twice. Nothing listens behind it.
 manager without a firewall:
   random/udp of avahi-daemon: The port from which the mDNS server asks other servers. It ignores what it has not asked for.

@@ -11,6 +11,7 @@ import subprocess
 import threading
 import time
 from contextlib import contextmanager, suppress
+from functools import partial
 
 import yaml
 
@@ -20,11 +21,10 @@ from tests.lab.support.harness import NAME, ROOT, LabNames, wait_for
 GOLDEN = yaml.safe_load((ROOT / "tests/golden/open_ports.yml").read_text())
 NAMES = LabNames(name=NAME)
 ADDRESS = NAMES.gateway.rpartition(".")[0] + ".201"
-MAC = "52:54:00:00:00:c9"
 CONTAINER = f"{NAMES.network}-stranger"
 SYN, RST, ACK = 0x02, 0x04, 0x10
 ARP, IP = b"\x08\x06", b"\x08\x00"
-SSH = 22
+SSH, FIRST_RANDOM_PORT, FIRST_GUARD_PORT = 22, 32768, 61000
 # More packets at once would overflow a queue on their way.
 WINDOW = 200
 ANSWER_SECONDS = 60
@@ -66,12 +66,18 @@ def _checksum(data):
     return struct.pack("!H", ~total & 0xFFFF)
 
 
+def _udp_name(port, program):
+    if port >= FIRST_GUARD_PORT:
+        return "guard/udp"
+    return f"random/udp of {program}" if port >= FIRST_RANDOM_PORT else f"{port}/udp"
+
+
 class Stranger:
     """``reader`` and ``writer`` carry its frames. ``phone`` always is a phone's address."""
 
-    def __init__(self, address, reader, writer):
+    def __init__(self, address, mac, reader, writer):
         self.address = address
-        self._ip, self._mac = socket.inet_aton(address), bytes.fromhex(MAC.replace(":", ""))
+        self._ip, self._mac = socket.inet_aton(address), bytes.fromhex(mac.replace(":", ""))
         self._writer, self._lock = writer, threading.Lock()
         self._macs, self._accepted, self._own_port = {}, set(), 20000
         threading.Thread(target=self._listen, args=[reader], daemon=True).start()
@@ -109,10 +115,7 @@ class Stranger:
     def ports(self, phone, on):
         """Returns all ports that it reaches on the phone, as the golden file names them."""
         tcp = {f"{port}/tcp" for port in self.tcp(phone, range(1, 65536))}
-        return tcp | {
-            f"{port}/udp" if port < 32768 else f"random/udp of {program}"
-            for port, program in self.udp(phone, on).items()
-        }
+        return tcp | {_udp_name(*server) for server in self.udp(phone, on).items()}
 
     def containers(self, phone, on):
         """Returns the containers' servers that it reaches with the phone as its router."""
@@ -181,12 +184,14 @@ def in_simulated_lab():
     subprocess.run(["docker", "rm", "--force", CONTAINER], capture_output=True, check=False)
     command = [
         *("docker", "run", "--rm", "--interactive", f"--name={CONTAINER}", "--cap-add=NET_ADMIN"),
-        *(f"--network={NAMES.network}", f"--ip={ADDRESS}", f"--mac-address={MAC}"),
+        *(f"--network={NAMES.network}", f"--ip={ADDRESS}"),
         *(f"--label=cloudlet.lab={NAME}", machine_images.phone_tag(), "python3", "-c", RELAY),
     ]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as relay:
         try:
-            yield Stranger(ADDRESS, relay.stdout, relay.stdin)
+            mac = partial(run, "cat /sys/class/net/eth0/address")
+            assert wait_for(lambda: mac().count(":") == 5, ANSWER_SECONDS)
+            yield Stranger(ADDRESS, mac().strip(), relay.stdout, relay.stdin)
         finally:
             relay.stdin.close()
             relay.wait(ANSWER_SECONDS)
@@ -197,7 +202,7 @@ def on_wire(path, address):
     """The stranger takes the place of the second virtual phone."""
     with socket.socket(socket.AF_UNIX) as wire:
         wire.connect(str(path))
-        yield Stranger(address, wire.makefile("rb"), wire.makefile("wb"))
+        yield Stranger(address, "52:54:00:00:00:c9", wire.makefile("rb"), wire.makefile("wb"))
         wire.shutdown(socket.SHUT_RDWR)
 
 
