@@ -14,7 +14,7 @@ pytestmark = pytest.mark.slow
 COUNT = re.compile(r"\d+ warnings?\b")
 
 
-def test_a_lab_of_one_phone_lives_without_a_warning(spare):
+def test_a_lab_of_one_phone_lives_without_a_warning(lab, spare):
     stack = f"{NAME}-alone"
     file = ROOT / f"Pulumi.{stack}.yaml"
     spare.environment |= {
@@ -35,6 +35,8 @@ def test_a_lab_of_one_phone_lives_without_a_warning(spare):
         del own["cloudlet:entryAddress"]
         written["config"] |= own | {"cloudlet:routing": "host"}
         file.write_text(yaml.safe_dump(written))
+        # Portainer's hostname needs the proxy's image.
+        lab.lab("up", str(len(lab.phones) + 1), f"--images-for={file}").ok()
         backup = ("backup", "--file", str(spare.folder / "backup.age"), "--yes")
         life = (["preview"], ["up"], ["volumes"], backup, ["status", "--check"], ["down"])
         printed += [run(*words) for words in life]

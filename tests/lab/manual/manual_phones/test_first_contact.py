@@ -25,6 +25,8 @@ def test_the_manuals_steps_turn_blank_phones_into_a_lab(lab: Lab) -> None:
     try:
         school.run(new_lab)
         simulated(file)
+        # Portainer's hostname needs the proxy's image.
+        lab.lab("up", str(len(PHONES)), f"--images-for={file}").ok()
         school.follow(recipes.FIRST_CONTACT, [cable, up])
         school.run(recipes.Step(kind="sh", text="make down\n", quick=False))
     finally:

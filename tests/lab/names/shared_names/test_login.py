@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.lab.support.harness import ROOT, wait_for
-from tests.lab.support.https import ADDRESS, container, make_authority, reaches
+from tests.lab.support.https import ADDRESS, container, make_authority
 from tests.lab.support.public_lab import DOMAIN, HOSTNAMES, NOTES, PUBLIC
 from tests.lab.support.rented_server import SERVER
 from tests.lab.support.shared_lab import change_settings
@@ -145,34 +145,3 @@ class TestALogin:
         lab.on("phone-1", "docker service scale -d notes_web=1")
         assert "reports the error 50" in fault
         assert wait_for(runs, 30)
-
-
-class TestALabWithOneNetworkForAllStacks:
-    """Such is a lab of release 0.10.0 that has no public name and no `proxyNetwork`."""
-
-    def test_a_stack_gets_past_the_login_of_another(self, lab):
-        private = {"wiki": HOSTNAMES["wiki"] | {"public": False}, "notes": LOGINS["notes"]}
-        change_settings(lab, names=HOSTNAMES | private, proxyNetwork="shared")
-        make_authority(lab)
-        lab.up().ok()
-        assert reaches(lab, "other_web", "notes_web", 80)
-
-    def test_without_the_setting_one_up_restarts_only_what_the_plan_names(self, lab):
-        before = containers(lab)
-        change_settings(lab, proxyNetwork=None)
-        plan = lab.operations("preview").ok().output
-        print(plan)
-        lab.up().ok()
-        moved = {"wiki_web", "wiki_api", "notes_web", "other_web", "cloudlet-names_proxy"}
-        assert restarted(lab, before) == moved
-        assert [service for service in moved if service not in plan] == []
-        lab.pulumi("preview", "--expect-no-changes").ok()
-
-    def test_then_only_the_proxy_leads_to_the_service(self, lab, visitor):
-        assert not reaches(lab, "other_web", "notes_web", 80)
-        assert reaches(lab, "wiki_web", "wiki_api", 80)
-        networks = lab.on("phone-1", "docker network ls --format {{.Name}}")
-        assert "cloudlet-names" not in networks.split()
-        right = basic(f"admin:{password(lab, 'notes')}")
-        assert statuses(visitor, ADDRESS, "notes", "")["GET /"] == 401
-        assert statuses(visitor, ADDRESS, "notes", right)["GET /"] == 200

@@ -1,4 +1,5 @@
-"""The shipped stacks' pages in a lab without a loopback address, as on real phones."""
+"""A lab with the open defaults of release 0.10.0 gets today's. It has no loopback address, so the
+shipped stacks behave as on real phones."""
 
 import json
 import subprocess
@@ -7,13 +8,18 @@ import sys
 import pytest
 
 from tests.lab.support.harness import ROOT, wait_for
-from tests.lab.support.https import ADDRESS
-from tests.lab.support.public_lab import DOMAIN, HOSTNAMES
+from tests.lab.support.https import ADDRESS, make_authority, reaches
+from tests.lab.support.public_lab import DOMAIN, HOSTNAMES, NOTES
 from tests.lab.support.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 
 PORTS = {"portainer_portainer": 9000, "go_coffee_rabbitmq": 15672, "monitoring_page": 9091}
+PRIVATE = HOSTNAMES | {
+    "wiki": HOSTNAMES["wiki"] | {"public": False},
+    "notes": {"service": "notes_web:80", "login": True},
+}
+NAMED = {"wiki_web", "wiki_api", "notes_web", "other_web"}
 QUEUES = """
 from cloudlet.cli import prepare
 from load_test.shop import open_shop
@@ -42,19 +48,41 @@ def answering(lab, visitor):
     }
 
 
-class TestThePagesForTheOwner:
-    def test_one_variable_opens_their_ports(self, lab, visitor):
-        deploy(lab, {"CLOUDLET_HTTP_BIND": "0.0.0.0"})
+def containers(lab):
+    listed = (lab.on(phone, "docker ps --format {{.Names}}") for phone in lab.phones)
+    return {*" ".join(listed).split()}
+
+
+class TestAnOpenLabCloses:
+    def test_two_settings_keep_it_open(self, lab, visitor):
+        deploy(lab, {"CLOUDLET_HTTP_BIND": "0.0.0.0"}, names=PRIVATE, proxyNetwork="shared")
+        make_authority(lab)
         lab.lab_up()
         lab.up().ok()
         assert answering(lab, visitor) == {*PORTS.values()}
+        assert reaches(lab, "other_web", "notes_web", 80)
 
-    def test_without_it_one_up_closes_them_and_the_plan_names_each_restart(self, lab, visitor):
-        deploy(lab, {}, names=HOSTNAMES | {"portainer": "https://portainer_portainer:9443"})
-        plan = lab.operations("preview").ok().output
-        print(plan)
+    def test_without_them_one_up_restarts_only_what_the_plan_names(self, lab):
+        names = PRIVATE | {"portainer": "https://portainer_portainer:9443"}
+        deploy(lab, {}, names=names, proxyNetwork=None)
+        before, printed = containers(lab), lab.operations("preview", "--json").ok().output
         lab.up().ok()
-        assert [service for service in PORTS if service not in plan] == []
+        restarted = {name.partition(".")[0] for name in before - containers(lab)}
+        assert restarted == {*NAMED, *PORTS, "cloudlet-names_proxy"}
+        items = json.JSONDecoder().raw_decode(printed, printed.index("{\n"))[0]["items"]
+        assert {f"{item['stack']}_{item['name']}" for item in items if item["effects"]} == restarted
+
+    def test_only_the_proxy_leads_to_a_service_with_a_login(self, lab, visitor):
+        assert not reaches(lab, "other_web", "notes_web", 80)
+        assert reaches(lab, "wiki_web", "wiki_api", 80)
+        networks = lab.on("phone-1", "docker network ls --format {{.Name}}")
+        assert "cloudlet-names" not in networks.split()
+        password = lab.operations("secret", "get", "namePasswords.notes").ok().output.strip()
+        options = f"--insecure --resolve notes.{DOMAIN}:443:{ADDRESS}"
+        assert visitor.get(NOTES, f"{options} -w %{{http_code}}") == "401"
+        assert "<title>notes<" in visitor.get(NOTES, f"{options} -u admin:{password}")
+
+    def test_no_page_of_the_owner_answers_over_plain_http(self, lab, visitor):
         assert answering(lab, visitor) == set()
         assert lab.outputs()["closedPages"].keys() == {"RabbitMQ", "The last day"}
 
