@@ -40,6 +40,7 @@ VARIABLES = {
     "YES": "yes",
     # What the lab's own stacks ask for.
     "ALERTS_TO": "https://example.org/lab",
+    "CLOUDLET_HTTP_BIND": "0.0.0.0",  # Docker, which the goldens are compared with, closes no port
     "ENTRY_ADDRESS": "192.168.8.11",
     "GRAFANA_PASSWORD": "graphsSecret",
     "PORTAINER_ADMIN_PASSWORD": "a-long-enough-password",

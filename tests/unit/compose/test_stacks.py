@@ -69,6 +69,7 @@ def test_portainer_has_an_agent_everywhere_and_its_server_on_a_manager() -> None
     assert set(spec.services) == {"agent", "portainer"}
     assert spec.services["agent"].mode == "global"
     assert spec.services["portainer"].placement.constraints == ("node.role == manager",)
+    assert published(spec) == {9000: "portainer"}
     assert "shop_data" in [mount.source for mount in spec.services["portainer"].mounts]
 
 
@@ -86,7 +87,7 @@ def test_portainers_password_comes_from_a_secret_and_stands_nowhere_else() -> No
 
 
 def test_go_coffee_publishes_only_what_a_person_opens() -> None:
-    assert published(stack("go_coffee")) == {5000: "proxy", 8888: "web"}
+    assert published(stack("go_coffee")) == {5000: "proxy", 8888: "web", 15672: "rabbitmq"}
 
 
 def test_the_page_calls_the_proxy_where_a_browser_reaches_it() -> None:

@@ -136,7 +136,7 @@ CHANGES = {
     "names.a.keepPort": Change(True, SERVICE, NAMES),
     "names.a.force": Change(True, REFUSAL, PUBLIC | ROOT | {"names.a.public": True}),
     "namePasswords.a": Change("second-password", "a-names", PASSWORD | {"names.a.login": True}),
-    "proxyNetwork": Change("perStack", f"cloudlet-names-proxy-rollout {SERVICE}", NAMES),
+    "proxyNetwork": Change("shared", f"cloudlet-names-proxy-rollout {SERVICE}", NAMES),
     "proxyImage": Change("caddy:2", "cloudlet-names-proxy-rollout", NAMES),
     "domain": Change("b.org", "a-names", DOMAIN),
     "authority": Change(authority, "a-names", NAMES),

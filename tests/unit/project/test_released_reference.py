@@ -9,6 +9,8 @@ import pytest
 from tests.unit.command_reference import COMMON
 
 ROOT = Path(__file__).parents[3]
+# Unsafe defaults, each with its successor. docs/guides/upgrade-cloudlet.md has their steps.
+REPLACED = {"All keys: cloudlet:proxyNetwork": "All keys: cloudlet:proxyNetwork perStack"}
 
 
 def make_variable(cell):
@@ -48,4 +50,4 @@ def test_each_command_option_key_and_default_of_the_last_release_stays():
         for entry in entries((ROOT / "docs/reference" / page).read_text(), detail_of)
     }
     released = (ROOT / "tests/upgrade/reference.txt").read_text().splitlines()
-    assert [entry for entry in released if entry not in present] == []
+    assert [entry for entry in released if REPLACED.get(entry, entry) not in present] == []
