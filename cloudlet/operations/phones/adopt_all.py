@@ -6,8 +6,7 @@ import sys
 import threading
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from concurrent.futures import Future
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from functools import partial
 
 from cloudlet.operations import passphrase
@@ -26,7 +25,8 @@ from components.remote.parallel import gather
 from components.remote.ssh import Host, UnreachableError, load_key
 
 from . import adopt, cabled_phone, cables, contact_settings, free_places, stock_image
-from .cabled_phone import Adopted, CabledPhone
+from .adoption import Adoption, PendingWrite
+from .cabled_phone import CabledPhone
 from .cables import Cable
 from .progress_lines import progress_lines
 from .stock_image import Traits
@@ -39,8 +39,6 @@ BATCH_TIMEOUT_SECONDS = 30.0
 MAX_UNATTENDED_BATCHES = 3
 # An unreachable phone may still be booting, so it is retried at this interval.
 RETRY_SECONDS = 10.0
-# Pulumi needs about a second for each write of the lab config, so writes are batched this long.
-COLLECT_SECONDS = 3.0
 _PROBE_TIMEOUT_SECONDS = 120.0
 _POLL_SECONDS = 0.1
 _PULLED = "its cable was pulled; connect it again"
@@ -78,45 +76,6 @@ def adopt_all(stack: PulumiStack, echo: Callable[[str], None], *, yes: bool) -> 
         run.read_lab()
         run.adopt(batch)
     run.end()
-
-
-@dataclass(frozen=True, kw_only=True)
-class _PendingWrite:
-    """Settings, by Pulumi config path, that wait for the main thread to write the lab config."""
-
-    values: Mapping[str, str]
-    deadline: Deadline = field(default_factory=lambda: Deadline(COLLECT_SECONDS))
-    written: Future[None] = field(default_factory=Future[None])
-
-
-@dataclass(kw_only=True)
-class _Adoption:
-    """The progress of one phone's setup. A worker thread updates it, except for ``pulled``."""
-
-    cable: Cable
-    phone: CabledPhone
-    fixed: str | None
-    step: str = "starting"
-    entry: _PendingWrite | None = None
-    adopted: Adopted | None = None
-    notes: list[str] = field(default_factory=list[str])
-    problem: str = ""
-    ended: bool = False
-    pulled: bool = False
-
-    @property
-    def name(self) -> str:
-        return self.phone.host.name
-
-    @property
-    def address(self) -> str:
-        return self.adopted.address if self.adopted else ""
-
-    @property
-    def status(self) -> str:
-        if self.pulled or (self.ended and not self.address):
-            return "failed"
-        return f"adopted, {self.address}" if self.ended else self.step
 
 
 class _BatchTimer:
@@ -271,14 +230,14 @@ class _AdoptAll:
 
     def _plan(
         self, phones: Mapping[Cable, CabledPhone], problems: dict[Cable, str]
-    ) -> list[_Adoption]:
+    ) -> list[Adoption]:
         """Assigns names and IP addresses to new phones. Adds any failures to ``problems``."""
         settings = self._settings
         static = settings.wifi is not None and settings.wifi.static is not None
         names = free_places.free_names(settings, self._keys)
         addresses = free_places.free_addresses(settings)
         shown = Counter(phone.host.host_key for phone in phones.values())
-        jobs: list[_Adoption] = []
+        jobs: list[Adoption] = []
         for cable, phone in phones.items():
             key, where = phone.host.host_key, f"the phone at USB port {cable.port}"
             if phone.finished:
@@ -292,7 +251,7 @@ class _AdoptAll:
                 fixed = (settings.address_of(name) or next(addresses, None)) if static else None
                 if fixed or not static:
                     named = replace(phone, host=replace(phone.host, name=name))
-                    jobs.append(_Adoption(cable=cable, phone=named, fixed=fixed))
+                    jobs.append(Adoption(cable=cable, phone=named, fixed=fixed))
                     continue
                 problems[cable] = (
                     f"{where} gets no address, because the network has none after the highest "
@@ -305,7 +264,7 @@ class _AdoptAll:
         self,
         batch: Sequence[Cable],
         phones: Mapping[Cable, CabledPhone],
-        jobs: Sequence[_Adoption],
+        jobs: Sequence[Adoption],
         problems: Mapping[Cable, str],
     ) -> None:
         rows: dict[Cable, tuple[str, ...]] = dict.fromkeys(
@@ -328,7 +287,7 @@ class _AdoptAll:
         for problem in problems.values():
             self._echo(problem)
 
-    def _run(self, jobs: Sequence[_Adoption]) -> None:
+    def _run(self, jobs: Sequence[Adoption]) -> None:
         for job in jobs:
             # A daemon thread, because it retries for minutes if its cable is pulled.
             threading.Thread(target=self._work, args=(job,), daemon=True).start()
@@ -347,7 +306,7 @@ class _AdoptAll:
         for job in jobs:
             self._note(job)
 
-    def _write(self, running: Sequence[_Adoption]) -> None:
+    def _write(self, running: Sequence[Adoption]) -> None:
         waiting = [job.entry for job in running if job.entry and not job.entry.written.done()]
         is_due = all(job.entry for job in running) or any(
             entry.deadline.expired for entry in waiting
@@ -364,11 +323,11 @@ class _AdoptAll:
             for entry in waiting:
                 entry.written.set_result(None)
 
-    def _work(self, job: _Adoption) -> None:
+    def _work(self, job: Adoption) -> None:
         settings = self._settings
 
         def record(changes: Mapping[str, str]) -> None:
-            job.entry = _PendingWrite(
+            job.entry = PendingWrite(
                 values={adopt.path(job.name, key): changes[key] for key in changes}
             )
             job.entry.written.result()
@@ -388,7 +347,7 @@ class _AdoptAll:
         finally:
             job.ended = True
 
-    def _finish_stock_images(self, jobs: Sequence[_Adoption]) -> None:
+    def _finish_stock_images(self, jobs: Sequence[Adoption]) -> None:
         """Stores the phones' new passwords. Only the main thread may write the lab's file."""
         graphical = [
             job.name
@@ -403,7 +362,7 @@ class _AdoptAll:
                 self._stack, self._settings, phone.host, password, self._echo
             )
 
-    def _note(self, job: _Adoption) -> None:
+    def _note(self, job: Adoption) -> None:
         key = job.phone.host.host_key
         if job.address and not job.pulled:
             self._seen[job.cable] = job.name

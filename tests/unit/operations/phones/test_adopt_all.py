@@ -15,7 +15,7 @@ from fake_phone import wait_for
 
 from cloudlet import cli
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.phones import adopt, adopt_all, cabled_phone, cables, free_places
+from cloudlet.operations.phones import adopt, adopt_all, adoption, cabled_phone, cables, free_places
 from cloudlet.operations.phones.cabled_phone import Adopted, CabledPhone
 from cloudlet.operations.phones.cables import Cable
 from cloudlet.operations.phones.contact_settings import ContactSettings
@@ -155,7 +155,7 @@ def test_a_phone_that_hangs_keeps_no_other_out_of_the_file(
     def hang() -> None:
         assert wait_for(lambda: desk.letters() == {"phone-2": "B"})
 
-    monkeypatch.setattr(adopt_all, "COLLECT_SECONDS", 0.1)
+    monkeypatch.setattr(adoption, "COLLECT_SECONDS", 0.1)
     desk.plug("A", "B")
     desk.meanwhile["A"] = hang
     desk.run()
