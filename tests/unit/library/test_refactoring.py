@@ -93,7 +93,7 @@ def test_a_deletion_leaves_the_phone_of_its_successor(call, method, changes, is_
     old, provider = BY_NAME["phone-1-contact"]["outputs"], ContactProvider()
     new = old | {"phone": old["phone"] | {"host_key": old["host_key"]} | changes}
     new["host_key"] = new["phone"]["host_key"]
-    replaced = dict.fromkeys(("connect", "apply"), mock.MagicMock())
+    replaced = dict.fromkeys(("connect", "apply", "replace_public_pin"), mock.MagicMock())
     replaced |= {"first_contact": mock.Mock(return_value=new), "_claim": lambda _: {}}
     with mock.patch.multiple(contact, **replaced, run_script=(run := mock.Mock(return_value=""))):
         call.urn = with_parent("phone-1-contact")

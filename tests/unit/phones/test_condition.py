@@ -296,6 +296,7 @@ def test_a_phone_that_is_off_stays_in_the_state_as_it_was(
 def test_no_secret_comes_back_into_the_state(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(condition, "cached_survey", lambda _host: SOUND)
     monkeypatch.setattr(condition, "_repair", lambda _host, _props: None)
+    monkeypatch.setattr(condition.admission, "apply", lambda _host, _wanted: None)
     provider = ConditionProvider()
     for outs in (
         provider.create(PROPS).outs,
