@@ -22,7 +22,7 @@ from .members.membership import Membership, MembershipArgs
 from .members.swarm_end import SwarmEnd
 from .members.swarm_init import SwarmInit, SwarmSettings
 from .phone import Phone, PhoneArgs
-from .phones.phones_only import EVERYBODY, Admitted
+from .phones.phones_only import Admitted
 from .placement.constraints import Node
 from .placement.groups import volume_groups
 from .project import identities
@@ -248,8 +248,6 @@ class Swarm(pulumi.ComponentResource):
 
     def _close_ports(self) -> None:
         settings = self.args.settings
-        if EVERYBODY in settings.admit:
-            return
         admitted = Admitted(
             phones=[phone.args.address for phone in self.phones.values()],
             others=settings.admit,

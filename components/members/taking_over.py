@@ -50,7 +50,10 @@ def _unconfigured_nodes(manager: Engine, members: Members) -> Iterator[str]:
         name = names.get(address_of(node))
         labels: dict[str, str] = node["Spec"].get("Labels") or {}
         if name is None and node["Status"]["State"] == "ready":
-            yield f"- write its node at {address_of(node)} into {setting_name('cloudlet:phones')}"
+            yield (
+                f"- write its node at {address_of(node)} into {setting_name('cloudlet:phones')}, "
+                "because the lab's phones now accept new connections only from each other"
+            )
         elif name is not None:
             # Removing a label would stop the tasks whose constraints need it.
             for key in sorted(labels.keys() - members[name]["labels"].keys()):

@@ -16,7 +16,6 @@ from components.remote.ssh import COMMAND_TIMEOUT_SECONDS, PhoneError
 from . import installed
 
 SCRIPT = "phones_only.sh"
-EVERYBODY = "0.0.0.0/0"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -74,8 +73,9 @@ class PhonesOnlyProvider(installed.Installer):
             # A phone that is off must not block its removal.
             echo_once(str(error))
             echo(
-                f"{_props['phone']['name']} still admits only this lab's phones to Swarm's ports; "
-                "its service cloudlet-phones-only does that"
+                f"{_props['phone']['name']} still admits only this lab's phones to Swarm's ports. "
+                "For a swarm without cloudlet, disable its service cloudlet-phones-only, delete "
+                "/etc/nftables.d/59_cloudlet-phones.nft, and reboot it"
             )
 
 

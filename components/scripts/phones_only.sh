@@ -1,6 +1,7 @@
 # phones_only.sh serve|state|remove PHONE ADDRESS PHONES ADMITTED DATA_PATH_PORT PULL_PORTS PUSH_PORT, as root.
 # Admits only the addresses ADMITTED to Swarm's ports and the registry's PULL_PORTS, now and at each boot. PHONES are the
 # addresses of the lab's phones. The lists have commas. Without a registry, the last two arguments are empty.
+# If everybody is admitted, the phone gets no rules, so its kernel needs no nftables.
 # The text of programs/keep_rules.sh is in the variable KEEP_RULES in front of this text.
 #
 # The rules have their own table, because a packet that one table drops stays dropped, whatever Docker's rules accept.
@@ -11,9 +12,10 @@
 . include/phones_only.sh
 
 PROGRAM=$CLOUDLET_DIR/phones-only
+EVERYBODY=0.0.0.0/0
 
-# swarm_ports DATA_PATH_PORT VERDICT [CONDITION]
-swarm_ports() { printf '%stcp dport { 2377, 7946 } %s; %sudp dport { 7946, %s } %s' "${3:+$3 }" "$2" "${3:+$3 }" "$1" "$2"; }
+# swarm_ports DATA_PATH_PORT: rules that send packets for Swarm's ports to the chain `admit`
+swarm_ports() { printf 'tcp dport { 2377, 7946 } goto admit; udp dport { 7946, %s } goto admit' "$1"; }
 
 # registry_ports PORTS VERDICT: prints no rule for a lab without a registry
 registry_ports() {
@@ -31,12 +33,14 @@ registry_ports() {
 # A neighbour can send packets straight to the registry's container, or to 127.0.0.1, and Docker before 28 forwards
 # them. So the registry's rules ignore the destination, and come before Docker's NAT.
 #
-# Containers get no access to Swarm's ports. A forged packet to the data path port would enter any stack's network, so
-# that port is closed to them at all addresses, such as the floating one.
+# Containers on Docker's bridges are not admitted. A forged packet to the data path port would enter any stack's network,
+# so that port is closed to them at all addresses, such as the floating one.
 #
-# A neighbour that routes to a task's own address would get past a login, so only published ports are forwarded to tasks.
+# A neighbour can use the phone as its router. So the phone forwards only published ports to tasks, and only admitted
+# packets to Swarm's ports on other phones.
 #
-# A member with a cable and wifi in one network may send from its other address, which the phones would refuse.
+# A member with a cable and wifi in one network may send from its other address, which the phones would refuse. UDP gets
+# the right one without NAT, because gossip would keep an entry of conntrack alive after the address has changed.
 rules() {
 	cat <<-END
 		# Made by cloudlet.
@@ -62,19 +66,21 @@ rules() {
 				type filter hook input priority -1
 				ct state established, related accept
 				iifname "lo" accept
-				$(swarm_ports "$4" 'goto admit')
+				$(swarm_ports "$4")
 			}
 			chain forward {
 				type filter hook forward priority -1
 				ct state established, related accept
-				$(swarm_ports "$4" drop "iifname \"docker*\" ip daddr { $2 }")
 				iifname "docker*" udp dport $4 drop
 				ct status dnat accept
 				iifname != "docker*" oifname "docker_gwbridge" drop
+				ip daddr != { $2 } accept
+				$(swarm_ports "$4")
 			}
 			chain output {
-				type filter hook output priority 0
+				type filter hook output priority -300
 				udp sport 7946 udp dport 7946 update @members { ip daddr }
+				ip saddr != $1 ip daddr { $2 } udp dport { 7946, $4 } ip saddr set $1
 			}
 		}
 		table ip $RULES_TABLE
@@ -82,10 +88,7 @@ rules() {
 		table ip $RULES_TABLE {
 			chain postrouting {
 				type nat hook postrouting priority 99
-				ip saddr $1 accept
-				ip daddr != { $2 } accept
-				$(swarm_ports "$4" "snat to $1")
-				$(registry_ports "$5" "snat to $1")
+				ip saddr != $1 ip daddr { $2 } tcp dport { 2377, 7946${5:+, $5} } snat to $1
 			}
 		}
 	END
@@ -94,13 +97,17 @@ rules() {
 serve() {
 	local text
 	local how=''
+	if [ "$3" = "$EVERYBODY" ]; then
+		remove_phones_only
+		return
+	fi
 	text=$(rules "$@")
 	need_nft
 	# Before the file is written, because a file that nft refuses would keep the phone's own firewall from starting.
 	printf '%s\n' "$text" | nft -f - ||
 		die "the kernel refuses the firewall rules that keep other machines from Swarm's ports; it needs" \
 			"CONFIG_NF_TABLES_INET, CONFIG_NFT_CT and CONFIG_NFT_NAT. To leave those ports open to the whole" \
-			"network, write 0.0.0.0/0 into swarm.admit"
+			"network, write $EVERYBODY into swarm.admit"
 	put_file "$RULES_FILE" 644 "$text" || true
 	if put_file "$PROGRAM" 755 "${KEEP_RULES?}"; then
 		how=restart
@@ -113,6 +120,7 @@ serve() {
 }
 
 state() {
+	[ "$3" != "$EVERYBODY" ] || return 0
 	if ! nft list chain inet "$RULES_TABLE" input 2>/dev/null | grep -q 'goto admit'; then
 		echo "Swarm's ports are open to other machines"
 	fi

@@ -35,7 +35,8 @@ def whole(lab: Lab, phone: str) -> dict[str, str]:
         "active": lab.on(
             phone, "nmcli -s connection show cloudlet | grep -Ev '^GENERAL|timestamp'"
         ),
-        "rules": lab.on(phone, "nft list ruleset 2>/dev/null | sed 's/packets.*bytes [0-9]*//'"),
+        # Without counters, and without the elements that Docker's gossip adds to a set.
+        "rules": lab.on(phone, "nft -t list ruleset 2>/dev/null | sed 's/packets.*bytes [0-9]*//'"),
         "dockerd": lab.on(phone, "pidof dockerd"),
         "record": lab.on(phone, "find /var/lib/cloudlet -maxdepth 1 -type f | sort | xargs cat"),
         "sshd": lab.on(phone, "cat /etc/ssh/sshd_config.d/*"),

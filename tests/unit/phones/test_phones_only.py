@@ -43,10 +43,6 @@ def test_no_port_of_swarm_opens_before_its_phone_has_the_rules(monkeypatch):
     assert "two-phones-only" in waits["swarm-two"]
 
 
-def test_a_lab_that_admits_everybody_gets_no_rules(tmp_path):
-    assert on_phones(read(tmp_path, swarm={"admit": ["0.0.0.0/0"]}), "PhonesOnly") == [{}, {}]
-
-
 @pytest.mark.parametrize(
     ("written", "advice"),
     [

@@ -23,7 +23,7 @@ def with_nft(phone):
 
 
 @pytest.mark.parametrize("init", ["openrc", "systemd"])
-def test_the_rules_load_before_docker_at_boot_and_leave_no_file(phone, init):
+def test_their_service_starts_before_docker_at_boot_and_leaves_no_file(phone, init):
     if init == "systemd":
         phone.with_systemd()
     before = phone.files()
@@ -75,5 +75,16 @@ def test_down_removes_the_rules_even_if_the_state_has_lost_them(phone):
     before = phone.files()
     call(phone, "serve")
     phone.succeeds("restore.sh", "phone-2", "cloudlet", "yes", "yes", "yes")
+    assert phone.files() == before
+    assert not (phone.state / "rules").exists()
+
+
+def test_admitting_everybody_removes_the_rules_and_needs_no_nftables(phone):
+    before = phone.files()
+    call(phone, "serve")
+    (phone.state / "old_kernel").touch()
+    arguments = ("phone-2", "192.168.8.12", "192.168.8.12/32", "0.0.0.0/0", "4789", "", "")
+    for action in ("serve", "state"):
+        assert phone.succeeds("phones_only.sh", action, *arguments) == ""
     assert phone.files() == before
     assert not (phone.state / "rules").exists()

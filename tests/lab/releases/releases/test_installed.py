@@ -186,7 +186,7 @@ def test_a_lab_of_the_first_release_moves_in_unchanged(
         assert moved == planned(old.pulumi("preview", "--json"))
         added = {urn.rpartition("::")[2] for urn, step in moved.items() if step == "create"}
         assert added == {
-            *("phone-1-programs", "phone-2-programs"),
+            *("phone-1-programs", "phone-2-programs", "phone-1-phones-only", "phone-2-phones-only"),
             *("portainer-agent-drain", "portainer-portainer-drain", "portainer-image-cleanup"),
             *("images", "swarm-end", "volumes", "volume-labels"),
         }

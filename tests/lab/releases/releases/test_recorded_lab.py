@@ -23,6 +23,7 @@ LOOKED_UP = ("cloudlet:Scale::", "cloudlet:Image::", "cloudlet:KeptNetwork::")
 # Steps that later releases have. They restart no task.
 NEWER_STEPS = (
     "-programs",
+    "-phones-only",
     "::swarm-end",
     "::images",
     "-locked-images",

@@ -77,11 +77,12 @@ def test_a_stranger_reaches_only_the_ports_of_the_golden_file(lab, neighbour):
     }
 
 
-def test_a_stranger_reaches_no_container_through_its_phone(lab, neighbour):
+def test_a_stranger_reaches_no_container_and_no_port_of_swarm_through_a_phone(lab, neighbour):
     for phone, address in (("phone-1", FIRST), ("phone-2", SECOND)):
         # Docker leaves this policy as it is if the phone has forwarded packets before.
         lab.on(phone, "iptables -P FORWARD ACCEPT")
         assert neighbour.containers(address, partial(lab.on, phone)) == []
+    assert neighbour.tcp(FIRST, [22, 7946], to=SECOND) == [22]
 
 
 def test_a_stranger_gets_no_shell(neighbour):

@@ -181,8 +181,9 @@ def test_a_phone_that_got_another_address_while_it_was_off_leaves_and_joins(clus
     ) in cluster.pulumi("preview").ok().output
     readdress(cluster, "phone-4", new)
     try:
-        # The managers hear from it at its new address, and its Docker still tells the old one.
-        assert wait_for(lambda: " ready " in members(cluster)["phone-4"], BACK_SECONDS)
+        # The managers refuse its new address, and its Docker still tells the old one.
+        assert wait_for(lambda: " down " in members(cluster)["phone-4"], BACK_SECONDS)
+        cluster.on("phone-4", "until docker info >/dev/null 2>&1; do sleep 0.5; done")
         assert advertised(cluster, "phone-4") == old
         settle(cluster)
         assert node_id(cluster, "phone-4") != before
