@@ -132,6 +132,8 @@ def _add_stack(
     application = lookup.converted(edit, catalogue, template, name)
     version = earlier.version_line(catalogue.templates[template])
     is_new = add.enter(edit, name, [folder.path], show, new_from="" if folder.existed else template)
+    if is_new and not folder.existed:
+        _refuse_fixed_passwords(template, application)
     if not is_new and _has_templates_passwords(application, kept_secrets, folder):
         application = lookup.converted(edit, catalogue, template, name, keeps_passwords=True)
     if folder.existed:
@@ -154,6 +156,8 @@ def _add_stack(
     spec, privileges = add.check(edit, name, show)
     images = TemplateImages(spec, edit.lab(), _processors(edit))
     warnings = [*application.warnings, *images.warnings(), *_review(edit, spec, application)]
+    if not folder.existed:
+        warnings += [f"everybody knows {fixed}; change it" for fixed in application.fixed_passwords]
     may_have_data = folder.existed or bool(kept_secrets) or not is_new
     if may_have_data:
         warnings += _reinstall_warnings(spec, new_secrets, is_new=is_new, has_folder=folder.existed)
@@ -164,6 +168,17 @@ def _add_stack(
     editable = None if may_have_data else folder.path / COMPOSE_FILE
     images.offer_newer(editable, show, yes=yes)
     return access
+
+
+def _refuse_fixed_passwords(template: str, application: Application) -> None:
+    if fixed := "; ".join(application.fixed_passwords):
+        raise OperationError(
+            one_line(
+                f"everybody who reads the template {template} knows a password that cloudlet "
+                f"cannot generate: {fixed}. Put the application's compose file into a folder, "
+                f"with passwords of your own, and run `{hint('add', app='<folder>')}`"
+            )
+        )
 
 
 def _closed_ports_lines(application: Application, folder: _TargetFolder) -> list[str]:

@@ -63,11 +63,13 @@ _SHORTEST_SECRET = 32
 @dataclass(frozen=True, kw_only=True)
 class KnownPassword:
     """A password that everybody can read in a template. ``name`` is a variable that has it, or
-    describes it. ``is_unique`` says that the template uses the text for nothing else."""
+    describes it. ``is_unique`` says that the template uses the text for nothing else, and
+    ``is_hashed`` that it also has the text's SHA-256 hash, which a new one would not match."""
 
     text: str
     name: str
     is_unique: bool
+    is_hashed: bool
 
     @property
     def helper(self) -> str:
@@ -127,8 +129,7 @@ def find(
     password_variables: Collection[str],
     files: Mapping[str, str],
 ) -> list[KnownPassword]:
-    """Returns the template's passwords, the longest first, because one may contain another. It
-    omits a password whose SHA-256 hash is in the template, as the two would no longer match."""
+    """Returns the template's passwords, the longest first, because one may contain another."""
     settings = [*environment.items(), *settings_of(services)]
     found = [(name, environment[name]) for name in password_variables]
     found += [(name, value) for name, value in settings if _PASSWORD_NAME.fullmatch(name)]
@@ -154,9 +155,9 @@ def find(
             # The name tells the owner, and the guess of the admin's login, what the secret is for.
             name=next(filter(_DATABASE.search, names[text]), names[text][0]),
             is_unique=len(text) >= _SHORTEST_UNIQUE and not any(text in other for other in others),
+            is_hashed=hashlib.sha256(text.encode()).hexdigest() in everything,
         )
         for text in sorted(names, key=len, reverse=True)
-        if hashlib.sha256(text.encode()).hexdigest() not in everything
     ]
 
 
@@ -175,8 +176,13 @@ def settings_of(services: Services) -> Iterator[tuple[str, str]]:
             yield "", " ".join(map(str, command)) if isinstance(command, list) else str(command)
 
 
+def without_comments(text: str) -> str:
+    """Returns the text of a settings file without its lines of comment."""
+    return _COMMENT.sub("", text)
+
+
 def _in_text(text: str, *, is_code: bool) -> Iterable[tuple[str, str]]:
-    text = _COMMENT.sub("", text)
+    text = without_comments(text)
     for name, quote, value in _LINE.findall(text):
         if _PASSWORD_NAME.fullmatch(name) and (quote or not is_code):
             yield name, value

@@ -25,7 +25,16 @@ from components.compose.yaml_text import Value, parse
 from components.config.names import PATH
 from components.names import name_variables
 
-from . import corrections, helpers, known_passwords, optional_keys, ports, source, trusted_proxies
+from . import (
+    corrections,
+    helpers,
+    known_passwords,
+    optional_keys,
+    password_hashes,
+    ports,
+    source,
+    trusted_proxies,
+)
 
 COMPOSE_FILE = "compose.yaml"
 _REFERENCE = re.compile(r"\$\{([^${}]+)\}")
@@ -81,6 +90,8 @@ class Application:
     """The secret that is known to become its admin's password; empty if there is none."""
     replacing_secrets: list[str]
     """The secrets that stand in for the template's hard-coded passwords."""
+    fixed_passwords: list[str]
+    """A description of each hard-coded password that no secret can replace."""
     closed_ports: Mapping[str, list[str]]
     """The template's ports that stay unpublished, by service."""
 
@@ -116,8 +127,10 @@ def convert(
     mounts = {path: trusted_proxies.in_file(content, pool) for path, content in mounts.items()}
     services = _services(compose)
     texts = _Texts(compose=compose, environment=environment, mounts=mounts)
-    built_in = correction.built_in_passwords
-    replacing = [] if keeps_passwords else _generate_passwords(texts, services, marks, built_in)
+    replacing, fixed = [], [*password_hashes.find(services, environment, mounts)]
+    if not keeps_passwords:
+        replacing, left = _generate_passwords(texts, services, marks, correction.built_in_passwords)
+        fixed += left
 
     names, paths, hosts, warnings = _names(settings.config, marks, stack)
     secret_names = marks.name_secrets(environment, texts.compose)
@@ -146,6 +159,7 @@ def convert(
         warnings=[*warnings, *correction.advice_for(stack, pool)],
         admin_secret=admin_secret,
         replacing_secrets=[secret_names[mark] for mark in replacing],
+        fixed_passwords=[*dict.fromkeys(fixed)],
         closed_ports={service: found.closed for service, found in closed.items()},
     )
 
@@ -199,15 +213,18 @@ class _Texts:
 
 def _generate_passwords(
     texts: _Texts, services: known_passwords.Services, marks: _Marks, built_in: Container[str]
-) -> list[str]:
+) -> tuple[list[str], list[str]]:
     """Replaces each hard-coded password in ``texts`` by one secret, in all places that use it.
-    Returns the marks of these secrets."""
+    Returns the marks of these secrets, and a description of each password that must stay."""
     made: list[str] = []
+    left: list[str] = []
     environment = texts.environment
     variables = known_passwords.variables_of(services, environment)
     environment.update(variables)
     for password in known_passwords.find(services, environment, variables, texts.mounts):
-        if password.text in built_in:
+        if password.is_hashed or password.text in built_in:
+            why = "whose hash it also has" if password.is_hashed else "which a downloaded file has"
+            left.append(f"{password.name}, {why}")
             continue
         mark = marks.secret(password.helper, password.name)
         made.append(mark)
@@ -226,7 +243,7 @@ def _generate_passwords(
             environment[name] = mark
             # Without braces, which a list in YAML's flow style would not allow.
             texts.compose = password.replaced(texts.compose, f"${name}")
-    return made
+    return made, left
 
 
 def _variable_with(mark: str, purpose: str, texts: _Texts) -> str:

@@ -8,10 +8,11 @@ import re
 import shutil
 
 import pytest
-from catalogue_samples import FileLab, write_template
+from catalogue_samples import FileLab, everything_in, write_template
 
 from cloudlet.operations.catalogue import helpers
 from cloudlet.operations.configuration.remove import remove
+from cloudlet.operations.errors import OperationError
 
 DATABASE = {"image": "postgres:17", "environment": {"POSTGRES_PASSWORD": "postgres"}}
 
@@ -143,11 +144,48 @@ def test_tokens_are_signed_with_the_generated_secret(lab):
         assert base64.urlsafe_b64decode(signature + "==") == wanted
 
 
-def test_a_password_that_is_also_a_hash_stays_with_a_warning(lab):
-    values = {"DB_PASSWORD": "known", "DB_HASH": hashlib.sha256(b"known").hexdigest()}
-    printed = added(lab, {"web": {"image": "web", "environment": values}})
-    assert lab.environment("app") == values
-    assert "knows the password in DB_PASSWORD;" in printed
+BCRYPT = f"$2y$10${'a' * 53}"
+ARGON = f"$argon2id$v=19$m=65536,t=3,p=4${'a' * 22}${'b' * 43}"
+SHA_256 = hashlib.sha256(b"known").hexdigest()
+
+
+def mounting(text):
+    return f'config.mounts = [{{filePath = "users.yml", content = {json.dumps(text)}}}]'
+
+
+@pytest.mark.parametrize(
+    ("template", "values", "settings", "reason"),
+    [
+        ("app", {"DB_PASSWORD": "known", "DB_HASH": SHA_256}, "", "DB_PASSWORD, whose hash"),
+        ("app", {}, mounting(f'password: "{ARGON}"'), "hash in files/users.yml"),
+        ("app", {}, mounting(f'- hash: "{BCRYPT}"'), "hash in files/users.yml"),
+        ("app", {"USERS": f"admin:{BCRYPT}".replace("$", "$$")}, "", "hash in USERS"),
+        ("app", {}, f'config.env = {{ADMIN = "{BCRYPT}"}}', "hash in ADMIN"),
+        ("posthog", {"API_PASSWORD": "apipass"}, "", "API_PASSWORD, which a downloaded file"),
+    ],
+)
+def test_a_template_is_refused_if_its_password_cannot_be_generated(
+    lab, template, values, settings, reason
+):
+    compose = json.dumps({"services": {"clickhouse": {"image": "web", "environment": values}}})
+    write_template(lab.root / "templates", template, compose, settings)
+    before = everything_in(lab.root)
+    with pytest.raises(OperationError, match=reason):
+        lab.add(template, "app", yes=True)
+    assert everything_in(lab.root) == before
+
+
+def test_a_hash_in_a_comment_is_no_password(lab):
+    added(lab, {"web": {"image": "web"}}, mounting(f"# For example: phil:{BCRYPT}"))
+
+
+@pytest.mark.parametrize("is_moved_away", [False, True])
+def test_a_stack_that_the_lab_has_keeps_a_password_that_cannot_be_generated(lab, is_moved_away):
+    added(lab, {"web": {"image": "web"}})
+    if is_moved_away:
+        shutil.rmtree(lab.root / "apps" / "app")
+    printed = added(lab, {"web": {"image": "web"}}, mounting(f"hash: {BCRYPT}"))
+    assert ("hash in files/users.yml" in printed) == is_moved_away
 
 
 def test_plausible_is_told_the_password_that_its_image_would_assume(lab):
