@@ -198,7 +198,7 @@ def own_values(stack: PulumiStack) -> dict[str, dict[str, Any]]:
     }
     texts = {key: value.get("value", "") for key, value in settings.items()}
     encrypted = [key for key, value in settings.items() if value.get("secret")]
-    terminal.hide(EncryptedValues(texts, encrypted, stack.file).spellings())
+    terminal.hide(EncryptedValues(texts, encrypted, stack.file).spellings(ROOT))
     return settings
 
 

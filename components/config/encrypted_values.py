@@ -17,9 +17,10 @@ from components.compose.report import one_line
 from components.project import stack_settings
 from components.project.redaction import is_distinctive, replace_words
 
-from .fields import quoted
+from .fields import from_root, quoted
 from .keys import SECRET_KEYS, TEXT_KEYS
 from .names import Target, is_target
+from .paths import portable
 from .problems import ConfigProblem, Path
 
 STAND_IN = "<encrypted>"
@@ -59,21 +60,17 @@ class EncryptedValues:
             texts = dict(_texts(whole, (key,))) or {(key,): values[key]}
             self._texts |= {path: texts[path] for path in places & texts.keys()} or texts
 
-    def spellings(self) -> set[str]:
+    def spellings(self, root: pathlib.Path) -> set[str]:
         """Returns the texts to hide in messages that name a valid setting. A stack's variables are
-        left to the compose loader, which knows where they are used."""
+        left to the compose loader, which knows where they are used. Paths are relative to ``root``.
+        """
         spellings: set[str] = set()
         # A whole map may be encrypted as JSON. Its keys are names, which the state shows, too.
         inner = (_texts(_decoded(text), path) for path, text in self._texts.items())
         for path, text in chain(self._texts.items(), *inner):
             if path[0] not in SECRET_KEYS and path[:3:2] != ("stacks", "variables"):
-                spellings |= {
-                    text,
-                    one_line(text),
-                    text.rstrip("/"),
-                    normpath(text),
-                    *_server_of(text),
-                }
+                forms = {text, text.rstrip("/"), normpath(text), *_as_path(text, root)}
+                spellings |= {*forms, *map(one_line, forms), *_server_of(text)}
             if path[0] == "names":
                 spellings.add(Target.of(text).service if is_target(text) else text)
         return set(filter(is_distinctive, spellings))
@@ -144,6 +141,16 @@ def _texts(value: object, path: Path) -> Iterator[tuple[Path, str]]:
         yield path, value
     for step, inner in _children(value):
         yield from _texts(inner, (*path, step))
+
+
+def _as_path(text: str, root: pathlib.Path) -> set[str]:
+    """Returns the forms in which messages name the file, if the text is a path."""
+    try:
+        file = from_root(root, text)
+    except ValueError:
+        return set()
+    # The project's folder itself is no secret.
+    return set() if file == root else {str(file), portable(file, root)}
 
 
 def _server_of(text: str) -> set[str]:

@@ -51,7 +51,9 @@ def load(
     else:
         plain = {key: frozenset(stack.variables) for key, stack in written.stacks.items()}
     lab = replace(
-        resolve(written, root, plain=plain), name=name, hidden_texts=frozenset(secrets.spellings())
+        resolve(written, root, plain=plain),
+        name=name,
+        hidden_texts=frozenset(secrets.spellings(root)),
     )
     return replace(lab, warnings=tuple(map(lab.masked, lab.warnings)))
 

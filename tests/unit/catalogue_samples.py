@@ -31,6 +31,8 @@ def _dumped(config):
 
 
 def _decrypted(value):
+    if isinstance(value, list):
+        return [*map(_decrypted, value)]
     if not isinstance(value, dict):
         return value
     if value.keys() == {"secure"}:

@@ -80,11 +80,11 @@ def _accept(edit: LabEdit, name: str, show: Callable[[str], None], *, yes: bool)
     """Checks the stack, records its data folders, and asks for its privileges."""
     spec, privileges = check(edit, name, show)
     # Git ignores these folders, so only the lab's file tells other computers of them.
-    if imports := [
+    imports = {
         folder.path for folder in spec.data_folders if folder.source and not folder.is_required
-    ]:
-        before = edit.lab().stacks[name].imports
-        edit.set(("stacks", name, "imports"), sorted({*before, *imports}))
+    }
+    if new := sorted(imports - {*edit.lab().stacks[name].imports}):
+        edit.extend(("stacks", name, "imports"), new)
     # A script cannot answer a prompt, so it gets only warnings for the user's own folder.
     if privileges and not sys.stdin.isatty() and not edit.get("stacks", name).get("sandbox"):
         show("\n".join(f"warning: {privilege.meaning}" for privilege in privileges))

@@ -71,6 +71,13 @@ class LabEdit:
         else:
             self._plain[_path(key)] = value if isinstance(value, str) else json.dumps(value)
 
+    def extend(self, key: Key, items: Sequence[str]) -> None:
+        """Appends to a list. Its present items are not written again, as they may be encrypted."""
+        present: list[str] = self.get(*key[:-1]).get(key[-1]) or []
+        self._put(key, [*present, *items])
+        numbered = enumerate(items, len(present))
+        self._plain |= {f"{_path(key)}[{index}]": item for index, item in numbered}
+
     def set_exactly(self, key: Key, value: Value) -> None:
         """Sets a value like :meth:`set`, but a string such as ``8080`` stays a string."""
         if isinstance(value, str) and _TYPED.fullmatch(value):

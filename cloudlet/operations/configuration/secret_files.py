@@ -52,9 +52,9 @@ def kept_out_of_git(edit: LabEdit, name: str, show: Callable[[str], None]) -> Ge
     """
     with ignored_if_refused(edit, edit.lab().stacks[name].files[0], show):
         files, read = _files(edit, name)
-    if needed := {str(edit.written_paths([file])) for file in read}:
-        listed = edit.get("stacks", name).get("localFiles") or ()
-        edit.set(("stacks", name, "localFiles"), sorted({*listed, *needed}))
+    listed = {Path(os.path.normpath(file)) for file in edit.lab().stacks[name].local_files}
+    if needed := sorted(str(edit.written_paths([file])) for file in read - listed):
+        edit.extend(("stacks", name, "localFiles"), needed)
     tracked = _ignore_all(files, edit.root, name, show)
     yield
     # A .gitignore has no effect on a file in the index.
