@@ -39,7 +39,7 @@ from components.pulumi_compat import is_mocked
 from components.storage import planning
 from components.volumes.copies import CopiesArgs
 
-from . import applications, host_names, stack_variables
+from . import applications, host_names, public_passwords, stack_variables
 from .stack_files import LabStacks, hostnames_of, read_stacks, text_of
 
 # Secrets with this prefix are credentials for an S3 bucket that stores volume backups.
@@ -117,9 +117,12 @@ def read(
     except CloudletError as error:
         raise pulumi.RunError(str(error)) from None
     try:
-        lock = _lock(lab, root)
+        lock, mounts = _lock(lab, root), _image_mounts(lab, root)
+        # With mocks, nothing has checked that the shell's passphrase is this lab's.
+        if not is_mocked():
+            public_passwords.check(lab, root, mounts.last.services)
         hostnames = hostnames_of(lab, root, is_inline=is_inline)
-        stacks = read_stacks(lab, root, _image_mounts(lab, root), lock, hostnames)
+        stacks = read_stacks(lab, root, mounts, lock, hostnames)
         specs, warnings = stacks.specs, stacks.warnings
         names = host_names.read(lab, stacks)
         contexts = lab_images.lab_contexts(lab, specs, root, lock.rebuilt)

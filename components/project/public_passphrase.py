@@ -1,11 +1,13 @@
 """Recognizes the simulated lab's passphrase, which is committed and so protects nothing."""
 
+import os
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
 PHRASE: Final = "cloudlet-lab-worthless"
+MADE_UP: Final = "CLOUDLET_MADE_UP_SECRETS"
 _TEXT, _FILE = "PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE"
 
 
@@ -18,3 +20,8 @@ def is_in(environment: Mapping[str, str]) -> bool:
         # A pipe, as from `<(pass lab)`, can be read only once.
         return file.is_file() and file.read_bytes().strip() == PHRASE.encode()
     return False
+
+
+def has_made_up_secrets() -> bool:
+    """Returns whether the user has declared that the lab's secrets need no protection."""
+    return os.environ.get(MADE_UP) == "1"

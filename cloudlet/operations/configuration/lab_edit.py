@@ -12,6 +12,9 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 from components import config
 from components.compose.spelling import nearest
 from components.config.paths import portable
+from components.project.selection import is_simulated
+
+from . import public_lab
 
 Key: TypeAlias = tuple[str, ...]
 Value: TypeAlias = "str | bool | float | list[str]"
@@ -87,7 +90,10 @@ class LabEdit:
             self.set(key, value)
 
     def set_secret(self, key: Key, value: str, *, is_exact: bool = False) -> None:
-        """Sets an encrypted value. Pulumi strips one trailing newline, unless ``is_exact``."""
+        """Sets an encrypted value. Pulumi strips one trailing newline, unless ``is_exact``.
+        Raises OperationError for an application's password that a real lab would not protect."""
+        if key[0] in ("stackSecrets", "namePasswords") and not is_simulated(self.stack.name):
+            public_lab.refuse_real_secret(self.stack, ".".join(key))
         self._put(key, value)
         self._encrypted.add(key[0])
         self._secret[_path(key)] = value + "\n" * (is_exact and value.endswith("\n"))

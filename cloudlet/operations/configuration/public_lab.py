@@ -1,6 +1,5 @@
 """Keeps real credentials out of a lab's file that has the simulated lab's public passphrase."""
 
-import os
 import re
 from typing import Final
 
@@ -8,9 +7,9 @@ from cloudlet.operations import passphrase
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.project.hints import hint
+from components.project.public_passphrase import MADE_UP, has_made_up_secrets
 from components.project.selection import is_simulated
 
-MADE_UP: Final = "CLOUDLET_MADE_UP_SECRETS"
 # The passwords that one invents for a lab. Any other secret, such as a token, a key, a URL or the
 # wifi's password, may open something outside of it.
 _INVENTED: Final = re.compile(
@@ -25,12 +24,12 @@ _OF_ACCOUNT: Final = re.compile(
 def refuse_real_secret(stack: PulumiStack, name: str) -> None:
     """Raises OperationError if anyone could decrypt the secret ``name``, unless it is one that
     protects only simulated phones."""
-    if os.environ.get(MADE_UP) == "1" or not passphrase.is_public(stack):
+    if has_made_up_secrets() or not passphrase.is_public(stack):
         return
     start = f"{stack.file.name} has a public passphrase, so anyone with the file could read"
     if not is_simulated(stack.name):
         raise OperationError(
-            f"{start} this secret; first run `{hint('passphrase', change=True, stack=stack.name)}`"
+            f"{start} a new secret; first run `{hint('passphrase', change=True, stack=stack.name)}`"
         )
     if not _INVENTED.fullmatch(name) or _OF_ACCOUNT.search(name.rpartition(".")[2]):
         raise OperationError(

@@ -1,0 +1,61 @@
+"""Keeps passwords that anyone can decrypt from protecting more than simulated phones."""
+
+import os
+from collections.abc import Collection, Iterator
+from pathlib import Path
+
+from components import config
+from components.project import lab_key, public_passphrase, stack_settings
+from components.project.hints import hint
+from components.project.run_log import CONFIG_FILE
+from components.project.selection import SIMULATED_NETWORKS, is_simulated
+
+
+def check(lab: config.LabConfig, root: Path, deployed: Collection[str]) -> None:
+    """Raises ConfigError if the lab has the public passphrase, and a stack's own secrets or a
+    hostname's login would face other computers. ``deployed`` names the services of the last `up`.
+    """
+    # Pulumi has verified the passphrase before it started the program.
+    if public_passphrase.has_made_up_secrets() or not public_passphrase.is_in(os.environ):
+        return
+    file = Path(os.environ.get(CONFIG_FILE) or stack_settings.file_of(root, lab.name))
+    exposed = ", ".join(_exposed(lab, deployed))
+    if not exposed or lab_key.read(file).provider != "passphrase":
+        return
+    advice = (
+        f"run `{hint('passphrase', change=True, stack=lab.name)}`, and then replace them with "
+        f"`{hint('secret', set='<name>', stack=lab.name)}`"
+    )
+    if is_simulated(lab.name):
+        advice = f"use a lab of your own, which `{hint('new-lab', name='<lab>')}` writes"
+    problem = (
+        f"{file.name} has the public passphrase, so anyone with the file can read {exposed}. They "
+        f"must protect no real phone and no public hostname; {advice}"
+    )
+    raise config.ConfigError([problem])
+
+
+def _exposed(lab: config.LabConfig, deployed: Collection[str]) -> Iterator[str]:
+    names = lab.names.targets if lab.names else {}
+    addresses = (phone.address for phone in lab.phones.values())
+    has_real_phone = not all(address.startswith(SIMULATED_NETWORKS) for address in addresses)
+
+    def is_exposed(services: str, *, is_public: bool) -> bool:
+        if not has_real_phone:
+            return is_public
+        # A real lab that runs with them gets a warning instead, so that it can still be repaired.
+        return is_simulated(lab.name) or not any(name.startswith(services) for name in deployed)
+
+    public = [
+        target.service
+        for main in names.values()
+        if main.public
+        for target in (main, *main.paths.values())
+    ]
+    for name, stack in lab.stacks.items():
+        is_public = any(service.startswith(f"{name}_") for service in public)
+        if is_exposed(f"{name}_", is_public=is_public):
+            yield from (f"{name}.{key}" for key in stack.secrets)
+    for name, target in names.items():
+        if target.login and is_exposed(target.service, is_public=target.public):
+            yield f"namePasswords.{name}"
