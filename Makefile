@@ -175,6 +175,7 @@ endif
 export FROM_MAKE_STACK = $(STACK)
 export FROM_MAKE_GOALS := $(filter $(TARGETS),$(MAKECMDGOALS))
 export FROM_MAKE_BARE_WORDS := $(filter-out $(TARGETS),$(MAKECMDGOALS))
+export FROM_MAKE_FILES = $(MAKEFILE_LIST)
 export FROM_MAKE_VARIABLES := $(sort $(foreach _it,$(.VARIABLES),$(if $(filter command,$(origin $(_it))),$(_it))))
 export FROM_MAKE_CMD := $(value CMD)
 # make drops a single `$` and the next character from a value.

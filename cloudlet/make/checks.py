@@ -37,6 +37,8 @@ _NARROWING: Final = [
     for name in ("APP", "APPLICATION", "PHONE", "SERVICE", "VOLUME")
     for plural in ("", "S")
 ]
+# The letters of the variables that users write instead of STACK.
+_LAB_VARIABLE: Final = re.compile("(LAB|NAME|LABNAME)S?")
 # For each target and variable, the variables of other targets that users write instead.
 _MIX_UPS: Final[Mapping[str, Mapping[str, str]]] = {
     "search": {"WORD": "APP"},
@@ -96,6 +98,8 @@ def check(target: str, make: MakeCall) -> None:
         _refuse_ignored_narrowing(target, make)
     if make.bare_words and target in _BARE_WORD_ADVICE:
         raise UsageError(_bare_word_message(target, make))
+    if target in TARGETS and target not in ("new-lab", "use"):
+        _refuse_unknown_lab(target, make)
     if "DEBUG" in make.given:
         make.is_yes("DEBUG")
     if target in TARGETS:
@@ -181,6 +185,25 @@ def _refuse_lab_in_name(target: str, make: MakeCall) -> None:
             _refuse_lab_names(target, [name])
 
 
+def _refuse_unknown_lab(target: str, make: MakeCall) -> None:
+    """Refuses `make up scool` and `make up NAME=scool`, which would act on the default lab."""
+    if words := [word for word in make.bare_words if not make.may_have_rule(word)]:
+        raise UsageError(f"there is no target {words[0]}; {_lab_advice(target, words[0])}")
+    if "STACK" in make.typed:
+        return
+    used = {name for goal in (target, *make.goals) for name in _variables_of(goal)}
+    for name in make.typed:
+        value, letters = make.value(name), re.sub("[^A-Z]", "", name.upper())
+        if name not in used and value != make.stack and _LAB_VARIABLE.fullmatch(letters):
+            missing = "".join(
+                f"write {variable.name}={value}, or "
+                for variable in TARGETS[target][:1]
+                if variable.kind.endswith("argument") and not make.value(variable.name)
+            )
+            advice = _lab_advice(target, value)
+            raise UsageError(f"`make {target}` has no {name}; {missing}{advice}")
+
+
 def _refuse_lab_for_clean(make: MakeCall) -> None:
     if "STACK" in make.typed and make.stack != "dev" and make.goals == ["clean"]:
         raise UsageError(
@@ -218,7 +241,7 @@ def _refuse_ignored_narrowing(target: str, make: MakeCall) -> None:
         letters = re.sub("[^A-Z]", "", name.upper())
         if letters == "NAME" and _lacks_argument(target, make):
             raise UsageError(f"{has_no}; {_narrowing_advice(target)}")
-        if re.fullmatch("(LAB|NAME|LABNAME)S?", letters):
+        if _LAB_VARIABLE.fullmatch(letters):
             raise UsageError(f"{has_no}; {_lab_advice(target, make.value(name))}")
         if letters == "DRY" or "DRYRUN" in letters or intended_name(letters, ["DRYRUN"]):
             raise UsageError(f"{has_no} or anything like it; nothing was done")

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import Final, Literal, NamedTuple
 
 _YES_WORDS: Final = ("1", "y", "yes", "t", "true", "on", "ok")
@@ -31,6 +33,14 @@ class MakeCall:
 
     def value(self, name: str) -> str:
         return self._environment.get(name, "")
+
+    def may_have_rule(self, word: str) -> bool:
+        """Returns whether a bare word may be a file, or a target that the user has added."""
+        if self.value("FROM_MAKE_FILES").split() != ["Makefile", "tests/rules.mk"]:
+            return True
+        rule = rf"(?m)^(?:[^\t#\n][^:=#\n]* )?(?:{re.escape(word)}|%)(?: [^:=\n]*)?:"
+        text = Path("Makefile").read_text("utf-8", "replace")
+        return Path(word).is_file() or re.search(rule, text) is not None
 
     def is_yes(self, name: str) -> bool:
         """Reads a yes/no make variable. Refuses other values, as a guess could delete data."""

@@ -140,11 +140,11 @@ def _make_folder(state: Path) -> None:
         ) from None
 
 
-def select_stack(stack: str) -> None:
+def select_stack(stack: str) -> bool:
     """Creates a lab's Pulumi stack if it is missing, and selects it for plain `pulumi`.
 
     If that fails, as it does without the passphrase, no stack stays selected, because `pulumi`
-    would act on a different lab.
+    would act on a different lab. Returns whether the stack is selected.
     """
     try:
         launch = Launch(("stack", "--stack", stack))
@@ -156,3 +156,5 @@ def select_stack(stack: str) -> None:
             cli = Launch(("stack", "unselect")).cli
             print(f"warning: plain `pulumi` has no selected stack: {error}", file=sys.stderr)
             cli.call("stack", "unselect")
+        return False
+    return True

@@ -7,7 +7,9 @@ from cloudlet.operations import passphrase
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.pulumi_run.launch import select_stack
 from cloudlet.toolchain.environment import difference
+from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import current_layout
+from cloudlet.toolchain.project import missing_file
 from components.project import selection
 from components.project.own_program import is_own_program
 
@@ -25,9 +27,10 @@ def run(stack: str) -> None:
     lab = PulumiStack.named(stack)
     passphrase.ignore_public(lab)
     is_own_default = is_own_program() and not options.names_lab()
+    is_known = True
     # Unless an own program has just one stack's file, its user's own selection is the better one.
     if not is_own_default or (lab.file.exists() and not selection.undecided()):
-        select_stack(stack)
+        is_known = select_stack(stack) or lab.file.exists() or not options.names_lab()
     # In the shell, these would win over the selected stack.
     for name in selection.PULUMI_VARIABLES:
         if os.environ.get(name) != stack:
@@ -40,3 +43,7 @@ def run(stack: str) -> None:
         del variables["STACK"]
     for name, value in variables.items():
         print(f"export {name}={shlex.quote(value)}")
+    if not is_known:
+        # The lines above take the shell off its earlier lab. `eval` sees only this exit code.
+        print("false")
+        raise ToolchainError(missing_file(lab.file, stack))

@@ -135,6 +135,30 @@ def test_make_refuses_a_lab_that_its_target_would_ignore(line):
         arguments(f"make {line}", "dev")
 
 
+@pytest.mark.parametrize("variable", ["NAME", "LAB", "name", "LAB_NAME"])
+def test_make_refuses_a_misspelt_lab_in_a_variable_that_its_target_would_ignore(variable):
+    for target in {*TARGETS_WITH_LAB} - {"add"}:
+        with pytest.raises(UsageError, match=f"STACK=typo`|has no {variable}; it has"):
+            arguments(f"make {' '.join(with_values(target))} {variable}=typo", "dev")
+
+
+def test_a_name_in_place_of_a_targets_argument_gets_that_advice():
+    with pytest.raises(UsageError, match="write SERVICE=web"):
+        arguments("make logs NAME=web", "dev")
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("naming", ["--stack typo", "STACK=typo"])
+def test_env_fails_for_an_unknown_lab_and_leaves_the_shell_on_no_other(monkeypatch, capsys, naming):
+    monkeypatch.setattr(shutil, "which", lambda *_, **__: None)
+    assert run(f"env {naming}") == 1
+    printed = capsys.readouterr()
+    assert "there is no Pulumi.typo.yaml" in printed.err
+    script = ["sh", "-c", 'eval "$0"; echo $? $STACK', printed.out]
+    assert subprocess.check_output(script, text=True) == "1 typo\n"
+    assert run("env --stack school") == 0
+
+
 @pytest.mark.parametrize(
     "words", ["STACK=school", "STACK=typo", "stack=typo", "STACK=", "-s school", "--stack=school"]
 )

@@ -283,6 +283,13 @@ def test_a_bare_lab_does_not_read_or_edit_a_different_one(checkout: Checkout, wo
     assert checkout.asked == ["ready"]
 
 
+def test_a_misspelt_bare_lab_runs_nothing_but_a_users_target_may_follow(checkout: Checkout) -> None:
+    assert "STACK=scool" in checkout.make("up", "scool").stderr
+    assert checkout.asked == ["ready"]
+    (checkout.folder / "GNUmakefile").write_text("include Makefile\nafter_up: ; @true\n")
+    assert checkout.make("up", "after_up").returncode == 0
+
+
 @pytest.mark.parametrize("word", ["PHONE=4", "4"])
 def test_a_typo_does_not_start_the_whole_bench(checkout: Checkout, word: str) -> None:
     assert "write PHONES=4" in checkout.make("bench", word).stderr
