@@ -346,12 +346,17 @@ def _routes_by_service(spec: StackSpec, named: Sequence[Route]) -> dict[str, lis
     }
 
 
-def _without_ports(service: Service, named: Sequence[Route]) -> Service:
+def closed_ports(service: Service, named: Sequence[Route]) -> list[Port]:
+    """Returns the ports that the service no longer publishes with its routes ``named``."""
     served = {route.port for route in named} - {route.port for route in named if route.keeps_port}
     # Many applications publish 443 beside 80. The proxy does that job now.
-    closed = [
+    return [
         port for port in _tcp_ports(service) if port.target in served or port.published in PORTS
     ]
+
+
+def _without_ports(service: Service, named: Sequence[Route]) -> Service:
+    closed = closed_ports(service, named)
     host_ports = tuple(port for port in service.host_ports or () if port not in closed)
     pages = {_page_label(port) for port in closed}
     return replace(

@@ -20,10 +20,11 @@ from components.compose.report import one_line
 from components.config.fields import compose_files
 from components.config.paths import portable
 from components.images import lab_images
+from components.mounted_folders.image_mounts import ImageMounts
 from components.project.hints import hint, option_hint
 from components.services import stack_order
 
-from . import libraries, name_logins, removed_stacks, secret_files, stack_secrets
+from . import libraries, name_logins, proxied_ports, removed_stacks, secret_files, stack_secrets
 from .lab_edit import LabEdit
 
 
@@ -180,14 +181,16 @@ def check(
         allowed = dict.fromkeys([*stack.allow, *(privilege.name for privilege in privileges)])
         edit.set(("stacks", name, "allow"), [*allowed])
     lab = edit.lab()
-    specs, warnings = stack_files.stacks(lab, root, last)
-    warnings += stack_order.arrange(specs).warnings
+    loaded = stack_files.read_stacks(lab, root, ImageMounts(last=last))
+    specs = loaded.specs
+    warnings = [*loaded.warnings, *stack_order.arrange(specs).warnings]
     lab_images.contexts({name: lab.stacks[name].files[0]}, {name: specs[name]}, root)
     spec_warnings = secret_places.masked(spec.warnings, specs.values())
     mine = (f"stacks.{name}:", f"stacks.{name}.")
     lines += [
         f"warning: {warning}" for warning in warnings if warning.startswith((*spec_warnings, *mine))
     ]
+    lines += secret_places.masked(proxied_ports.lines(spec, loaded.routes), [spec])
     lines += map(one_line, libraries.how_to_fill(spec))
     for line in lines:
         show(line)

@@ -75,6 +75,16 @@ def test_no_port_bypasses_the_login_and_add_names_the_closed_ones(lab, settings)
     assert "warning" not in printed
 
 
+@pytest.mark.parametrize("about", [{}, {"adminPassword": "ADMIN_PASSWORD"}])
+def test_add_names_the_port_that_a_hostname_closes(lab, about):
+    closed = "web does not publish 8080:80, because the hostname app takes its place"
+    assert closed in added(lab, NAMED + GENERATED, PORTS, **about)
+    assert "keepPort: true under names.app" in lab.add_path("apps/app")
+    lab.unset("cloudlet:names")
+    lab.set_all({"cloudlet:names.app.service": "app_web:80", "cloudlet:names.app.keepPort": "true"})
+    assert "does not publish" not in lab.add_path("apps/app")
+
+
 @pytest.mark.parametrize("more", [(), ("apps/app/mine.yaml",)])
 def test_the_ports_stay_closed_if_add_gets_the_compose_file_for_the_folder(lab, more):
     added(lab, compose=PORTS)
