@@ -1,7 +1,10 @@
 """Reads the folders' roles and the images' volumes, so that a command sees the stacks of `up`."""
 
+from functools import partial
+
 from components.config import LabConfig
 from components.mounted_folders import last_deployment
+from components.project.saved_state import SavedResource, UnreadableStateError
 
 from .pulumi_cli import PulumiStack
 
@@ -14,4 +17,11 @@ def read(lab: LabConfig) -> last_deployment.LastDeployment:
 def of_stack(stack: PulumiStack, lab: LabConfig) -> last_deployment.LastDeployment:
     """Like :func:`read`, for a command that has the lab's Pulumi stack."""
     saved = stack.resources() if lab.all_stacks else ()
-    return last_deployment.parse(saved)
+    return last_deployment.parse(saved, partial(_decrypted, stack))
+
+
+def _decrypted(stack: PulumiStack) -> list[SavedResource] | None:
+    try:
+        return stack.decrypted_resources()
+    except UnreadableStateError:
+        return None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import posixpath
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -31,7 +31,7 @@ from components.project import run_options, stack_settings
 from components.project.folder import PROJECT_FILE
 from components.stacks.loading import LabStacks, Surroundings, WantedStack, load_stacks
 
-from . import sandbox, stack_variables
+from . import colliding_secrets, sandbox, stack_variables
 
 Specs = dict[str, StackSpec]
 
@@ -163,9 +163,8 @@ def load_from(
     source: StackSource, lab: config.LabConfig, stack: config.StackConfig, *, builds: bool
 ) -> StackSpec:
     """Like :func:`load`, for a caller that then asks ``source`` which files were read."""
-    root, last = source.root, source.last
     advice = partial(stack_variables.with_own_secrets, stack=stack)
-    lacking = _lacking_files(stack, root)
+    lacking = _lacking_files(stack, source.root)
     try:
         spec = source.load(builds=builds)
     except compose.ComposeError as error:
@@ -176,7 +175,8 @@ def load_from(
     if lacking and not run_options.current().previews_command:
         raise compose.ComposeError(lacking)
     if stack.lab_secrets is None and spec.shadowing:
-        _refuse_shadowing(stack.name, spec, used_secrets(lab, stack, root, lab.secrets, last))
+        kept = _review_collisions(spec, lab, stack, source)
+        spec = replace(spec, warnings=(*spec.warnings, *kept))
     if isinstance(source.folder, sandbox.SandboxFolder):
         source.folder.check_builds(spec)
     spec = _with_imports(spec, stack.imports)
@@ -203,23 +203,18 @@ def _lacking_files(stack: config.StackConfig, root: Path) -> tuple[str, ...]:
     )
 
 
-def _refuse_shadowing(stack: str, spec: StackSpec, used: Sequence[str]) -> None:
-    """Refuses a stack that gets a lab-wide secret, unasked, in place of its own. Neither value is
-    safe to choose, because a database keeps the one with which it first started."""
-    others = [name for name in used if name not in spec.shadowing]
-    own = f"[{', '.join(others)}]" if others else "false"
-    problems = tuple(
-        one_line(
-            f"{file}: {name} differs from the lab's secret of that name, which would replace it. "
-            f"If {stack} has run with the lab's secret, its data needs that one: write labSecrets: "
-            f"[{', '.join(used)}] under stacks.{stack}. For this file's value, write labSecrets: "
-            f"{own}"
-        )
-        for name, file in spec.shadowing.items()
-        if name in used
-    )
-    if problems:
-        raise compose.ComposeError(problems)
+def _review_collisions(
+    spec: StackSpec, lab: config.LabConfig, stack: config.StackConfig, source: StackSource
+) -> list[str]:
+    """Returns the warnings of :func:`colliding_secrets.review`. Raises ComposeError."""
+    root, last = source.root, source.last
+    used = used_secrets(lab, stack, root, lab.secrets, last)
+
+    def without(secret: str) -> StackSpec:
+        others = tuple(name for name in used if name != secret)
+        return source_of(lab, replace(stack, lab_secrets=others), root, last).load(builds=True)
+
+    return colliding_secrets.review(spec, used, without, last.environments)
 
 
 def _with_imports(spec: StackSpec, imports: Iterable[str]) -> StackSpec:

@@ -4,8 +4,9 @@ A plan reaches no phone, so it reads these facts from Pulumi's state. A volume's
 overrules them during `up`.
 """
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
+from functools import cache
 from typing import Any, cast
 
 from components.compose import StackSpec
@@ -25,12 +26,17 @@ IMAGE_VOLUMES = "image_volumes"
 @dataclass(frozen=True, kw_only=True)
 class LastDeployment:
     """``folders`` is keyed by volume, and ``services`` by the name in Swarm. ``volumes`` has each
-    volume that has got a phone, and ``global_services`` each service that runs on every phone."""
+    volume that has got a phone, and ``global_services`` each service that runs on every phone.
+    ``environments`` returns each service's ``NAME=value`` lines. It decrypts the state, which is
+    slow, and returns none if that fails."""
 
     folders: Mapping[str, KnownFolder] = field(default_factory=dict[str, KnownFolder])
     services: Mapping[str, ImageVolumes] = field(default_factory=dict[str, ImageVolumes])
     volumes: frozenset[str] = frozenset()
     global_services: frozenset[str] = frozenset()
+    environments: Callable[[], Mapping[str, Sequence[str]]] = field(
+        default=dict[str, Sequence[str]], repr=False, compare=False
+    )
 
 
 NOTHING = LastDeployment()
@@ -73,8 +79,12 @@ def image_record_in(inputs: Mapping[str, Any]) -> Mapping[str, Any]:
     return _mapping(inputs, "storage", "image") or _mapping(inputs, IMAGE_VOLUMES)
 
 
-def parse(resources: Iterable[SavedResource]) -> LastDeployment:
-    """Reads the resources of Pulumi's state, whose secrets may be encrypted."""
+def parse(
+    resources: Iterable[SavedResource],
+    decrypted: Callable[[], Sequence[SavedResource] | None] = tuple,
+) -> LastDeployment:
+    """Reads the resources of Pulumi's state, whose secrets may be encrypted. ``decrypted`` returns
+    them with plain secrets, or None if it cannot."""
     resources = [*resources]
     inferred: dict[str, KnownFolder] = {}
     folders: dict[str, KnownFolder] = {}
@@ -113,8 +123,20 @@ def parse(resources: Iterable[SavedResource]) -> LastDeployment:
     }
     everywhere = (str(inputs["service"]) for inputs in rollouts if inputs.get("replicas") == -1)
     return LastDeployment(
-        folders=folders, services=services, volumes=volumes, global_services=frozenset(everywhere)
+        folders=folders,
+        services=services,
+        volumes=volumes,
+        global_services=frozenset(everywhere),
+        environments=cache(lambda: _environments(decrypted() or ())),
     )
+
+
+def _environments(resources: Sequence[SavedResource]) -> dict[str, list[str]]:
+    found: dict[str, list[str]] = {}
+    for inputs in (_mapping(rollout, "inputs") for rollout in of_type(resources, "Rollout")):
+        container = _mapping(inputs, "spec", "TaskTemplate", "ContainerSpec")
+        found[str(inputs.get("service"))] = [*map(plain, plain(container.get("Env")) or ())]
+    return found
 
 
 def _file_configs(resources: Sequence[SavedResource]) -> frozenset[str]:

@@ -37,7 +37,7 @@ def image_mounts(
         partial(program_state.if_readable, decrypt=True),
     )
     return ImageMounts(
-        last=releases.with_history(last_deployment.parse(saved), receipts, decrypted),
+        last=releases.with_history(last_deployment.parse(saved, decrypted), receipts, decrypted),
         query=declared.cached if pulumi.runtime.is_dry_run() else declared.query,
         cached=declared.cached,
         asks_registries=not pulumi.runtime.is_dry_run(),
