@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from components.compose import Build
-from components.project import user_files
+from components.project import private_keys, user_files
 from components.project.errors import CloudletError
 from components.project.secret_names import is_secret_file
 from components.project.slow_hash import slow_hash
@@ -31,8 +31,8 @@ class ContextError(CloudletError):
 @dataclass(frozen=True, kw_only=True)
 class PrivateFiles:
     """Files that do not belong into an image. No build gets ``keys``, or ``of_lab``, which have
-    encrypted keys, or change during `update`. It gets one of the ``secrets``, or a file with the
-    name of one, only if its ``.dockerignore`` has that file's path after a ``!``."""
+    encrypted keys, or change during `update`. It gets one of the ``secrets``, a file with the name
+    of one, or another private key, only if its ``.dockerignore`` has that path after a ``!``."""
 
     keys: Collection[Path] = ()
     of_lab: Collection[Path] = ()
@@ -135,7 +135,7 @@ def _survey(
     secrets = {
         path
         for path, file in files.items()
-        if (path in named or is_secret_file(file.name))
+        if (path in named or is_secret_file(file.name) or private_keys.is_key(folder, path))
         and file != dockerfile
         and stat.S_ISREG(file.lstat().st_mode)
         and not patterns.asks_for(path)

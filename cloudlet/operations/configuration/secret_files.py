@@ -16,6 +16,7 @@ from components.compose.translation.disk import GitError
 from components.config.fields import compose_files
 from components.config.paths import portable
 from components.mounted_folders import git_files
+from components.project import private_keys
 from components.project.errors import CloudletError
 from components.project.secret_names import editor_copies, is_secret_file
 
@@ -169,7 +170,14 @@ def _by_name(folder: Path, root: Path, skipped: set[Path]) -> Iterator[Path]:
             and Path(above, inner) not in skipped
             and not any(map(origin.of_file, compose_files(Path(above, inner))))
         ]
-        yield from (Path(above, file) for file in files if is_secret_file(file))
+        yield from (Path(above, file) for file in files if _is_secret(Path(above), file))
+
+
+def _is_secret(folder: Path, name: str) -> bool:
+    # Git cannot take a file that this user cannot read, either.
+    with suppress(OSError):
+        return is_secret_file(name) or private_keys.is_key(folder, name)
+    return False
 
 
 def _ignore(file: Path) -> bool:

@@ -1,10 +1,14 @@
 """Planted passwords reach neither git nor an image, and no service gets an empty or foreign one."""
 
+import base64
 import subprocess
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 from catalogue_samples import FileLab, encrypted
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from cloudlet.operations import passphrase
 from cloudlet.operations.configuration import lab_secrets, public_lab, stack_secrets
@@ -238,6 +242,58 @@ def test_a_build_gets_no_planted_password(lab, ignore):
     assert lab.stacks().specs["notes"].services["web"].build.args == {"VERSION": "3"}
     write(lab, {"api/.env": "KEY=another"})
     assert context_of(lab).digest == context.digest
+
+
+def private_key(form):
+    pem, plain = serialization.Encoding.PEM, serialization.NoEncryption()
+    return Ed25519PrivateKey.generate().private_bytes(pem, form, plain).decode()
+
+
+def packed(lab, monkeypatch):
+    """Returns the command line of the builder, and the files that its ignore file leaves."""
+    context, seen = context_of(lab), {}
+    folder = lab.root / context.folder
+
+    def pack(_name, command, *_):
+        (file,) = (word.removeprefix("--file=") for word in command if word.startswith("--file="))
+        sent = replace(context, folder=folder, ignore=Path(f"{file}.dockerignore"))
+        files = filter(Path.is_file, build_context.paths(sent))
+        seen.update({str(file.relative_to(folder)): file.read_text() for file in files})
+        seen["command"] = " ".join(command)
+
+    monkeypatch.setattr(builder, "_run", pack)
+    request = builder.BuildRequest(
+        folder=folder,
+        dockerfile=folder / "Dockerfile",
+        platforms=["linux/arm64"],
+        withheld=context.withheld,
+        args=lab.stacks().specs["notes"].services["web"].build.args,
+    )
+    builder.Buildx(upload=print).push(request, "a:1", builder.TunnelPorts(push=1), print)
+    return seen
+
+
+@pytest.mark.integration
+def test_no_planted_key_or_password_reaches_git_or_an_image(lab, set_secret, monkeypatch):
+    forms = serialization.PrivateFormat
+    ssh, tls = private_key(forms.OpenSSH), private_key(forms.PKCS8)
+    plant(lab)
+    # Known by its name, by the compose file, by the lab's file, and only by its content.
+    keys = ("deploy/id_ed25519", "keys/admin", "lab-key", "deploy/github")
+    write(lab, dict.fromkeys(keys, ssh) | {"certs/server.pem": tls, "app.py": "print()"})
+    lab.set_all({"cloudlet:ssh.privateKeyFile": "notes/lab-key"})
+    git(lab, "init")
+    printed = lab.add_path("notes")
+    printed += set_secret("notes.ADMIN_PASSWORD", typed := "typed-5d1c0b77")
+    git(lab, "add", ".")
+    staged = {name: git(lab, "show", f":{name}") for name in git(lab, "ls-files").splitlines()}
+    image = packed(lab, monkeypatch)
+    assert {"notes/app.py", "Pulumi.school.yaml"} <= staged.keys()
+    assert "app.py" in image
+    planted = [PLANTED, typed, ssh.splitlines()[2], tls.splitlines()[1]]
+    planted.append(base64.b64encode(PLANTED.encode()).decode()[:-4])
+    for place in (staged, image, {"output": printed}):
+        assert [name for name, text in place.items() if any(map(text.count, planted))] == []
 
 
 @pytest.mark.parametrize(
