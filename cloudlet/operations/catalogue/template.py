@@ -6,8 +6,6 @@ its own syntax. So no file contains a secret, and the files stay valid if the la
 
 from __future__ import annotations
 
-import itertools
-import json
 import re
 import tomllib
 from collections.abc import Callable, Container, Iterable, Mapping
@@ -27,7 +25,6 @@ from components.names import name_variables
 
 from . import (
     corrections,
-    helpers,
     known_passwords,
     optional_keys,
     password_hashes,
@@ -35,14 +32,11 @@ from . import (
     source,
     trusted_proxies,
 )
+from .marks import MARK, Marks, as_text, unused_name, variable_name
 
 COMPOSE_FILE = "compose.yaml"
-_REFERENCE = re.compile(r"\$\{([^${}]+)\}")
-_MARK = re.compile(r"\0(\w+)\0")
 _DOMAIN = re.compile(r"\0domain\d+\0")
 _LINE = re.compile(r"\s*([A-Za-z_]\w*)\s*=\s*(.*?)\s*", re.DOTALL | re.ASCII)
-_LONGEST = 1024**2
-_MOST_SECRETS = 100
 
 
 class _Domain(BaseModel):
@@ -112,7 +106,7 @@ def convert(
     correction = corrections.correction_of(template, compose)
     compose = corrections.without_dropped(correction, compose)
 
-    marks = _Marks(settings.variables)
+    marks = Marks(settings.variables)
     variables = {name: marks.variable(name) for name in marks.written}
     environment = _environment(settings.config, marks)
     mounts = _mounted_files(settings.config, marks, correction.dropped)
@@ -212,7 +206,7 @@ class _Texts:
 
 
 def _generate_passwords(
-    texts: _Texts, services: known_passwords.Services, marks: _Marks, built_in: Container[str]
+    texts: _Texts, services: known_passwords.Services, marks: Marks, built_in: Container[str]
 ) -> tuple[list[str], list[str]]:
     """Replaces each hard-coded password in ``texts`` by one secret, in all places that use it.
     Returns the marks of these secrets, and a description of each password that must stay."""
@@ -255,15 +249,11 @@ def _variable_with(mark: str, purpose: str, texts: _Texts) -> str:
     ]
     return next(
         (name for name, value in texts.environment.items() if value == mark),
-        _unused_name(_variable_name(purpose), {*texts.environment, *read, "PWD"}, "_"),
+        unused_name(variable_name(purpose), {*texts.environment, *read, "PWD"}, "_"),
     )
 
 
-def _variable_name(purpose: str) -> str:
-    return re.sub(r"[^A-Z0-9]+|^(?=[0-9]|$)", "_", purpose.upper())
-
-
-def _mounted_files(config: _Config, marks: _Marks, dropped: Container[str]) -> dict[str, str]:
+def _mounted_files(config: _Config, marks: Marks, dropped: Container[str]) -> dict[str, str]:
     files: dict[str, str] = {}
     for mount in config.mounts:
         is_file = mount.path and not mount.path.endswith("/")
@@ -318,7 +308,7 @@ class _MarkRenderer:
             text = text.replace(host, f"\0{variable}\0")
         text = _DOMAIN.sub(f"\0{self.default_host}\0", text)
         # Each mark that is not a secret's now holds the name of its variable.
-        return _MARK.sub(lambda mark: reference(self.secret_names.get(mark[0], mark[1])), text)
+        return MARK.sub(lambda mark: reference(self.secret_names.get(mark[0], mark[1])), text)
 
 
 def _read(files: Mapping[str, str]) -> tuple[_TemplateSettings, str]:
@@ -338,111 +328,14 @@ def _read(files: Mapping[str, str]) -> tuple[_TemplateSettings, str]:
     return settings, re.sub(r"(dokploy-network:\s+)external: true", r"\1driver: overlay", compose)
 
 
-class _Marks:
-    """Expands a template's ``${...}`` references. A secret or domain becomes ``\\0NAME\\0``."""
-
-    def __init__(self, variables: Mapping[str, Any]) -> None:
-        self.written = {name: _text(value) for name, value in variables.items()}
-        self._filled: dict[str, str] = {}
-        self._in_flight: set[str] = set()
-        self._secrets: dict[str, tuple[str, str]] = {}
-        self._numbers = itertools.count()
-
-    def variable(self, name: str) -> str:
-        if name not in self._filled:
-            self._in_flight.add(name)
-            self._filled[name] = self.fill(self.written[name], name)
-            self._in_flight.remove(name)
-        return self._filled[name]
-
-    def fill(self, text: str, purpose: str) -> str:
-        """Expands the references in ``text``. Generated secrets are named after ``purpose``."""
-        if "\0" in text:
-            raise ValueError(f"{purpose} contains a NUL character")
-        filled = ""
-        for index, part in enumerate(_REFERENCE.split(text)):
-            filled += self._value(part, purpose) if index % 2 else part
-            if len(filled) > _LONGEST or len(self._secrets) > _MOST_SECRETS:
-                raise ValueError(f"{purpose} is larger than 1 MiB, or there are too many secrets")
-        return filled
-
-    def secret(self, helper: str, purpose: str) -> str:
-        """Returns the mark of a new secret, which ``helper`` generates."""
-        if len(self._secrets) > _MOST_SECRETS:
-            raise ValueError("there are too many secrets")
-        mark = f"\0secret{next(self._numbers)}\0"
-        self._secrets[mark] = (helper, purpose)
-        return mark
-
-    def token(self, key: str, claims: str, purpose: str) -> str:
-        """Returns the mark of a JSON web token that is signed with the secret marked ``key``."""
-        # The helper's arguments are separated by colons, so it gets the claims as a variable.
-        self._filled[variable := f"claims of {purpose}"] = claims
-        return self.secret(f"jwt:{key}:{variable}", purpose)
-
-    def replace_value(self, value: str, mark: str) -> None:
-        """Replaces the variables with this value, so that tokens are signed with the secret."""
-        self._filled = {
-            name: mark if text == value else text for name, text in self._filled.items()
-        }
-
-    def name_secrets(self, environment: Mapping[str, str], compose: str) -> dict[str, str]:
-        """Returns a variable name for each generated secret, by its placeholder. A secret overrides
-        the ``environment`` variable of the same name. So it reuses a variable's name only if that
-        variable's value is exactly the secret."""
-        names: dict[str, str] = {}
-        taken = {*environment, *re.findall(r"\w+", compose), "PWD", "HOME"}
-        for mark, (_, purpose) in self._secrets.items():
-            same = [name for name, value in environment.items() if value == mark]
-            wanted = _variable_name(purpose)
-            names[mark] = (
-                wanted if wanted in same else same[0] if same else _unused_name(wanted, taken, "_")
-            )
-            taken.add(names[mark])
-        return names
-
-    def make_secrets(self, names: Mapping[str, str], kept: Mapping[str, str]) -> dict[str, str]:
-        def value(mark: str) -> str:
-            if mark in names and names[mark] not in made:
-                # A token may use its own variable as its key. The empty value ends that recursion.
-                made[names[mark]] = ""
-                made[names[mark]] = helpers.secret(self._secrets[mark][0], revealed)
-            return made.get(names.get(mark, ""), "")
-
-        def revealed(variable: str) -> str:
-            return _MARK.sub(lambda mark: value(mark[0]), self._filled.get(variable, variable))
-
-        made = dict(kept)
-        return {name: value(mark) for mark, name in names.items()}
-
-    def _value(self, reference: str, purpose: str) -> str:
-        # In `password = "${password}"`, the reference means the helper; elsewhere, the variable.
-        if reference in self.written and reference not in self._in_flight:
-            return self.variable(reference)
-        if reference == "domain":
-            return f"\0domain{next(self._numbers)}\0"
-        if helpers.SECRET.fullmatch(reference):
-            return self.secret(reference, purpose)
-        return helpers.plain(reference) or f"${{{reference}}}"
-
-
-def _text(value: object) -> str:
-    return value if isinstance(value, str) else json.dumps(value, default=str)
-
-
-def _unused_name(name: str, taken: Container[str], joint: str) -> str:
-    numbered = (f"{name}{joint}{number}" for number in itertools.count(2))
-    return next(
-        candidate for candidate in itertools.chain([name], numbered) if candidate not in taken
-    )
-
-
-def _environment(config: _Config, marks: _Marks) -> dict[str, str]:
+def _environment(config: _Config, marks: Marks) -> dict[str, str]:
     """Returns the template's variables. Dokploy parses each entry as a line of an env file."""
     lines: list[str] = []
     definitions = config.env if isinstance(config.env, list) else [config.env]
     for item in definitions:
-        lines += [item] if isinstance(item, str) else [f"{key}={_text(item[key])}" for key in item]
+        lines += (
+            [item] if isinstance(item, str) else [f"{key}={as_text(item[key])}" for key in item]
+        )
     variables: dict[str, str] = {}
     for line in filter(None, map(_LINE.fullmatch, lines)):
         quoted = re.fullmatch(r"""(["'`])(.*)\1""", line[2], re.DOTALL)
@@ -474,7 +367,7 @@ def _path(written: str) -> str:
 
 
 def _names(
-    config: _Config, marks: _Marks, stack: str
+    config: _Config, marks: Marks, stack: str
 ) -> tuple[dict[str, str], dict[str, dict[str, str]], dict[str, tuple[str, int]], list[str]]:
     """Returns a template's proxy routes by hostname, its routes by URL path, the environment
     variable and container port for each hostname placeholder, and warnings."""
@@ -498,7 +391,7 @@ def _names(
             )
             continue
         wanted = f"{stack}-{domain.service}" if names else stack
-        name = _unused_name(
+        name = unused_name(
             re.sub(r"[^a-z0-9]+", "-", wanted.lower())[: 27 if names else 30].strip("-"), names, "-"
         )
         if _DOMAIN.search(host):
