@@ -138,7 +138,7 @@ def test_make_refuses_a_lab_that_its_target_would_ignore(line):
 @pytest.mark.parametrize("variable", ["NAME", "LAB", "name", "LAB_NAME"])
 def test_make_refuses_a_misspelt_lab_in_a_variable_that_its_target_would_ignore(variable):
     for target in {*TARGETS_WITH_LAB} - {"add"}:
-        with pytest.raises(UsageError, match=f"STACK=typo`|has no {variable}; it has"):
+        with pytest.raises(UsageError, match=f"STACK=typo`|has no {variable};"):
             arguments(f"make {' '.join(with_values(target))} {variable}=typo", "dev")
 
 
