@@ -41,7 +41,9 @@ def committed(folder: Path) -> set[tuple[str, str]]:
     if not (_is_in_repository(folder) and _is_true(folder, *has_commit)):
         return set()
     form = ("--format=", "--raw", "-z", "--no-abbrev", "--no-renames", "--no-show-signature")
-    words = _words(folder, "log", "HEAD", "--relative", *form, "--", ".")
+    # By default, git lists nothing for a merge, and skips a branch whose edits the merge dropped.
+    log = ("-c", "log.diffMerges=separate", "log", "-m", "--full-history", "--root")
+    words = _words(folder, *log, "HEAD", "--relative", *form, "--", ".")
     return {(path, raw.split()[3]) for raw, path in zip(words[::2], words[1::2], strict=False)}
 
 
