@@ -20,6 +20,8 @@ from .upstream import HUB, NotFoundError, RefusedError, Upstream, endpoints, par
 if TYPE_CHECKING:
     from components.config import RegistryLogin
 
+_CREATED = "org.opencontainers.image.created"
+
 
 @dataclass(frozen=True, kw_only=True)
 class Registries:
@@ -54,19 +56,34 @@ def in_registry(upstream: Upstream, digest: str) -> ImageFacts:
     return facts_of(config.get("created"), config.get("config"))
 
 
+def last_built(upstream: Upstream, digest: str) -> int:
+    """Returns the latest build date that an image states, or 0. In a reproducible build, the
+    configuration has the date of the source. Raises RefusedError."""
+    config, dates = _read(upstream, digest)
+    return max(facts_of(date, None).built for date in (config.get("created"), *dates))
+
+
 def configuration(upstream: Upstream, digest: str) -> dict[str, Any]:
     """Returns the config of the image's arm64 build, or else of another. Raises RefusedError."""
+    return _read(upstream, digest)[0]
+
+
+def _read(upstream: Upstream, digest: str) -> tuple[dict[str, Any], list[object]]:
+    """Returns that config, and the dates in the annotations on the way to it."""
     try:
         manifest = parsed(upstream.get(f"manifests/{digest}")[1])
+        annotated = [manifest]
         builds = {
-            platform_name(build["platform"]): build["digest"]
+            platform_name(build["platform"]): build
             for build in manifest.get("manifests") or ()
             if is_described(build.get("platform") or {})
         }
         if builds:
             chosen = builds.get("linux/arm64") or builds[min(builds)]
-            manifest = parsed(upstream.get(f"manifests/{chosen}")[1])
-        return {**parsed(upstream.get(f"blobs/{manifest['config']['digest']}")[1])}
+            manifest = parsed(upstream.get(f"manifests/{chosen['digest']}")[1])
+            annotated += [chosen, manifest]
+        dates = [part["annotations"].get(_CREATED) for part in annotated if part.get("annotations")]
+        return {**parsed(upstream.get(f"blobs/{manifest['config']['digest']}")[1])}, dates
     except (AttributeError, KeyError, TypeError):
         raise NotFoundError("has no configuration of this image") from None
 

@@ -138,7 +138,7 @@ class _CachedRepository:
         if digest not in self._dates:
             self._dates[digest] = None
             with suppress(NotFoundError):
-                if built := image_facts.in_registry(self._upstream, digest).built:
+                if built := image_facts.last_built(self._upstream, digest):
                     self._dates[digest] = datetime.fromtimestamp(built, UTC)
         return self._dates[digest]
 
