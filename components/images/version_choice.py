@@ -6,11 +6,10 @@ built before the running one, because some publishers release old builds under h
 """
 
 import re
+from bisect import bisect_left
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from functools import partial
-from itertools import takewhile
 from typing import Protocol
 
 from components.compose.image_references import familiar, untagged
@@ -147,7 +146,7 @@ class _Chooser:
         stable = [version for version in self._higher if not self._is_ahead(version)]
         updates = self._updates_in_series(stable)
         # Otherwise an application with a release every day would never be updated.
-        too_new = [*takewhile(partial(self._is_built_after, built_before), updates)]
+        too_new = self._built_after(built_before, updates)
         update, search_doubt = self._first_recent(updates[len(too_new) :])
         choice = self._choice_of(update) if update else self._same_tag()
         if too_new:
@@ -170,6 +169,18 @@ class _Chooser:
         if why_no_upgrade:
             return replace(choice, remark=f"cloudlet finds no next series: {why_no_upgrade}")
         return replace(choice, remark=self._left_out())
+
+    def _built_after(self, moment: datetime | None, updates: list[Version]) -> list[Version]:
+        """Returns the first ``updates``, which are too new. Each date costs a pull, so it takes
+        growing steps to an older one, and then searches the last step by halves."""
+
+        def is_older(version: Version) -> bool:
+            return not self._is_built_after(moment, version)
+
+        low, high = 0, 0
+        while high < len(updates) and not is_older(updates[high]):
+            low, high = high + 1, 2 * high + 1
+        return updates[: bisect_left(updates, True, low, min(high, len(updates)), key=is_older)]
 
     def _is_built_after(self, moment: datetime | None, version: Version) -> bool:
         if moment is None or not (digest := self._repository.digest(version.tag)):

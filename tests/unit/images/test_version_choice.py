@@ -264,6 +264,17 @@ def test_a_moved_tag_is_followed_only_to_a_newer_image(tag, date, follows):
     assert cells(f"db:{tag}", history, history.digest("gone"))[0] == (tag if follows else "-")
 
 
+@pytest.mark.parametrize("too_new", [0, 1, 2, 3, 60, 199, 200])
+def test_the_search_for_an_old_enough_release_reads_few_dates(too_new):
+    dates = ["25-01-01"] * (201 - too_new) + ["25-06-01"] * too_new
+    history = History(";".join(f"{date} 1.0.{number}" for number, date in enumerate(dates)))
+    asked, created = set(), history.created
+    history.created = lambda digest: asked.add(digest) or created(digest)
+    choice = choose("app:1.0.0", history, datetime.fromisoformat("2025-03-01"))
+    assert choice.tag == f"1.0.{200 - too_new}"
+    assert len(asked) <= (16 if too_new else 2)
+
+
 MYSQL_9 = "26-08-01 8.4 8.4.11; 24-07-01 9.0; 24-10-01 9.1; 25-01-01 9.2; 25-04-01 9.3"
 
 
