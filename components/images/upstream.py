@@ -105,12 +105,20 @@ class Upstream:
         query = f"n={_TAGS_PER_PAGE}"
         for _ in range(_MAX_PAGES):
             headers, body = self.get(f"tags/list?{query}")
-            tags += parsed(body).get("tags") or ()
+            page: list[str] = parsed(body).get("tags") or []
+            if page and tags[-1:] == page[-1:]:
+                # The registry ignores `last`.
+                return tags
+            tags += page
             # Cloudflare's registry leaves out the angle brackets.
             link = re.match(r"\s*<?([^\s<>;]+)", headers.get("Link", ""))
-            if not link:
+            if link:
+                query = urlsplit(link[1]).query
+            elif len(page) == _TAGS_PER_PAGE:
+                # The specification makes the link optional.
+                query = urlencode({"n": _TAGS_PER_PAGE, "last": page[-1]})
+            else:
                 return tags
-            query = urlsplit(link[1]).query
         raise RefusedError(f"lists more than {len(tags)} tags")
 
     def download(self, digest: str, file: SupportsWrite[bytes]) -> None:

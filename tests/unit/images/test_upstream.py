@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import base64
+import json
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
+from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
@@ -148,6 +150,29 @@ def test_the_list_of_tags_survives_a_short_refusal_and_each_form_of_link(link: s
     with serving(lambda *_: answers.pop(0)) as server:
         assert Upstream(server.base, "a").tags() == ["1", "2", "3"]
     assert server.asked[-1][0] == "/v2/a/tags/list?n=1&last=2"
+
+
+@pytest.mark.parametrize(
+    ("count", "obeys", "requests"),
+    [(999, True, 1), (1000, True, 2), (2500, True, 3), (1000, False, 2), (2500, False, 1)],
+)
+def test_the_list_of_tags_is_complete_without_a_link(
+    count: int, obeys: bool, requests: int
+) -> None:
+    tags = [f"{number:04}" for number in range(count)]
+
+    def answer(path: str, _headers: dict[str, str]) -> Any:
+        query = parse_qs(urlsplit(path).query)
+        later = [tag for tag in tags if tag > query.get("last", [""])[0]]
+        return (
+            200,
+            {},
+            json.dumps({"tags": later[: int(query["n"][0])] if obeys else tags}).encode(),
+        )
+
+    with serving(answer) as server:
+        assert Upstream(server.base, "a").tags() == tags
+    assert len(server.asked) == requests
 
 
 def test_a_registry_that_hangs_up_without_a_word_is_named_by_what_happened(
