@@ -23,7 +23,7 @@ from cloudlet.operations.lifecycle import protection, real_phones, unfinished_do
 from cloudlet.operations.volumes import backup_status
 from cloudlet.program.inputs import backup_args
 from components.phones import installed
-from components.remote.ssh import PhoneError, UnreachableError
+from components.remote.ssh import Host, PhoneError, UnreachableError
 from components.volumes.copies import CopiesProvider
 from components.volumes.copy_passwords import BackupPasswordsProvider
 
@@ -356,6 +356,29 @@ def test_a_refresh_finds_a_phone_that_has_lost_an_earlier_password(owner):
     state["BackupPasswords"] = provider.read("id", state["BackupPasswords"]).outs
     assert owner.up() == ["BackupPasswords"]
     assert "drift" not in provider.read("id", state["BackupPasswords"]).outs
+
+
+def test_a_phone_that_was_off_gets_the_earlier_password_at_the_next_up(monkeypatch):
+    off, kept = {"phone-2"}, []
+
+    def run(props, _script, action, *_, **__):
+        if (name := props["phone"]["name"]) in off:
+            raise UnreachableError(f"{name} does not answer.")
+        kept.extend([name] * (action == "keep"))
+        return ""
+
+    monkeypatch.setattr(installed, "run", run)
+    phones = {
+        name: Host(name=name, host="127.0.0.1", port=22, user="u", key_file="k").to_inputs()
+        for name in ("phone-1", "phone-2")
+    }
+    news = {"phones": phones, "places": [], "password": "second", "previous_passwords": ["first"]}
+    provider = BackupPasswordsProvider()
+    state = provider.create(news).outs
+    assert (kept, provider.diff("id", state, news).changes) == (["phone-1"], True)
+    off.clear()
+    state = provider.update("id", state, news).outs
+    assert ("phone-2" in kept, provider.diff("id", state, news).changes) == (True, False)
 
 
 def test_a_generated_password_that_cannot_be_left_stops_the_removal(owner):
