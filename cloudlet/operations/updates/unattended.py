@@ -8,6 +8,7 @@ from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from components.compose import StackSpec
+from components.images import lock_file
 from components.images.lock_file import StackLock
 from components.project.errors import CloudletError
 from components.project.hints import hint
@@ -29,13 +30,14 @@ Failures = dict[str, CloudletError]
 def install_edited_tags(
     lab: DeployedLab, open_stack: OpenStack, echo: Callable[[str], None]
 ) -> Failures:
-    """Ends the unfinished updates, and updates each stack with data that has a new image."""
+    """Ends the unfinished updates, and updates each stack with data that has a new image. A
+    tag that is skipped, because it was rolled back before, counts as a failure again."""
     specs = _checked_specs(lab)
     failed = _end_unfinished(lab, specs, open_stack, echo)
     locks = lock.load(lab.stack, lab.configured)
     with any_manager(lab.managers, lab.swarm_id) as manager:
         running = services.read(manager)
-    edited: list[str] = []
+    edited: dict[str, Mapping[str, str]] = {}
     for name in _started_stacks(lab, specs, running):
         stack_lock, asked = (
             locks.own(name),
@@ -44,12 +46,17 @@ def install_edited_tags(
         if name in failed and _is_superseded(stack_lock, asked):
             del failed[name]
         if any(asked.values()) and (downgrade_inputs.has_data(specs[name]) or stack_lock.failed):
-            edited.append(name)
+            edited[name] = asked
         elif stack_lock.is_held_back and not lab.configured.stacks[name].auto_update:
             # The files no longer ask for the version that has failed.
             with open_stack(name) as app:
                 app.save(replace(app.own_lock(), is_held_back=False))
-    return failed | _update_each((name for name in edited if name not in failed), open_stack, echo)
+    failed |= _update_each([name for name in edited if name not in failed], open_stack, echo)
+    locks = lock.load(lab.stack, lab.configured)
+    for name, asked in edited.items():
+        if _is_skipped(locks.own(name), asked):
+            failed.setdefault(name, OperationError(lock_file.held_back(name, locks.own(name))))
+    return failed
 
 
 def install_releases(
@@ -81,6 +88,13 @@ def _is_superseded(stack_lock: StackLock, asked: Mapping[str, str]) -> bool:
     tags = {name: image.partition("@")[0] for name, image in asked.items() if image}
     tried = stack_lock.failed.items()
     return any(tags.get(name, old.image) != old.image for name, old in tried)
+
+
+def _is_skipped(stack_lock: StackLock, asked: Mapping[str, str]) -> bool:
+    """Returns whether the files ask for a tag that was rolled back."""
+    tried = stack_lock.failed.items()
+    is_asked = any(asked.get(name, "").partition("@")[0] == old.image for name, old in tried)
+    return stack_lock.is_held_back and is_asked
 
 
 def _checked_specs(lab: DeployedLab) -> dict[str, StackSpec]:

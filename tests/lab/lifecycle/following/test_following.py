@@ -37,7 +37,8 @@ def test_a_merge_keeps_the_good_tag_and_rolls_the_crashing_one_back(lab, site):
     tasks = lab.tasks()
     assert "Updating (school)" not in site.round().output
     site.push()
-    assert "is not tried again" in site.round().ok().output
+    skipped = site.round()
+    assert (skipped.status, "is not tried again" in skipped.output) == (1, True)
     assert lab.tasks() == tasks
 
     site.write("wiki", old)

@@ -119,7 +119,14 @@ def test_a_merge_keeps_each_good_tag_and_every_row_and_is_tried_once(site, edits
     ]
     site.assert_safe()
     site.starts = []
-    assert (site.deploy(), site.starts, site.in_status()) == (([], 0), [], bad)
+    assert (site.deploy(), site.starts, site.in_status()) == ((bad, 0), [], bad)
+
+
+def test_each_run_fails_while_it_skips_a_tag_of_the_files(site):
+    site.write("wiki", site.release("wiki", crashes=True))
+    site.deploy()
+    site.starts = []
+    assert (site.deploy(), site.starts) == ((["wiki"], 0), [])
 
 
 @pytest.mark.parametrize("mend", ["revert", "next tag", "by hand"])
@@ -244,6 +251,12 @@ def test_a_tag_that_mends_an_interrupted_update_is_installed_after_its_rollback(
     site.write("wiki", site.release("wiki"))
     assert (site.deploy(), site.runs["wiki"]) == (([], 0), 2)
     site.assert_safe()
+
+
+def test_the_run_that_ends_a_releases_rollback_reports_its_failure(automatic):
+    automatic.release("wiki", crashes=True)
+    assert automatic.kill(automatic.night, lambda: automatic.stage("wiki") is Stage.RESTORING)
+    assert (automatic.deploy(), automatic.runs["wiki"]) == ((["wiki"], 0), 0)
 
 
 @pytest.mark.integration
