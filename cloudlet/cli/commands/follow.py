@@ -22,7 +22,7 @@ def run(update: bool, retry: bool, seconds: float | None, stack: str) -> int:
     It does one round, and exits. $CLOUDLET_REPORT_URL gets the result.
     """
     from cloudlet.operations.following import report
-    from cloudlet.operations.following.clone import CloneError
+    from cloudlet.operations.following.clone import CloneError, FetchError
     from cloudlet.operations.following.rounds import Follower, RoundResult
 
     url = report.address()
@@ -40,7 +40,8 @@ def run(update: bool, retry: bool, seconds: float | None, stack: str) -> int:
     except CloudletError as error:
         say(error, file=sys.stderr)
         summary = error.summary if isinstance(error, CloneError) else "the round has failed"
-        result = RoundResult(status=1, summary=f"{stack}: {summary}")
+        status = os.EX_TEMPFAIL if isinstance(error, FetchError) else 1
+        result = RoundResult(status=status, summary=f"{stack}: {summary}")
     echo(result.summary)
     if url:
         report.send(url, result, echo)

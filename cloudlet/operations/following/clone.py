@@ -16,6 +16,8 @@ from cloudlet.operations.errors import OperationError
 OWN_SUBJECT: Final = "cloudlet follow:"
 GIT_TIMEOUT_SECONDS: Final = 600
 _IDENTITY: Final = ("-c", "user.name=cloudlet", "-c", "user.email=cloudlet@localhost")
+# No timer can unlock a key for signing.
+_UNSIGNED: Final = ("-c", "commit.gpgSign=false", "-c", "push.gpgSign=false")
 # Some of git's errors quote a URL with its token, which may stand in place of the user name.
 _LOGIN_IN_URL: Final = re.compile(r"(?<=://)[^/\s]+@")
 _GIT_FAILED: Final = "a git command has failed in the clone"
@@ -28,6 +30,10 @@ class CloneError(OperationError):
     def __init__(self, message: str, *, summary: str) -> None:
         super().__init__(message)
         self.summary = summary
+
+
+class FetchError(CloneError):
+    """The remote has not answered, or has refused. A later round may succeed."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -86,7 +92,11 @@ class Clone:
         branch in more than the commits of `follow`."""
         self._refuse_edits("--ignore-submodules=all")
         fetch = ("fetch", "--quiet", "--prune", "--no-recurse-submodules", self.remote)
-        self._git(*fetch, summary="git cannot fetch from the remote")
+        try:
+            self._git(*fetch)
+        except CloneError as error:
+            summary = "git cannot fetch from the remote; a later round tries again"
+            raise FetchError(str(error), summary=summary) from None
         commits = self._git("log", "--format=%h %s", "@{upstream}..HEAD").splitlines()
         if foreign := [
             line for line in commits if not line.partition(" ")[2].startswith(OWN_SUBJECT)
@@ -162,7 +172,7 @@ class Clone:
 def _git(folder: Path, *words: str, summary: str = _GIT_FAILED) -> str:
     try:
         done = subprocess.run(
-            ["git", "-C", str(folder), *words],
+            ["git", "-C", str(folder), *_UNSIGNED, *words],
             env=os.environ | {"GIT_TERMINAL_PROMPT": "0"},
             stdin=subprocess.DEVNULL,
             capture_output=True,

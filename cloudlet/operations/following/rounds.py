@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import asdict, dataclass, replace
 from importlib.util import find_spec
 from pathlib import Path
@@ -23,18 +23,21 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.pulumi_run.process import SIGNALLED
 from cloudlet.toolchain.file_lock import LockTimeoutError, exclusive
 from cloudlet.toolchain.layout import Layout
-from components.project import atomic_file
+from components.images import lock_file
+from components.images.image_lock import LockError
+from components.project import atomic_file, user_files
 from components.project.dial_file import DIAL
 from components.project.folder import is_checkout
 from components.project.hints import hint
 from components.project.own_program import SCHEMA
 
-from .clone import Clone
+from .clone import Clone, CloneError
 
 # A phone may stay off for weeks, and each attempt may restart a service whose edit is at fault.
 QUICK_ATTEMPTS: Final = 6
 SLOW_RETRY_SECONDS: Final = 3600
 TURN_TIMEOUT_SECONDS: Final = 3600
+_UNFINISHED: Final = (None, os.EX_TEMPFAIL)
 # The shell has the lock as its stdin for as long as the command runs, and passes it to no process:
 # Pulumi's plugins outlive a killed run, and would keep the lock from the round that ends them.
 _HOLDING_LOCK: Final = ("/bin/sh", "-c", 'trap : HUP INT TERM; "$@" </dev/null; exit $?', "sh")
@@ -50,20 +53,34 @@ class LastRun:
     began: float = 0
     requirements: str | None = None
     """The text of requirements.txt whose packages are installed."""
+    update_status: int | None = 0
+    """Like ``status``, for the last `update` since that deployment."""
 
     @property
     def is_open(self) -> bool:
-        """Whether a further attempt may succeed without a new commit."""
-        return self.status in (None, os.EX_TEMPFAIL)
+        """Whether a further `up` may succeed without a new commit. It also ends an update."""
+        return self.status in _UNFINISHED or (not self.status and self.update_status in _UNFINISHED)
 
     def is_due(self, commit: str, now: float) -> bool:
         """Returns whether a round that has pulled ``commit`` must deploy it."""
-        may_retry = self.attempts < QUICK_ATTEMPTS or abs(now - self.began) >= SLOW_RETRY_SECONDS
-        return commit != self.commit or (self.is_open and may_retry)
+        return commit != self.commit or (self.is_open and self._may_retry(now))
+
+    def is_update_due(self, now: float) -> bool:
+        """Returns whether only `update` can end the last update, because the commit has failed."""
+        return not self.is_open and self.update_status in _UNFINISHED and self._may_retry(now)
 
     def started(self, commit: str, now: float) -> "LastRun":
         attempts = self.attempts + 1 if self.is_open and commit == self.commit else 1
-        return replace(self, commit=commit, status=None, attempts=attempts, began=now)
+        return replace(
+            self, commit=commit, status=None, update_status=0, attempts=attempts, began=now
+        )
+
+    def updating(self, now: float) -> "LastRun":
+        attempts = self.attempts + 1 if self.update_status in _UNFINISHED else 0
+        return replace(self, update_status=None, attempts=attempts, began=now)
+
+    def _may_retry(self, now: float) -> bool:
+        return self.attempts < QUICK_ATTEMPTS or abs(now - self.began) >= SLOW_RETRY_SECONDS
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -92,27 +109,41 @@ class Follower:
             except LockTimeoutError:
                 summary = f"{self.stack.name}: an earlier round still runs; a later one tries again"
                 return RoundResult(status=os.EX_TEMPFAIL, summary=summary)
-            last = self._load()
-            # Only a killed round has left more than a lock file that somebody's `update` wrote.
-            clone.commit(self._own_files() if last.status is None else [self._lock_file()])
+            last = self._commit_leftovers(clone, self._load())
             clone.pull(self._lock_file())
-            commit, update_status = clone.head(), 0
+            commit = clone.head()
             is_due = retry or last.is_due(commit, time.time())
+            update = update or (not is_due and last.is_update_due(time.time()))
             if is_due or update:
                 clone.check_out_submodules()
-                running = last.started(commit, time.time())
-                self._save(running)
                 if is_due:
+                    self._save(running := last.started(commit, time.time()))
                     last = self._up(running, mutex)
                 if update and not last.is_open:
-                    update_status = self._cloudlet("update", mutex)
-                if update_status == os.EX_TEMPFAIL:
-                    # The next round's `up` then ends an update that was interrupted.
-                    last = replace(last, status=update_status, attempts=0)
+                    self._save(running := last.updating(time.time()))
+                    last = replace(running, update_status=self._cloudlet("update", mutex))
                 clone.commit(self._own_files())
                 self._save(replace(last, commit=clone.head()))
+            return self._push(clone, self._result(commit, last))
+
+    def _commit_leftovers(self, clone: Clone, last: LastRun) -> LastRun:
+        """Commits a lock file that somebody's `update` wrote, and all that a killed round left."""
+        is_same = clone.head() == last.commit
+        was_killed = None in (last.status, last.update_status)
+        clone.commit(self._own_files() if was_killed else [self._lock_file()])
+        if last.update_status is None:
+            commit = clone.head() if is_same else last.commit
+            self._save(last := replace(last, commit=commit, update_status=os.EX_TEMPFAIL))
+        return last
+
+    def _push(self, clone: Clone, result: RoundResult) -> RoundResult:
+        """Pushes the lock file, and adds a failure to the round's ``result``."""
+        try:
             clone.push()
-        return self._result(commit, last, update_status)
+        except CloneError as error:
+            self.echo(f"error: {error}")
+            return RoundResult(status=1, summary=f"{result.summary}; {error.summary}")
+        return result
 
     def _await_turn(self, turn: ExitStack, *, update: bool, retry: bool) -> int:
         """Locks the clone until ``turn`` ends, and returns the lock's file descriptor. Raises
@@ -160,18 +191,32 @@ class Follower:
             [*_HOLDING_LOCK, *command], cwd=self.layout.root, stdin=mutex, check=False
         ).returncode
 
-    def _result(self, commit: str, last: LastRun, update_status: int) -> RoundResult:
+    def _result(self, commit: str, last: LastRun) -> RoundResult:
         start = f"{self.stack.name}: commit {commit[:8]}"
         if last.is_open:
             summary = f"{start} could not be completed; a later round tries again"
             return RoundResult(status=os.EX_TEMPFAIL, summary=summary)
         if last.status:
-            retry = hint("follow", retry=True)
-            summary = f"{start} has failed; push a new commit, or run `{retry}`"
-            return RoundResult(status=1, summary=summary)
-        if update_status:
+            advice = [
+                *self._held_back(),
+                f"push a new commit, or run `{hint('follow', retry=True)}`",
+            ]
+            return RoundResult(status=1, summary=f"{start} has failed; {'; '.join(advice)}")
+        if last.update_status:
             return RoundResult(status=1, summary=f"{start} is deployed, but an update has failed")
         return RoundResult(status=0, summary=f"{start} is deployed")
+
+    def _held_back(self) -> list[str]:
+        """Returns advice for each stack that a retry would skip."""
+        # `up` reports a damaged lock file.
+        with suppress(OSError, LockError):
+            locks = lock_file.read(user_files.read_text(self._lock_file()), source="")
+            return [
+                f"{name} was rolled back, and only `{hint('update', app=name)}` tries that again"
+                for name, lock in locks.stacks.items()
+                if lock.is_held_back
+            ]
+        return []
 
     def _lock_file(self) -> Path:
         written = (plain_file.settings(self.stack.file) or {}).get("lock")

@@ -7,6 +7,7 @@ import signal
 import subprocess
 import sys
 import threading
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -15,6 +16,9 @@ from cloudlet import cli
 from cloudlet.operations import pulumi_cli
 from cloudlet.operations.following import rounds
 from cloudlet.toolchain.file_lock import exclusive
+from components.images import lock_file
+from components.images.image_lock import Locked
+from components.images.lock_file import LockFile, StackLock
 from components.project import polling
 
 pytestmark = pytest.mark.integration
@@ -135,7 +139,8 @@ def test_a_locked_lab_or_a_killed_run_is_tried_again_and_later_once_an_hour(
 
 
 @pytest.mark.parametrize(
-    ("update", "status", "next_round"), [("", 0, []), ("exit 1", 1, []), ("exit 75", 75, ["2 up"])]
+    ("update", "status", "next_round"),
+    [("", 0, (0, [])), ("exit 1", 1, (1, [])), ("exit 75", 75, (0, ["2 up"]))],
 )
 def test_the_flag_adds_the_updates_and_an_interrupted_one_is_ended_soon(
     site, update, status, next_round
@@ -144,7 +149,89 @@ def test_the_flag_adds_the_updates_and_an_interrupted_one_is_ended_soon(
     site.does(update=f"echo updated >{LOCK}; {update}")
     site.push()
     assert (site.round("--update"), site.pushed()) == ((status, ["2 up", "2 update"]), "updated")
-    assert site.round() == (0, next_round)
+    assert site.round() == next_round
+
+
+@pytest.mark.parametrize("mend", ["--update", "--retry", "commit"])
+def test_a_failed_update_is_reported_until_something_is_deployed(site, mend):
+    site.does(update="exit 1")
+    assert [site.round("--update"), site.round(), site.round()] == [
+        (1, ["1 update"]),
+        (1, []),
+        (1, []),
+    ]
+    assert "an update has failed" in site.printed
+    site.does()
+    site.push() if mend == "commit" else site.round(mend)
+    assert site.round()[0] == 0
+
+
+def test_an_interrupted_update_does_not_deploy_a_failed_commit_again(site):
+    site.does(up="exit 1", update="exit 75")
+    site.push()
+    assert site.round() == (1, ["2 up"])
+    assert site.round("--update") == (1, ["2 update"])
+    assert [site.round() for _ in range(7)] == [(1, ["2 update"])] * 6 + [(1, [])]
+
+
+def test_a_killed_update_does_not_deploy_a_failed_commit_again(site, monkeypatch):
+    site.does(up="exit 1")
+    site.push()
+    site.round()
+    with monkeypatch.context() as patch, suppress(SystemExit):
+        patch.setattr(rounds.Follower, "_cloudlet", lambda *_: sys.exit())
+        site.round("--update")
+    (site.clone / LOCK).write_text("trying")
+    assert [site.round(), site.round()] == [(1, ["2 update"]), (1, [])]
+
+
+def test_no_update_runs_while_the_deployment_is_open(site):
+    site.does(up="exit 75")
+    site.push()
+    assert site.round("--update") == (75, ["2 up"])
+
+
+def test_the_summary_of_a_failed_commit_names_a_stack_that_was_rolled_back(site):
+    held = StackLock(
+        failed={"web": Locked(digest=f"sha256:{'0' * 64}", image="a:2", platforms=())},
+        is_held_back=True,
+    )
+    (site.home / "lock").write_text(lock_file.write(LockFile(stacks={"wiki": held})))
+    site.does(up=f"cp ~/lock {LOCK}; exit 1")
+    site.push()
+    for _ in range(2):
+        assert site.round()[0] == 1
+        assert re.search(r"has failed; wiki was rolled back.*update (APP=)?wiki", site.printed)
+
+
+def test_a_git_host_that_does_not_answer_needs_nobody(site):
+    site.push()
+    shell(site.home, "mv remote gone")
+    assert site.round() == (75, [])
+    assert "does not appear to be a git repository" in site.printed
+    assert "school: git cannot fetch" in site.printed
+    shell(site.home, "mv gone remote")
+    assert site.round() == (0, ["2 up"])
+
+
+@pytest.mark.parametrize(("ending", "result"), [("", "is deployed"), ("exit 1", "has failed")])
+def test_a_rejected_push_is_reported_with_the_commits_result(site, ending, result):
+    site.does(up=f"echo new >{LOCK}; {ending}")
+    site.push()
+    (hook := site.home / "remote/hooks/update").write_text("#!/bin/sh\nexit 1")
+    hook.chmod(0o755)
+    assert site.round() == (1, ["2 up"])
+    assert re.search(rf"school: commit \w+ {result}.*cannot push the lock file", site.printed)
+
+
+def test_a_key_for_signing_that_cannot_be_unlocked_stops_no_round(site):
+    shell(site.clone, "git config gpg.program false; git config commit.gpgSign true")
+    shell(site.clone, "git config push.gpgSign true")
+    site.does(up=f"echo new >{LOCK}; cd ../admin; git commit -qm Later --allow-empty; git push -q")
+    site.push()
+    site.round()
+    site.does()
+    assert (site.round(), site.pushed()) == ((0, ["2 up"]), "new")
 
 
 def test_the_round_after_a_kill_waits_for_the_command_and_keeps_what_it_wrote(site):
@@ -299,7 +386,6 @@ def test_new_requirements_are_installed_before_the_deployment(site):
         ("git switch -qc other", "is on no branch", "follows no remote branch"),
         ("git remote remove origin", "git remote add", "has no remote"),
         ("mv .git ../git; git init -q", "git remote add", "has no remote"),
-        ("mv ../remote ../gone", "does not appear to be a git repository", "cannot fetch"),
         ("mv .git ../git", "not a git repository", "no usable repository"),
         ("echo >>Pulumi.yaml", "edits in Pulumi.yaml", "has uncommitted edits"),
     ],
