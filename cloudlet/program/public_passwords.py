@@ -1,10 +1,11 @@
 """Keeps passwords that anyone can decrypt from protecting more than simulated phones."""
 
 import os
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 
 from components import config
+from components.config.names import Target
 from components.project import lab_key, public_passphrase, stack_settings
 from components.project.hints import hint
 from components.project.run_log import CONFIG_FILE
@@ -36,7 +37,7 @@ def check(lab: config.LabConfig, root: Path, deployed: Collection[str]) -> None:
 
 
 def _exposed(lab: config.LabConfig, deployed: Collection[str]) -> Iterator[str]:
-    names = lab.names.targets if lab.names else {}
+    names: Mapping[str, Target] = lab.names.targets if lab.names else {}
     addresses = (phone.address for phone in lab.phones.values())
     has_real_phone = not all(address.startswith(SIMULATED_NETWORKS) for address in addresses)
 
