@@ -188,20 +188,24 @@ def _refuse_lab_in_name(target: str, make: MakeCall) -> None:
 def _refuse_unknown_lab(target: str, make: MakeCall) -> None:
     """Refuses `make up scool` and `make up NAME=scool`, which would act on the default lab."""
     if words := [word for word in make.bare_words if not make.may_have_rule(word)]:
-        raise UsageError(f"there is no target {words[0]}; {_lab_advice(target, words[0])}")
+        raise UsageError(f"there is no target {words[0]}; {_value_advice(target, words[0], make)}")
     if "STACK" in make.typed:
         return
     used = {name for goal in (target, *make.goals) for name in _variables_of(goal)}
     for name in make.typed:
         value, letters = make.value(name), re.sub("[^A-Z]", "", name.upper())
         if name not in used and value != make.stack and _LAB_VARIABLE.fullmatch(letters):
-            missing = "".join(
-                f"write {variable.name}={value}, or "
-                for variable in TARGETS[target][:1]
-                if variable.kind.endswith("argument") and not make.value(variable.name)
-            )
-            advice = _lab_advice(target, value)
-            raise UsageError(f"`make {target}` has no {name}; {missing}{advice}")
+            raise UsageError(f"`make {target}` has no {name}; {_value_advice(target, value, make)}")
+
+
+def _value_advice(target: str, value: str, make: MakeCall) -> str:
+    """Returns where a stray value may belong: in the first argument that is absent, or in STACK."""
+    names = [variable.name for variable in TARGETS[target] if variable.kind.endswith("argument")]
+    if target in WITH_SHELL_LINE:
+        names.append("CMD")
+    absent = [name for name in names if not make.value(name)]
+    advice = _lab_advice(target, value)
+    return f"write {absent[0]}={value}, or {advice}" if absent else advice
 
 
 def _refuse_lab_for_clean(make: MakeCall) -> None:

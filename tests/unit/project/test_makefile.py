@@ -290,6 +290,20 @@ def test_a_misspelt_bare_lab_runs_nothing_but_a_users_target_may_follow(checkout
     assert checkout.make("up", "after_up").returncode == 0
 
 
+@pytest.mark.parametrize(
+    ("line", "advice"),
+    [
+        ("logs notes_web", "write SERVICE=notes_web, or"),
+        ("shell phone-1", "write PHONE=phone-1, or"),
+        ("exec SERVICE=notes_web ls", "write CMD=ls, or"),
+    ],
+)
+def test_a_bare_word_in_place_of_an_argument_gets_that_advice(
+    checkout: Checkout, line: str, advice: str
+) -> None:
+    assert advice in checkout.make(*line.split()).stderr
+
+
 @pytest.mark.parametrize("word", ["PHONE=4", "4"])
 def test_a_typo_does_not_start_the_whole_bench(checkout: Checkout, word: str) -> None:
     assert "write PHONES=4" in checkout.make("bench", word).stderr
