@@ -37,26 +37,32 @@ def check(lab: config.LabConfig, root: Path, deployed: Collection[str]) -> None:
 
 
 def _exposed(lab: config.LabConfig, deployed: Collection[str]) -> Iterator[str]:
+    """Yields the name of each password that is refused."""
     names: Mapping[str, Target] = lab.names.targets if lab.names else {}
     addresses = (phone.address for phone in lab.phones.values())
     has_real_phone = not all(address.startswith(SIMULATED_NETWORKS) for address in addresses)
 
-    def is_exposed(services: str, *, is_public: bool) -> bool:
+    def is_exposed(*, is_public: bool, runs: bool) -> bool:
         if not has_real_phone:
             return is_public
         # A real lab that runs with them gets a warning instead, so that it can still be repaired.
-        return is_simulated(lab.name) or not any(name.startswith(services) for name in deployed)
+        return is_simulated(lab.name) or not runs
 
-    public = [
-        target.service
+    running = {_stack_of(service, lab) for service in deployed}
+    public = {
+        _stack_of(target.service, lab)
         for main in names.values()
         if main.public
         for target in (main, *main.paths.values())
-    ]
+    }
     for name, stack in lab.stacks.items():
-        is_public = any(service.startswith(f"{name}_") for service in public)
-        if is_exposed(f"{name}_", is_public=is_public):
+        if is_exposed(is_public=name in public, runs=name in running):
             yield from (f"{name}.{key}" for key in stack.secrets)
     for name, target in names.items():
-        if target.login and is_exposed(target.service, is_public=target.public):
+        if target.login and is_exposed(is_public=target.public, runs=target.service in deployed):
             yield f"namePasswords.{name}"
+
+
+def _stack_of(service: str, lab: config.LabConfig) -> str:
+    """Returns the stack of a service in Swarm, or "". A stack's name may have underscores, too."""
+    return max((name for name in lab.stacks if service.startswith(f"{name}_")), key=len, default="")

@@ -26,10 +26,11 @@ def up(tmp_path, monkeypatch):
     monkeypatch.setattr(inputs.pulumi, "get_stack", lambda: "school")
     (tmp_path / "app.yml").write_text("services: {web: {image: web}}")
 
-    def is_refused(phones, *, runs=False, key="encryptionsalt: v1:a", **settings):
-        last = LastDeployment(services={"app_web": ImageVolumes()} if runs else {})
+    def is_refused(phones, *, runs="", key="encryptionsalt: v1:a", **settings):
+        last = LastDeployment(services={runs: ImageVolumes()} if runs else {})
         monkeypatch.setattr(inputs, "_image_mounts", lambda *_: ImageMounts(last=last))
-        lab = FileLab.at(tmp_path, phones=phones, stacks={"app": {"file": "app.yml"}}, **settings)
+        stacks = {"app": {"file": "app.yml"}, "app_two": {"file": "app.yml"}}
+        lab = FileLab.at(tmp_path, phones=phones, stacks=stacks, **settings)
         lab.file.write_text(f"{lab.file.read_text()}{key}\n")
         values = lab.configuration()
         try:
@@ -57,7 +58,7 @@ def test_they_start_on_simulated_phones_only(up, passwords):
     assert up(SIMULATED | REAL, **passwords)
 
 
-@pytest.mark.parametrize("runs", [False, True])
+@pytest.mark.parametrize("runs", ["", "app_web"])
 @pytest.mark.parametrize(
     "passwords", [OWN | name(public=True), LOGIN | name(public=True, login=True)]
 )
@@ -66,7 +67,13 @@ def test_the_simulated_lab_does_not_open_them_to_the_internet(up, passwords, run
 
 
 def test_a_real_lab_that_runs_with_them_is_still_deployed(up):
-    assert not up(REAL, runs=True, **OWN)
+    assert not up(REAL, runs="app_web", **OWN)
+
+
+def test_a_stack_is_not_taken_for_one_whose_name_begins_alike(up):
+    assert up(REAL, runs="app_two_web", **OWN)
+    assert up(REAL, runs="app_web2", **LOGIN, **name(login=True))
+    assert not up(SIMULATED, **OWN, **name(public=True, service="app_two_web:80"))
 
 
 def test_other_labs_are_not_concerned(up, monkeypatch):
