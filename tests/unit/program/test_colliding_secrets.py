@@ -17,8 +17,12 @@ services:
 """
 
 
-@pytest.fixture
-def deploy(tmp_path, monkeypatch):
+def secret(value):
+    return {"4dabf18193072939515e22adb298388d": "1b47", "plaintext": json.dumps(value)}
+
+
+@pytest.fixture(params=[False, True], ids=["one secret", "nested secrets"])
+def deploy(tmp_path, monkeypatch, request):
     """Loads the lab after an `up` that has given the services these variables."""
     (tmp_path / "compose.yaml").write_text(COMPOSE)
     (tmp_path / ".env").write_text("DB_PASSWORD=own-value\n")
@@ -26,9 +30,9 @@ def deploy(tmp_path, monkeypatch):
     lab = FileLab.at(tmp_path, secrets=secrets, stacks={"notes": {"compose": "compose.yaml"}})
 
     def rollout(service, variables):
-        marker = "4dabf18193072939515e22adb298388d"
-        secret = [{marker: "1b47", "plaintext": json.dumps(line)} for line in variables]
-        inputs = {"service": service, "spec": {"TaskTemplate": {"ContainerSpec": {"Env": secret}}}}
+        # The recorded states have the whole list as one secret.
+        container = {"Env": secret([*map(secret, variables)] if request.param else variables)}
+        inputs = {"service": service, "spec": {"TaskTemplate": {"ContainerSpec": container}}}
         return {"type": "pulumi-python:dynamic/cloudlet:Rollout", "inputs": inputs}
 
     def decrypted(deployed):
