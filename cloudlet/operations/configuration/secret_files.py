@@ -29,14 +29,14 @@ _UNSEARCHED = {".git", ".cloudlet", ".venv", "node_modules", "site-packages", "v
 @contextmanager
 def ignored_if_refused(edit: LabEdit, file: Path, show: Callable[[str], None]) -> Generator[None]:
     """If the ``with`` block refuses the compose file ``file``, makes git ignore those files of its
-    folder that are secret by name. The user may run `git add` before correcting the mistake."""
+    folder that are secret by name or content. The user may run `git add` before the correction."""
     others = _stack_folders(edit)
     try:
         yield
     except CloudletError:
         if not origin.of_file(file):
             folder, root = file.parent.resolve(), edit.root.resolve()
-            files = _in_reach([folder / ".env", *_by_name(folder, root, others)], folder, root)
+            files = _in_reach([folder / ".env", *_search(folder, root, others)], folder, root)
             try:
                 _ignore_all(files, edit.root, "this application", show)
             except OperationError as error:
@@ -133,7 +133,7 @@ def _files(edit: LabEdit, name: str) -> tuple[set[Path], set[Path]]:
     spec = stack_files.load_from(source, lab, stack, builds=True)
     folder = stack.files[0].parent.resolve()
     data = {Path(data.source).resolve() for data in spec.data_folders if data.source}
-    found = _by_name(folder, root, data | _stack_folders(edit))
+    found = _search(folder, root, data | _stack_folders(edit))
     files = _in_reach([*(folder / file for file in spec.secret_files), *found], folder, root)
     read = {Path(os.path.normpath(file)) for file in source.folder.opened}
     return files, {file for file in read if file.is_file() and file.resolve() in files}
@@ -156,7 +156,7 @@ def _in_reach(files: Iterable[Path], folder: Path, root: Path) -> set[Path]:
     }
 
 
-def _by_name(folder: Path, root: Path, skipped: set[Path]) -> Iterator[Path]:
+def _search(folder: Path, root: Path, skipped: set[Path]) -> Iterator[Path]:
     """Yields the secret files below ``folder``, except in the subfolders ``skipped`` and in those
     of the catalogue's applications, which another lab may have."""
     # The project's own folder also has the files of other stacks.

@@ -249,6 +249,16 @@ def private_key(form):
     return Ed25519PrivateKey.generate().private_bytes(pem, form, plain).decode()
 
 
+def test_a_build_keeps_a_key_that_it_asks_for_and_those_of_other_projects(lab):
+    key = private_key(serialization.PrivateFormat.PKCS8)
+    plant(lab)
+    kept = dict.fromkeys(("testdata/asked.pem", "vendor/tls/a.key", "node_modules/a/b.pem"), key)
+    kept |= {"quoting.py": f'KEY = """\n{key}"""', "ca.pem": "-----BEGIN CERTIFICATE-----\n"}
+    write(lab, kept | {"testdata/other.pem": key, ".dockerignore": "!testdata/asked.pem\n"})
+    lab.add_path("notes")
+    assert {*context_of(lab).secret_files} & {*kept, "testdata/other.pem"} == {"testdata/other.pem"}
+
+
 def packed(lab, monkeypatch):
     """Returns the command line of the builder, and the files that its ignore file leaves."""
     context, seen = context_of(lab), {}
