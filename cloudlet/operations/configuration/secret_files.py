@@ -16,6 +16,7 @@ from components.compose.translation.disk import GitError
 from components.config.fields import compose_files
 from components.config.paths import portable
 from components.mounted_folders import git_files
+from components.project import private_keys
 from components.project.errors import CloudletError
 from components.project.secret_names import editor_copies, is_secret_file
 
@@ -28,14 +29,14 @@ _UNSEARCHED = {".git", ".cloudlet", ".venv", "node_modules", "site-packages", "v
 @contextmanager
 def ignored_if_refused(edit: LabEdit, file: Path, show: Callable[[str], None]) -> Generator[None]:
     """If the ``with`` block refuses the compose file ``file``, makes git ignore those files of its
-    folder that are secret by name. The user may run `git add` before correcting the mistake."""
+    folder that are secret by name or content. The user may run `git add` before the correction."""
     others = _stack_folders(edit)
     try:
         yield
     except CloudletError:
         if not origin.of_file(file):
             folder, root = file.parent.resolve(), edit.root.resolve()
-            files = _in_reach([folder / ".env", *_by_name(folder, root, others)], folder, root)
+            files = _in_reach([folder / ".env", *_search(folder, root, others)], folder, root)
             try:
                 _ignore_all(files, edit.root, "this application", show)
             except OperationError as error:
@@ -52,9 +53,9 @@ def kept_out_of_git(edit: LabEdit, name: str, show: Callable[[str], None]) -> Ge
     """
     with ignored_if_refused(edit, edit.lab().stacks[name].files[0], show):
         files, read = _files(edit, name)
-    if needed := {str(edit.written_paths([file])) for file in read}:
-        listed = edit.get("stacks", name).get("localFiles") or ()
-        edit.set(("stacks", name, "localFiles"), sorted({*listed, *needed}))
+    listed = {Path(os.path.normpath(file)) for file in edit.lab().stacks[name].local_files}
+    if needed := sorted(str(edit.written_paths([file])) for file in read - listed):
+        edit.extend(("stacks", name, "localFiles"), needed)
     tracked = _ignore_all(files, edit.root, name, show)
     yield
     # A .gitignore has no effect on a file in the index.
@@ -132,7 +133,7 @@ def _files(edit: LabEdit, name: str) -> tuple[set[Path], set[Path]]:
     spec = stack_files.load_from(source, lab, stack, builds=True)
     folder = stack.files[0].parent.resolve()
     data = {Path(data.source).resolve() for data in spec.data_folders if data.source}
-    found = _by_name(folder, root, data | _stack_folders(edit))
+    found = _search(folder, root, data | _stack_folders(edit))
     files = _in_reach([*(folder / file for file in spec.secret_files), *found], folder, root)
     read = {Path(os.path.normpath(file)) for file in source.folder.opened}
     return files, {file for file in read if file.is_file() and file.resolve() in files}
@@ -155,7 +156,7 @@ def _in_reach(files: Iterable[Path], folder: Path, root: Path) -> set[Path]:
     }
 
 
-def _by_name(folder: Path, root: Path, skipped: set[Path]) -> Iterator[Path]:
+def _search(folder: Path, root: Path, skipped: set[Path]) -> Iterator[Path]:
     """Yields the secret files below ``folder``, except in the subfolders ``skipped`` and in those
     of the catalogue's applications, which another lab may have."""
     # The project's own folder also has the files of other stacks.
@@ -169,7 +170,14 @@ def _by_name(folder: Path, root: Path, skipped: set[Path]) -> Iterator[Path]:
             and Path(above, inner) not in skipped
             and not any(map(origin.of_file, compose_files(Path(above, inner))))
         ]
-        yield from (Path(above, file) for file in files if is_secret_file(file))
+        yield from (Path(above, file) for file in files if _is_secret(Path(above), file))
+
+
+def _is_secret(folder: Path, name: str) -> bool:
+    # Git cannot take a file that this user cannot read, either.
+    with suppress(OSError):
+        return is_secret_file(name) or private_keys.is_key(folder, name)
+    return False
 
 
 def _ignore(file: Path) -> bool:
