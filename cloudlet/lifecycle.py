@@ -12,7 +12,7 @@ from cloudlet.display.running import PulumiRun
 from cloudlet.operations import new_passphrase, recorded
 from cloudlet.operations.configuration import backup_passwords
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.lifecycle import old_definitions
+from cloudlet.operations.lifecycle import old_definitions, stored_keys
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.pulumi_run.process import INTERRUPTED, SIGNALLED
@@ -55,6 +55,7 @@ def up(
 
         unfinished_down.check(lab)
     backup_passwords.before_up(lab)
+    stored_keys.remove(lab)
     options = RunOptions(unattended=unattended)
     watch = PulumiRun(stack=stack, verbose=verbose, up_follows=refresh_first, options=options)
     status = _deploy(watch, yes=yes)
@@ -238,6 +239,7 @@ def pulumi(*arguments: str, watch: PulumiRun) -> int:
     """Runs a Pulumi command, and waits for it to exit even after Ctrl-C. Returns its exit code."""
     # The command may have added secrets to the lab.
     PulumiStack.named(watch.stack).start_log()
+    stored_keys.use_own_key(PulumiStack.named(watch.stack))
     try:
         return watch.run(arguments)
     except (ToolchainError, UnreadableStateError) as error:

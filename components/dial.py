@@ -70,6 +70,8 @@ def forget(swarm: str) -> None:
 def main(swarm: str, user: str, key_file: str, managers: Sequence[str]) -> None:
     """Relays stdin and stdout to a reachable manager's SSH server, until one side closes."""
     epoch = _epoch(swarm)
+    if Path(link := key_link(key_file, *place_of(managers[0]))).exists():
+        key_file = link
     connection = _connect_to_cached(swarm, managers) or _find_manager(
         swarm, user, key_file, managers
     )
@@ -91,6 +93,13 @@ def place_of(manager: str) -> tuple[str, int]:
     """Returns the host and the port of ``HOST,PORT,HOSTKEY``."""
     host, port, _ = manager.split(",")
     return host, int(port)
+
+
+def key_link(key_file: str, host: str, port: int) -> str:
+    """Returns where a project links to this computer's key for a phone, if that key is not at the
+    path ``key_file`` that Pulumi's state has."""
+    digest = hashlib.sha256(f"{key_file} {host} {port}".encode()).hexdigest()[:16]
+    return f".cloudlet/keys/{digest}"
 
 
 def _connect(manager: str) -> socket.socket:

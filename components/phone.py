@@ -12,7 +12,7 @@ from pulumi_command import remote
 from .compose import StackSpec
 from .config.model import Cleanup, Routing
 from .images.registry_place import RegistryPlace
-from .phones import battery, wifi
+from .phones import battery, stored_key_file, wifi
 from .phones.admission import Admission
 from .phones.commands import PhoneCommands
 from .phones.condition import Condition, ConditionArgs
@@ -56,9 +56,6 @@ class PhoneArgs:
     password: pulumi.Input[str]
     """The user's password for the first login (secret). Empty if the SSH key is already installed,
     and sudo or doas needs no password."""
-    private_key: pulumi.Input[str] | None
-    """The text of the key at ``host.key_file`` (secret). ``None`` with ``key_in_agent``, and in a
-    preview on a computer without the key."""
     docker_config: Mapping[str, Any]
     """Keys that are merged into the phone's ``daemon.json``."""
     routing: Routing
@@ -90,7 +87,9 @@ class PhoneArgs:
     """The IPv4 addresses that no container in the network ``cloudlet-public`` may reach. If there
     are any, the phone's own addresses are blocked, too."""
     key_in_agent: bool = False
-    """Whether ssh-agent has the key, as it must if the key has a passphrase."""
+    """Ignored: cloudlet uses ssh-agent if the key at ``host.key_file`` has a passphrase."""
+    private_key: pulumi.Input[str] | None = None
+    """Ignored, so that the key does not get into Pulumi's state."""
     admission: Admission = field(default_factory=Admission)
     """Who else may log in, and where passwords are allowed."""
     after: tuple[pulumi.Resource, ...] = ()
@@ -171,9 +170,10 @@ class Phone(pulumi.ComponentResource):
         self.args = args
         self._steps: dict[str, str] = {}
 
+        host = stored_key_file.keep(args.host)
         self.contact = contact = Contact(
             f"{name}-contact",
-            host=args.host,
+            host=host,
             password=args.password,
             cleanup=args.cleanup,
             admission=args.admission,
@@ -181,12 +181,7 @@ class Phone(pulumi.ComponentResource):
                 parent=self, depends_on=[*args.after], additional_secret_outputs=["password"]
             ),
         )
-        self._commands = PhoneCommands(
-            args.host,
-            host_key=contact.known_key,
-            private_key=args.private_key,
-            key_in_agent=args.key_in_agent,
-        )
+        self._commands = PhoneCommands(host, host_key=contact.known_key)
         self.host = self._commands.host
 
         # Before Docker starts, because Docker's own errors about a missing kernel feature are hard

@@ -16,6 +16,7 @@ import threading
 from collections.abc import Awaitable, Callable, Generator, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from importlib import metadata
+from pathlib import Path
 from types import FrameType, SimpleNamespace
 from typing import Any
 
@@ -23,9 +24,10 @@ import grpc
 import pulumi
 from google.protobuf import struct_pb2
 from pulumi.runtime import mocks, resource, rpc, rpc_manager, settings, stack
-from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc, resource_pb2, source_pb2
+from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc, language_pb2, resource_pb2, source_pb2
 
-from components.project import run_log
+from components.project import run_log, stack_settings
+from components.project.folder import PROJECT_FILE
 from components.run import begin_run, shared
 
 # More than the engine's concurrent requests, which `--parallel` limits.
@@ -126,7 +128,7 @@ def _send_unknowns_unmarked() -> None:
     """Sends an unknown input to the engine without its secret mark. It has no value to hide.
 
     pulumi-command turns a marked unknown ``connection`` into its defaults. `up --plan` then refuses
-    the real one, in an error that prints the SSH key. The SDK's marks come from
+    the real one. The SDK's marks come from
     https://github.com/pulumi/pulumi/pull/24500
     """
     monitor = _settings.get_monitor()
@@ -308,6 +310,18 @@ def is_mocked() -> bool:
 def is_inline() -> bool:
     """Returns whether the program shares its process with a caller, as in the Automation API."""
     return threading.current_thread() is not threading.main_thread()
+
+
+def plugin_folder() -> Path:
+    """Returns the working folder of Pulumi's plugins. Call it in the program's own thread."""
+    # The SDK does not pass this part of the engine's request on to an inline program.
+    for variables in _callers():
+        if isinstance(request := variables.get("request"), language_pb2.RunRequest):
+            return Path(request.pwd)
+    # A program may have left that folder, which is the project's unless Pulumi.yaml has `main`.
+    root = Path(pulumi.get_root_directory() or Path.cwd())
+    project = stack_settings.yaml_or_none(root / PROJECT_FILE)
+    return root if isinstance(project, dict) and "main" not in project else Path.cwd()
 
 
 class _LastProgram:

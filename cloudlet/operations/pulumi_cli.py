@@ -185,6 +185,10 @@ class PulumiStack:
                     "until that command ends, then run yours again"
                 )
 
+    def is_locked(self) -> bool:
+        """Returns whether a run, even a killed one, has the lock. Works only for a local state."""
+        return bool(self._locks())
+
     def backend(self) -> str:
         """Returns the URL of the backend that has the state."""
         return os.environ.get("PULUMI_BACKEND_URL", current_layout().state.as_uri())

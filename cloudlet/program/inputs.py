@@ -191,10 +191,11 @@ def _lab(
 def _phones(lab: config.LabConfig, root: Path, stacks: LabStacks) -> dict[str, PhoneArgs]:
     specs, ssh = stacks.specs, lab.ssh
     admission = Admission(cable_only=ssh.allow_passwords == "cable", admins=ssh.admins)
-    login = ssh_login.read(ssh.private_key_file, admission, is_chosen=bool(ssh.allow_passwords))
+    ssh_login.check(ssh.private_key_file, admission, is_chosen=bool(ssh.allow_passwords))
     common: dict[str, Any] = {
         **dict(lab.engine),
         **dict(lab.battery),
+        "admission": admission,
         "key_file": portable(ssh.private_key_file, root),
         "routing": lab.routing,
         "registry": registry_place(lab),
@@ -216,7 +217,7 @@ def _phones(lab: config.LabConfig, root: Path, stacks: LabStacks) -> dict[str, P
         }
 
     return {
-        name: PhoneArgs(**phone_fields(name, login, **common, **keywords(phone)))
+        name: PhoneArgs(**phone_fields(name, **common, **keywords(phone)))
         for name, phone in lab.phones.items()
     }
 

@@ -13,12 +13,7 @@ from collections.abc import Mapping
 from dataclasses import is_dataclass
 from typing import Any, cast
 
-import pulumi
-from pulumi.output import UNKNOWN
-
 from components.compose import Content, StackSpec
-from components.phone import PhoneArgs
-from components.phones.commands import saved_keys
 from components.services.fingerprints import fingerprint
 
 from .inputs import LabArgs
@@ -28,22 +23,13 @@ from .inputs import LabArgs
 _DIGITS = 4
 
 
-def checksums(lab: LabArgs) -> dict[str, pulumi.Input[str]]:
+def checksums(lab: LabArgs) -> dict[str, str]:
     """Returns the checksums by the names that Pulumi's error shows."""
     return {
-        "SSH key": _of_key(next(iter(lab.phones.values()))),
         # The proxy gets a new private key each year.
         **({"certificate": _checksum(lab.names.site.chain)} if lab.names else {}),
         **{f"stack {name}": _of_stack(spec) for name, spec in lab.stacks.items()},
     }
-
-
-def _of_key(phone: PhoneArgs) -> pulumi.Input[str]:
-    if phone.private_key or phone.key_in_agent:
-        return pulumi.Output.from_input([phone.private_key or ""]).apply(_checksum)
-    # A preview without the key plans to keep the state's.
-    keys = sorted({*saved_keys().values()})
-    return _checksum(keys) if keys else cast("Any", UNKNOWN)
 
 
 def _checksum(value: object) -> str:

@@ -30,7 +30,7 @@ _MOVE = (
 def problems(specs: Mapping[str, StackSpec], key_files: Iterable[Path]) -> Iterator[str]:
     """Yields an error for each mounted file that has the content of one of the ``key_files``.
     A Swarm secret is no accident, and so is allowed."""
-    keys = _read(key_files)
+    keys = contents(key_files)
     if not keys:
         return
     for stack, spec in specs.items():
@@ -63,7 +63,8 @@ def _keys_in(folder: DataFolder, keys: Collection[bytes]) -> Iterable[str]:
     return _listed_keys(folder, keys)
 
 
-def _read(key_files: Iterable[Path]) -> set[bytes]:
+def contents(key_files: Iterable[Path]) -> set[bytes]:
+    """Returns the content of each key file that is readable and not blank."""
     keys: set[bytes] = set()
     for file in key_files:
         # What this user cannot read cannot be sent either.

@@ -13,18 +13,16 @@ from typing import Any
 import pulumi
 from pulumi_command import remote
 
-from components.dynamic import program_state
-from components.project import saved_state
 from components.project.hints import hint
 from components.project.hook_threads import in_thread
-from components.project.identities import phone_name
 from components.project.program_terms import with_setting_names
-from components.pulumi_compat import is_mocked
+from components.pulumi_compat import is_mocked, plugin_folder
 from components.remote import shell
 from components.remote.logins import connect
 from components.remote.scripts import checked
 from components.remote.ssh import Host
 
+from . import plugin_login
 from .step import STEP_TIMEOUT_SECONDS
 
 # In memory, so a full disk does not stop an upload, and no script outlives a reboot.
@@ -37,36 +35,19 @@ _LOGIN_FAILED = re.compile(r"after \d+ failed attempts: ")
 class PhoneCommands:
     """Creates the ``remote.Command`` resources of one phone.
 
-    Deleting a command does not contact the phone, so a dead phone can leave the lab. With neither
-    ``private_key`` nor ``key_in_agent``, the commands can only be previewed.
+    Deleting a command does not contact the phone, so a dead phone can leave the lab.
     """
 
-    def __init__(
-        self,
-        host: Host,
-        *,
-        host_key: pulumi.Output[str],
-        private_key: pulumi.Input[str] | None,
-        key_in_agent: bool,
-    ) -> None:
+    def __init__(self, host: Host, *, host_key: pulumi.Output[str]) -> None:
         self._host = host
         self.host: pulumi.Output[dict[str, Any]] = pulumi.Output.all(
             **host.to_inputs() | {"host_key": host_key}
         )
-        self._ignored = None
-        if not key_in_agent and not private_key:
-            # A preview without the key must not plan to remove the key. Ignoring the key is the
-            # last resort, because `up --plan` refuses a plan with different resource options.
-            if program_state.if_readable(decrypt=True):
-                key = saved_keys(only=host.name).get(host.name)
-                private_key = pulumi.Output.secret(key) if key else None
-            elif program_state.if_readable() != []:
-                self._ignored = ["connection.privateKey"]
         self._connection = remote.ConnectionArgs(
             host=host.host,
             port=host.port,
             user=host.user,
-            private_key=None if key_in_agent else private_key,
+            agent_socket_path=self.host.apply(Host.from_inputs).apply(plugin_login.socket_path),
             host_key=host_key,
             # If many connections start at once, sshd drops some; fewer than three tries are not
             # enough.
@@ -106,52 +87,37 @@ class PhoneCommands:
         Secrets belong in ``stdin``: errors show the arguments, and the script stays on the phone.
         """
         path = f"{FOLDER}/{step}-{shell.digest(script)}.sh"
-        step_opts = pulumi.ResourceOptions(
-            hooks=None if is_mocked() else self._hooks(name, path, script),
-            ignore_changes=self._ignored,
-        )
+        hooks = None if is_mocked() else self._hooks(name, path, script)
         words = ["timeout", f"{STEP_TIMEOUT_SECONDS:.0f}", "sh", path, *arguments]
+        line = pulumi.Output.all(*words).apply(lambda argv: shell.AS_ROOT + shlex.join(argv))
         return remote.Command(
             name,
             connection=self._connection,
-            create=pulumi.Output.all(*words).apply(lambda argv: shell.AS_ROOT + shlex.join(argv)),
+            create=line,
+            # The plugin's default. It shows, without decryption, that the connection has no key.
+            update=line,
             stdin=stdin,
             add_previous_output_in_env=False,
             # The plugin's error already has stderr, so the log needs only stdout.
             logging=remote.Logging.STDOUT,
-            opts=pulumi.ResourceOptions.merge(opts, step_opts),
+            opts=pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(hooks=hooks)),
         )
 
     def _hooks(self, name: str, path: str, script: str) -> pulumi.ResourceHookBinding:
+        folder = plugin_folder()
+
         # The plugin waits forever for a phone that accepts a connection and then stops responding.
         # The upload has timeouts, so it fails first, with a helpful message.
         async def before(_args: Any) -> None:
             host = Host.from_inputs(await self.host.future() or {})
             await in_thread(upload, host, path, script)
+            await in_thread(plugin_login.offer_key, host, folder)
 
         hook = pulumi.ResourceHook(f"{name}-upload", before)
         explain = pulumi.ErrorHook(f"{name}-error", self._explain_failed_login)
         return pulumi.ResourceHookBinding(
             before_create=[hook], before_update=[hook], on_error=[explain]
         )
-
-
-def saved_keys(*, only: str = "") -> dict[str, str]:
-    """Returns the private key of each phone's commands in the Pulumi state; empty for ssh-agent.
-    With ``only``, it parses the commands of that phone alone."""
-    saved = program_state.if_readable(decrypt=True) or ()
-    contacts = saved_state.of_type(saved, "Contact")
-    phones = {
-        contact.get("parent"): phone_name(contact)
-        for contact in contacts
-        if only in ("", phone_name(contact))
-    }
-    keys: dict[str, str] = {}
-    for resource in saved:
-        if resource["type"] == "command:remote:Command" and resource.get("parent") in phones:
-            key = saved_state.plain(resource["inputs"]["connection"]).get("privateKey")
-            keys.setdefault(phones[resource["parent"]], saved_state.plain(key) or "")
-    return keys
 
 
 def upload(host: Host, path: str, script: str) -> None:

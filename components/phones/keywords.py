@@ -22,7 +22,6 @@ from components.remote.ssh import Host
 from . import daemon_json, ssh_login
 from .admission import Admission
 from .battery import drains
-from .ssh_login import SshCredentials
 from .wifi import Wifi
 
 AllowPasswords = Literal["cable", "anywhere"]
@@ -90,16 +89,16 @@ def read_keywords(name: str, given: Mapping[str, Any]) -> dict[str, Any]:
     admission = Admission(cable_only=rest.pop("allow_passwords", "") == "cable", admins=admins)
     file = Path(rest.setdefault("key_file", "~/.ssh/id_ed25519")).expanduser()
     with reading_keywords("Phone"):
-        login = ssh_login.read(
+        ssh_login.check(
             # A test must not depend on the developer's own key, or record it.
             None if is_mocked() else file,
-            rest.pop("admission", admission),
+            rest.setdefault("admission", admission),
             is_chosen="allow_passwords" in given or "admission" in given,
         )
-    return phone_fields(name, login, **rest)
+    return phone_fields(name, **rest)
 
 
-def phone_fields(name: str, login: SshCredentials, **given: Any) -> dict[str, Any]:
+def phone_fields(name: str, **given: Any) -> dict[str, Any]:
     """Returns the fields of ``PhoneArgs``, for a lab's file and for a program alike. ``given``
     has valid keyword arguments. Those that are fields of ``PhoneArgs`` pass unchanged."""
     rest: dict[str, Any] = {"routing": "mesh", **dict(WrittenEngine()), **dict(Battery()), **given}
@@ -125,7 +124,6 @@ def phone_fields(name: str, login: SshCredentials, **given: Any) -> dict[str, An
         del daemon["log-opts"]
     return {
         **rest,
-        **vars(login),
         "host": host,
         "password": pulumi.Output.secret(rest.get("password", "")),
         "docker_config": {**daemon, **user_config},

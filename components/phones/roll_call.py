@@ -22,7 +22,7 @@ from components.remote.logins import connect
 from components.remote.parallel import query_all
 from components.remote.ssh import AuthenticationError, Host, PhoneError, UnreachableError
 
-from . import access, claiming
+from . import access, claiming, stored_key_file
 from .docker_config import parse_file
 
 # The input with the lab's owner record, and the phones that lack this record.
@@ -113,7 +113,7 @@ class RollCall(Resource, module="cloudlet", name="RollCall"):
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         inputs = {
-            "phones": {host.name: host.to_inputs() for host in hosts},
+            "phones": {host.name: stored_key_file.keep(host).to_inputs() for host in hosts},
             "password": password,
             "passwords": pulumi.Output.secret(dict(passwords or {})),
             "keepers": sorted(managers or (host.name for host in hosts))[: lab_lock.MAX_LOCK_HOSTS],

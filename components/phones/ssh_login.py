@@ -1,6 +1,5 @@
 """Checks, before any change, that the user's SSH key is usable and will remain authorized."""
 
-from dataclasses import dataclass
 from pathlib import Path
 
 import pulumi
@@ -12,29 +11,18 @@ from . import ssh_key
 from .admission import Admission
 
 
-@dataclass(frozen=True, kw_only=True)
-class SshCredentials:
-    """The SSH fields of ``PhoneArgs`` that are the same for every phone."""
-
-    private_key: pulumi.Output[str] | None
-    key_in_agent: bool
-    admission: Admission
-
-
 class _Warned(set[str]):
     """The warnings that this run has printed. A program reads the key once for each phone."""
 
 
-def read(key_file: Path | None, admission: Admission, *, is_chosen: bool) -> SshCredentials:
-    """Reads the SSH key. Raises pulumi.RunError if it is unusable, or `up` would revoke it.
+def check(key_file: Path | None, admission: Admission, *, is_chosen: bool) -> None:
+    """Raises pulumi.RunError if the SSH key is unusable, or `up` would revoke it.
     ``is_chosen`` is whether the user has said where passwords are allowed."""
-    key = ssh_key.SshKey()
     if key_file:
-        key = ssh_key.read(key_file, lambda public_key: _lockout(key_file, admission, public_key))
+        ssh_key.check(key_file, lambda public_key: _lockout(key_file, admission, public_key))
     if not is_chosen and (warning := open_to_passwords()) not in shared(_Warned):
         shared(_Warned).add(warning)
         pulumi.warn(warning)
-    return SshCredentials(private_key=key.text, key_in_agent=key.in_agent, admission=admission)
 
 
 def _lockout(key_file: Path, admission: Admission, public_key: str) -> str:

@@ -2,6 +2,7 @@
 
 import errno
 import os
+import secrets
 from collections.abc import Generator
 from contextlib import contextmanager
 from pathlib import Path
@@ -44,6 +45,16 @@ def replacing(file: Path, *, mode: int = 0o666) -> Generator[Path]:
         # Some network file systems cannot sync a folder, and a write-only folder cannot be opened.
         if error.errno not in (errno.EINVAL, errno.ENOTSUP, errno.EACCES):
             raise
+
+
+def replace_link(link: Path, target: Path) -> None:
+    """Makes ``link`` a symbolic link to ``target``, also beside other writers. Raises OSError."""
+    if link.is_symlink() and link.readlink() == target:
+        return
+    link.parent.mkdir(parents=True, exist_ok=True)
+    temporary = link.with_name(f"{link.name}.{secrets.token_hex(4)}")
+    temporary.symlink_to(target)
+    temporary.replace(link)
 
 
 def _sync(path: Path, flags: int) -> None:

@@ -24,6 +24,9 @@ class _Key(paramiko.AgentKey):
 
     def sign_ssh_data(self, data: Any, algorithm: str | None = None) -> Any:
         with closing(paramiko.Agent()) as agent:
+            # paramiko raises nothing if the agent has ended.
+            if not agent.get_keys():
+                raise paramiko.SSHException("ssh-agent no longer has the key")
             return paramiko.AgentKey(agent, self.blob).sign_ssh_data(data, algorithm)
 
 
@@ -40,20 +43,11 @@ def has_passphrase(path: str) -> bool:
 
 def key_for(path: str) -> paramiko.PKey:
     """Returns ssh-agent's key for the private key file at ``path``. Raises AgentError."""
-    return _find(path)[1]
-
-
-def keys_before(path: str) -> int:
-    """Returns how many keys ssh-agent offers before the key at ``path``. Raises AgentError."""
-    return _find(path)[0]
-
-
-def _find(path: str) -> tuple[int, paramiko.PKey]:
     blob = _public_blob(path)
     with suppress(paramiko.SSHException, OSError, ValueError), closing(paramiko.Agent()) as agent:
-        for number, key in enumerate(agent.get_keys()):
+        for key in agent.get_keys():
             if key.blob == blob:
-                return number, _Key(agent, blob)
+                return _Key(agent, blob)
     raise AgentError(
         f"{setting_name('ssh.privateKeyFile')}: {path} has a passphrase, and ssh-agent does "
         "not have this key; run "

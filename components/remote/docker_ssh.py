@@ -37,13 +37,16 @@ def ssh_options(swarm_id: str, phones: Sequence[Mapping[str, Any]]) -> list[str]
     hosts = [Host.from_inputs(phone) for phone in phones if phone["user"] == phones[0]["user"]]
     keys = [host.host_key.split()[1] for host in hosts]
     entries = [dial.entry(host.host, host.port, host.host_key) for host in hosts]
+    key_file = phones[0]["key_file"]
     # Pulumi starts its plugins in the folder of Pulumi.yaml. A path from there is the same on every
     # machine, and so is the plan.
-    command = [*_START_PYTHON, DIAL, swarm_id, hosts[0].user, hosts[0].key_file, *entries]
+    command = [*_START_PYTHON, DIAL, swarm_id, hosts[0].user, key_file, *entries]
     options = [
         # ssh expands tokens that begin with a percent sign.
         "ProxyCommand=" + shlex.join(command).replace("%", "%%"),
-        *dial.ssh_options(hosts[0].key_file, keys),
+        *dial.ssh_options(key_file, keys),
+        # ssh goes on to this key if the first one is missing or refused.
+        f"IdentityFile={dial.key_link(key_file, hosts[0].host, hosts[0].port)}",
         f"ConnectTimeout={CONNECT_TIMEOUT_SECONDS}",
         f"ControlPath=.cloudlet/{swarm_id}.ssh",
         # The provider kills connections that it no longer needs, so none may be the master.

@@ -8,6 +8,7 @@ from pathlib import Path
 from cloudlet.operations import program_lab
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.lifecycle import stored_keys
 from cloudlet.operations.nodes import SwarmNode, list_nodes
 from cloudlet.operations.prompts import confirm, passphrase
 from cloudlet.operations.pulumi_cli import ROOT
@@ -59,9 +60,11 @@ def back_up(
             saved = tuple(_save(lab, phone_volume, writer, echo) for phone_volume in held)
             swarm = swarm_folder.download(host)
             echo(f"saved the swarm's data of {host.name}")
-            state = lab.stack.read_state()
+            state = stored_keys.without_keys(lab.stack.read_state())
             last = last_deployment.parse(state.get("deployment", {}).get("resources") or ())
-            project = project_files.collect(lab.configured, ROOT, last, _recorded_paths(lab, echo))
+            keys = {Path(phone.key_file) for phone in lab.hosts.values()}
+            paths = _recorded_paths(lab, echo)
+            project = project_files.collect(lab.configured, ROOT, last, paths, keys)
             with engine(host) as client:
                 omitted = left_out.report(lab, client, saved, project.left_out)
             writer.add_lab(

@@ -14,7 +14,7 @@ from cloudlet.operations.labs import (
     DeployedLab,
     with_passwords,
 )
-from cloudlet.operations.lifecycle import state_edits
+from cloudlet.operations.lifecycle import state_edits, stored_keys
 from cloudlet.operations.nodes import parse
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import ROOT
@@ -149,7 +149,8 @@ def _restore_state(
             lab.stack.set(f'cloudlet:phones["{name}"].hostKey', key)
     # The state has folders' released versions, whose files the next `up` must keep.
     Receipts(ROOT, lab.stack.name).forget()
-    lab.stack.replace_state(state)
+    lab.stack.replace_state(stored_keys.without_keys(state))
+    stored_keys.use_own_key(lab.stack)
     echo(f"restored Pulumi's state of {backup.day}")
 
 

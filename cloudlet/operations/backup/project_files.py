@@ -2,7 +2,7 @@
 
 import os
 import stat
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from itertools import filterfalse
 from pathlib import Path
 
@@ -15,6 +15,7 @@ from components.compose.translation import listing
 from components.config.fields import from_root
 from components.config.paths import portable
 from components.images import build_context
+from components.mounted_folders import lab_keys
 from components.mounted_folders.app_folder import AppFolder
 from components.mounted_folders.last_deployment import LastDeployment
 from components.mounted_folders.stack_paths import BuildPaths, MountedPath, StackPaths
@@ -39,10 +40,12 @@ def collect(
     root: Path,
     last: LastDeployment,
     recorded: Mapping[str, StackPaths] | None = None,
+    ssh_keys: Iterable[Path] = (),
 ) -> ProjectFiles:
     """Reads the lab's files. A mistake in one must not prevent a backup, so it is only listed.
-    ``recorded`` has the paths of the stacks in code, whose variables only the program knows."""
-    collection = _Collection(root, lab.ssh.private_key_file)
+    ``recorded`` has the paths of the stacks in code, whose variables only the program knows. No
+    file has the content of the lab's SSH key, or of the further ``ssh_keys`` of an own program."""
+    collection = _Collection(root, [lab.ssh.private_key_file, *ssh_keys])
     modules = python_files(root) if lab.program_stacks else root.glob("*.py")
     collection.add([*sorted(modules), *filter(None, [lab.lock])])
     # A checkout's own project file would not work in another folder.
@@ -72,8 +75,8 @@ def collect(
 
 
 class _Collection:
-    def __init__(self, root: Path, ssh_key: Path) -> None:
-        self._root, self._ssh_key = root, ssh_key
+    def __init__(self, root: Path, ssh_keys: Sequence[Path]) -> None:
+        self._root, self._ssh_keys = root, lab_keys.contents(ssh_keys)
         self._files: dict[str, ProjectFile] = {}
         self._whole: list[str] = []
         self._lists: dict[str, list[str]] = {}
@@ -99,13 +102,15 @@ class _Collection:
     def add(self, paths: Iterable[Path], *, follows_links: bool = True) -> None:
         for path in paths:
             name = self._name(path)
-            if name == "." or name == self._name(self._ssh_key):
+            if name == ".":
                 continue
             if barred := NEVER_SAVED.intersection(name.split("/")):
                 self.left_out.append(f"files in {min(barred)}")
                 continue
             try:
-                self._files[name] = _read(path, follows_links=follows_links)
+                # By content, because the key's path may be a link to a file of the project.
+                if (file := _read(path, follows_links=follows_links)).content not in self._ssh_keys:
+                    self._files[name] = file
             except FileNotFoundError:
                 continue
             except OSError as error:

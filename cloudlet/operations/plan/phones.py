@@ -107,11 +107,18 @@ def _remarks(changes: Sequence[ValueChange], parts: Mapping[str, PreviewStep]) -
     # A changed setting already explains why steps run again.
     if repeated and not changes:
         yield f"repeats its setup: {', '.join(repeated)}"
+    if any(_loses_key(part) for part in parts.values()):
+        yield "logs in through an agent from now on, so no SSH key stays in the Pulumi state"
     membership = parts.get("membership")
     if membership and membership.action in (PlanAction.ADD, PlanAction.REPLACE):
         yield "joins the swarm again"
     if _is_repaired(parts.get("condition")):
         yield "is repaired"
+
+
+def _loses_key(part: PreviewStep) -> bool:
+    """Returns whether this is a command of a release that stored the SSH key in its inputs."""
+    return "create" in part.old and "update" not in part.old and "update" in part.new
 
 
 def _old_settings(

@@ -49,6 +49,7 @@ def sh(tmp_path, monkeypatch):
 
     monkeypatch.setattr(commands, "FOLDER", str(tmp_path / "steps"))
     monkeypatch.setattr(commands, "connect", connect)
+    monkeypatch.setattr(commands.plugin_login, "offer_key", lambda *_: None)
     return run_line
 
 
@@ -61,7 +62,7 @@ def create(monkeypatch, script, *arguments):
 
     def program():
         key = pulumi.Output.from_input(HOST_KEY)
-        phone = commands.PhoneCommands(HOST, host_key=key, private_key="KEY", key_in_agent=False)
+        phone = commands.PhoneCommands(HOST, host_key=key)
         phone.run("one-engine", step="engine", script=script, arguments=arguments)
         pulumi.Output.from_input(hooks[-1](None)).apply(lambda _: None)
 

@@ -51,8 +51,7 @@ def test_a_stack_is_given_the_labs_secrets_and_its_entry_address(root: Path) -> 
 
 def test_a_saved_plans_checksums_follow_each_secret_but_not_the_folder(root, tmp_path_factory):
     def checksums(folder):
-        found = plan_guard.checksums(read(folder))
-        return {(name, it) for name, it in found.items() if name != "SSH key"}
+        return {*plan_guard.checksums(read(folder)).items()}
 
     (root / "stacks/shop.yml").write_text(
         "services: {web: {image: web:1, env_file: a.env, secrets: [a]}}\n"
@@ -153,7 +152,7 @@ def test_a_missing_key_stops_an_up_but_not_a_preview(
     with pytest.raises(pulumi.RunError, match=r"ssh\.privateKeyFile: .* does not exist"):
         read(root)
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: True)
-    assert read(root).phones["phone-1"].private_key is None
+    assert read(root).phones["phone-1"].host.key_file == "keys/id"
 
 
 def test_an_invalid_key_is_one_error_for_all_phones(root: Path) -> None:

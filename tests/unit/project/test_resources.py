@@ -141,6 +141,12 @@ def test_every_step_pins_the_host_key_and_keeps_its_script_out_of_the_state(made
     assert [step.name for step in steps if "main" in json.dumps(step.inputs)] == []
 
 
+def test_no_command_gets_the_ssh_key_even_if_the_program_passes_it(made: Recorder) -> None:
+    inputs = json.dumps([command.inputs for command in made.of("Command")])
+    assert ".cloudlet/agents/" in inputs
+    assert "PRIVATE KEY" not in inputs
+
+
 def test_no_secret_stands_in_a_command_line(made: Recorder) -> None:
     lines = [command.inputs["create"] for command in made.of("Command")]
     lines += [str(step.inputs["script"]) for step in made.of("Step")]

@@ -219,6 +219,7 @@ def test_a_phone_that_stalls_in_the_handshake_is_given_up(knows_key: bool) -> No
     ("given", "reason"),
     [
         ({"privateKey": "garbage"}, "private key cannot be read"),
+        ({"agentSocketPath": "gone"}, "dial unix gone: connect: no such file or directory"),
         ({"hostKey": "garbage"}, "failed to parse host key"),
         ({"hostKey": "ssh-ed25519 garbage"}, "failed to parse host key"),
     ],

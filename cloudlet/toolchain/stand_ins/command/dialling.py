@@ -2,7 +2,8 @@
 
 import socket
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final, TypeVar
@@ -132,19 +133,22 @@ def _open_tunnel(outer: paramiko.Transport, connection: SshConnection) -> Any:
 
 
 def _log_in(connection: SshConnection, channel: Any, bound: float) -> paramiko.Transport:
-    try:
-        text, password = connection.private_key, connection.private_key_password
-        login_key = None if text is None else keys.private_key(text, password)
-        expected = keys.host_key(connection.host_key) if connection.host_key else None
-    except keys.UnusableKeyError as error:
-        raise FinalDialError(str(error)) from None
-    transport = paramiko.Transport(channel if channel is not None else _connect(connection))
-    try:
-        _handshake(transport, connection, expected, bound)
-        _authenticate(transport, connection, login_key)
-    except BaseException:
-        transport.close()
-        raise
+    with ExitStack() as opened:
+        try:
+            text, password = connection.private_key, connection.private_key_password
+            login_key = None if text is None else keys.private_key(text, password)
+            expected = keys.host_key(connection.host_key) if connection.host_key else None
+            # The official plugin connects to the agent even if it has a key.
+            agent_keys = opened.enter_context(keys.agent_keys(connection.agent_socket))
+        except keys.UnusableKeyError as error:
+            raise FinalDialError(str(error)) from None
+        transport = paramiko.Transport(channel if channel is not None else _connect(connection))
+        try:
+            _handshake(transport, connection, expected, bound)
+            _authenticate(transport, connection, login_key, agent_keys)
+        except BaseException:
+            transport.close()
+            raise
     return transport
 
 
@@ -200,11 +204,14 @@ def _host_key_mismatch(connection: SshConnection) -> FinalDialError:
 
 
 def _authenticate(
-    transport: paramiko.Transport, connection: SshConnection, key: paramiko.PKey | None
+    transport: paramiko.Transport,
+    connection: SshConnection,
+    key: paramiko.PKey | None,
+    agent_keys: Sequence[paramiko.PKey],
 ) -> None:
     """Tries each SSH credential of `connection`, in the official Pulumi plugin's order."""
     tried: list[str] = []
-    for method, attempt in _methods(transport, connection, key):
+    for method, attempt in _methods(transport, connection, key, agent_keys):
         tried.append(method)
         try:
             attempt()
@@ -225,7 +232,10 @@ def _authenticate(
 
 
 def _methods(
-    transport: paramiko.Transport, connection: SshConnection, key: paramiko.PKey | None
+    transport: paramiko.Transport,
+    connection: SshConnection,
+    key: paramiko.PKey | None,
+    agent_keys: Sequence[paramiko.PKey],
 ) -> Iterator[tuple[str, Callable[[], object]]]:
     user, password = connection.user, connection.password
     if key is not None:
@@ -238,5 +248,5 @@ def _methods(
         yield "password", partial(transport.auth_password, user, password, fallback=False)
         yield "keyboard-interactive", partial(transport.auth_interactive, user, answer)
     if key is None:
-        for agent_key in keys.agent_keys(connection.agent_socket):
+        for agent_key in agent_keys:
             yield "publickey", partial(transport.auth_publickey, user, agent_key)

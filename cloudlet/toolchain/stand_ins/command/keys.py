@@ -3,18 +3,28 @@
 import base64
 import io
 import os
-import threading
+import socket
+from collections.abc import Generator
+from contextlib import contextmanager
 from typing import Final
 
 import paramiko
+from paramiko.agent import AgentSSH
 
 _TYPES: Final = (paramiko.Ed25519Key, paramiko.ECDSAKey, paramiko.RSAKey)
 _AGENT: Final = "SSH_AUTH_SOCK"
-_environment = threading.Lock()
+
+
+class _Agent(AgentSSH):
+    """paramiko's own client reads the agent's socket only from the environment."""
+
+    def __init__(self, connection: socket.socket) -> None:
+        super().__init__()
+        self._connect(connection)  # pyright: ignore[reportUnknownMemberType, reportAttributeAccessIssue]
 
 
 class UnusableKeyError(Exception):
-    """An SSH key could not be parsed or decrypted. The message never contains key material."""
+    """An SSH key could not be parsed, decrypted or fetched. The message has no key material."""
 
 
 def private_key(text: str, password: str | None) -> paramiko.PKey:
@@ -50,17 +60,19 @@ def signatures(key: paramiko.PKey) -> tuple[str, ...]:
     return (key.get_name(),)
 
 
-def agent_keys(socket: str | None) -> tuple[paramiko.AgentKey, ...]:
-    """Returns the keys of the SSH agent at `socket` or SSH_AUTH_SOCK; none if no agent runs."""
-    # paramiko reads the agent's socket only from the environment.
-    with _environment:
-        before = os.environ.get(_AGENT)
-        if socket is not None:
-            os.environ[_AGENT] = socket
+@contextmanager
+def agent_keys(path: str | None) -> Generator[tuple[paramiko.AgentKey, ...]]:
+    """Yields the keys of the SSH agent at `path` or SSH_AUTH_SOCK; none if neither is set. Like the
+    official plugin, it raises `UnusableKeyError` if that agent does not run."""
+    path = os.environ.get(_AGENT) or None if path is None else path
+    if path is None:
+        yield ()
+        return
+    with socket.socket(socket.AF_UNIX) as connection:
         try:
-            return paramiko.Agent().get_keys()
-        finally:
-            if before is None:
-                os.environ.pop(_AGENT, None)
-            else:
-                os.environ[_AGENT] = before
+            connection.connect(path)
+            agent = _Agent(connection)
+        except (OSError, paramiko.SSHException) as error:
+            reason = str(getattr(error, "strerror", None) or error).lower()
+            raise UnusableKeyError(f"dial unix {path}: connect: {reason}") from None
+        yield agent.get_keys()

@@ -26,7 +26,7 @@ def edit(lab, old, new):
     change_settings(lab, stacks=lab.value("stacks") | {"app": edited})
 
 
-def refused_for(lab, plan, computer=None):
+def refused_for(lab, plan):
     """Returns what differs from the plan, after checking that `up` changed and revealed nothing."""
 
     def snapshot():
@@ -35,7 +35,7 @@ def refused_for(lab, plan, computer=None):
         return {it["urn"]: it.get("modified") for it in own}, tasks(lab)
 
     before = snapshot()
-    refused = apply(computer or lab, plan)
+    refused = apply(lab, plan)
     assert refused.status, refused.output
     assert {*re.findall(r"::([\w-]+) violates plan", refused.output)} == {"roll-call"}, (
         refused.output
@@ -47,14 +47,8 @@ def refused_for(lab, plan, computer=None):
 
 @pytest.mark.promise("saved-plan")
 class TestSavedPlan:
-    def test_it_applies_to_an_unchanged_lab_once_and_with_the_same_key(self, lab, tmp_path):
-        before, clone = tasks(lab), Clone(lab, tmp_path)
-        plan = clone.save_plan()
-        clone.give_key()
-        with (tmp_path / lab.value("ssh")["privateKeyFile"]).open("a") as key:
-            # For Pulumi this is a different key, and the phones still accept it.
-            key.write("\n")
-        assert refused_for(lab, plan, clone) == {"SSH key"}
+    def test_it_applies_to_an_unchanged_lab_once(self, lab, tmp_path):
+        before, plan = tasks(lab), Clone(lab, tmp_path).save_plan()
         lab.pulumi("up", "--yes", "--plan", plan).ok()
         assert tasks(lab) == before
         assert refused_for(lab, plan) == {"state"}

@@ -226,6 +226,11 @@ def test_the_ssh_key_is_not_saved_with_its_folder(app, back_up):
     assert ("app/site/page" in saved, "app/site/old" in saved) == (True, False)
 
 
+def test_the_ssh_key_is_not_saved_if_its_path_is_a_link_into_the_project(app, back_up, tmp_path):
+    (link := tmp_path / "id").symlink_to(app.folder / "site/old")
+    assert "app/site/old" not in back_up(key=link).project.files
+
+
 def test_a_changed_password_of_the_same_length_differs(app, back_up):
     backup = back_up()
     app.write({".env": b"WORD=SECRET"})

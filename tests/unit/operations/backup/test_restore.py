@@ -122,6 +122,20 @@ def test_file_state_and_swarm_come_back_where_all_is_lost(
     ]
 
 
+def test_an_old_backup_brings_no_ssh_key_back_into_the_state(world: World) -> None:
+    world.backup.state["deployment"]["resources"].append(
+        {
+            "type": "command:remote:Command",
+            "urn": "urn::phone-9-engine",
+            "parent": "urn::cloudlet:index:Phone::phone-9",
+            "inputs": {"create": "sh -s --", "connection": {"ciphertext": "the-key"}},
+        }
+    )
+    world.restore()
+    assert "phone-9-engine" in names(world.state)
+    assert "the-key" not in str(world.state)
+
+
 @pytest.fixture
 def with_backups(world: World, monkeypatch: pytest.MonkeyPatch) -> World:
     """The present state has a newer backupPassword than the backup's file."""
