@@ -55,7 +55,6 @@ def up(
 
         unfinished_down.check(lab)
     backup_passwords.before_up(lab)
-    stored_keys.remove(lab)
     options = RunOptions(unattended=unattended)
     watch = PulumiRun(stack=stack, verbose=verbose, up_follows=refresh_first, options=options)
     status = _deploy(watch, yes=yes)
@@ -237,9 +236,12 @@ def _simulator_made(layout: Layout, stack: str) -> bool:
 
 def pulumi(*arguments: str, watch: PulumiRun) -> int:
     """Runs a Pulumi command, and waits for it to exit even after Ctrl-C. Returns its exit code."""
+    lab = PulumiStack.named(watch.stack)
     # The command may have added secrets to the lab.
-    PulumiStack.named(watch.stack).start_log()
-    stored_keys.use_own_key(PulumiStack.named(watch.stack))
+    lab.start_log()
+    stored_keys.use_own_key(lab)
+    if arguments[0] == "up":
+        stored_keys.remove(lab)
     try:
         return watch.run(arguments)
     except (ToolchainError, UnreadableStateError) as error:
