@@ -37,7 +37,7 @@ def offer_key(host: Host, plugin_folder: Path) -> None:
                 agents.by_key_file[host.key_file] = agent = SigningAgent(load_key(host.key_file))
                 # At the exit, or when the process begins its next inline program.
                 weakref.finalize(agents, agent.close)
-            agents.by_key_file[host.key_file].link(link)
+            agents.by_key_file[host.key_file].expect_login(link)
         except OSError as error:
             raise CloudletError(
                 f"{host.name}: cannot offer your SSH key to Pulumi: {error}. cloudlet needs a "

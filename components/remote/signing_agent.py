@@ -19,6 +19,8 @@ from components.project.atomic_file import replace_link
 _FAILURE = b"\x05"
 _LIST, _LISTED, _SIGN, _SIGNED = b"\x0b", b"\x0c", b"\x0d", b"\x0e"
 _RSA_ALGORITHMS = {2: "rsa-sha2-256", 4: "rsa-sha2-512"}
+# After Ctrl-C or a failure, the program exits while Pulumi still completes the steps in progress.
+LAST_LOGIN_SECONDS = 2.0
 # As in OpenSSH's agent.
 _MAX_REQUEST_BYTES = 256 * 1024
 # A socket's whole path may have 103 bytes on macOS.
@@ -36,6 +38,8 @@ class SigningAgent:
     def __init__(self, key: paramiko.PKey) -> None:
         self._key = key
         self._links: set[Path] = set()
+        self._expected_logins = 0
+        self._has_signed = threading.Condition()
         is_short = len(os.fsencode(tempfile.gettempdir())) <= _MAX_FOLDER_BYTES
         folder = tempfile.mkdtemp(prefix="cloudlet-", dir=None if is_short else _SHORT_FOLDER)
         self._path = Path(folder) / "agent"
@@ -48,13 +52,17 @@ class SigningAgent:
             raise
         threading.Thread(target=self._accept, daemon=True).start()
 
-    def link(self, link: Path) -> None:
+    def expect_login(self, link: Path) -> None:
         """Makes ``link`` lead to this agent, even if another run has left one. Raises OSError."""
         replace_link(link, self._path)
-        self._links.add(link)
+        with self._has_signed:
+            self._links.add(link)
+            self._expected_logins += 1
 
     def close(self) -> None:
-        """Accepts no more clients, and removes the socket and those links that still lead to it."""
+        """Waits briefly for expected logins; removes the socket, and the links that lead to it."""
+        with self._has_signed:
+            self._has_signed.wait_for(lambda: self._expected_logins <= 0, LAST_LOGIN_SECONDS)
         for link in self._links:
             with suppress(OSError):
                 if link.readlink() == self._path:
@@ -75,7 +83,12 @@ class SigningAgent:
     def _serve(self, client: socket.socket) -> None:
         with suppress(OSError), client, client.makefile("rb") as requests:
             while request := _next_request(requests):
-                client.sendall(_with_length(self._answer(paramiko.Message(request))))
+                answer = self._answer(paramiko.Message(request))
+                client.sendall(_with_length(answer))
+                if answer.startswith(_SIGNED):
+                    with self._has_signed:
+                        self._expected_logins -= 1
+                        self._has_signed.notify_all()
 
     def _answer(self, request: paramiko.Message) -> bytes:
         kind, blob = request.get_byte(), self._key.asbytes()

@@ -3,6 +3,7 @@
 import gc
 import os
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path
 
@@ -13,6 +14,8 @@ from phone_samples import phone_args
 from cloudlet.toolchain.stand_ins.command.keys import agent_keys
 from components.phones import plugin_login
 from components.project.errors import CloudletError
+from components.remote import signing_agent
+from components.remote.ssh import load_key
 from components.run import begin_run
 
 pytestmark = pytest.mark.integration
@@ -23,6 +26,7 @@ def project(tmp_path, monkeypatch):
     """Its path, and that of the temporary folder, are too long for a socket."""
     (folder := tmp_path / ("long" * 30)).mkdir()
     monkeypatch.chdir(folder)
+    monkeypatch.setattr(signing_agent, "LAST_LOGIN_SECONDS", 0)
     monkeypatch.setattr("tempfile.tempdir", str(folder))
     return folder
 
@@ -93,6 +97,16 @@ def test_a_run_replaces_the_link_of_a_killed_one_and_leaves_nothing(project):
     begin_run()
     gc.collect()
     assert (folder.exists(), [*link.parent.iterdir()]) == (False, [])
+
+
+def test_a_step_that_starts_as_the_program_exits_still_logs_in(project, monkeypatch):
+    monkeypatch.setattr(signing_agent, "LAST_LOGIN_SECONDS", 30)
+    served = signing_agent.SigningAgent(load_key(str(key := private_key(project / "id"))))
+    served.expect_login(project / "socket")
+    with ThreadPoolExecutor() as pool:
+        closed = pool.submit(served.close)
+        assert signs("socket", key)
+        closed.result(timeout=10)
 
 
 def test_a_project_that_takes_no_link_gets_advice(project):
