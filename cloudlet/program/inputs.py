@@ -195,10 +195,11 @@ def _lab(
 def _phones(lab: config.LabConfig, root: Path, stacks: LabStacks) -> dict[str, PhoneArgs]:
     specs, ssh = stacks.specs, lab.ssh
     admission = Admission(cable_only=ssh.allow_passwords == "cable", admins=ssh.admins)
-    login = ssh_login.read(ssh.private_key_file, admission)
+    ssh_login.check(ssh.private_key_file, admission)
     common: dict[str, Any] = {
         **dict(lab.engine),
         **dict(lab.battery),
+        "admission": admission,
         "key_file": portable(ssh.private_key_file, root),
         "routing": lab.routing,
         "registry": registry_place(lab),
@@ -220,7 +221,7 @@ def _phones(lab: config.LabConfig, root: Path, stacks: LabStacks) -> dict[str, P
         }
 
     return {
-        name: PhoneArgs(**phone_fields(name, login, **common, **keywords(phone)))
+        name: PhoneArgs(**phone_fields(name, **common, **keywords(phone)))
         for name, phone in lab.phones.items()
     }
 

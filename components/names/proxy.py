@@ -335,18 +335,22 @@ def _routes_by_service(spec: StackSpec, named: Sequence[Route]) -> dict[str, lis
 
 def closed_ports(service: Service, named: Sequence[Route]) -> list[Port]:
     """Returns the ports that the service no longer publishes with its routes ``named``."""
-    served = {route.port for route in named} - {route.port for route in named if route.keeps_port}
+    served = _served_ports(named)
     # Many applications publish 443 beside 80. The proxy does that job now.
     return [
         port for port in _tcp_ports(service) if port.target in served or port.published in PORTS
     ]
 
 
+def _served_ports(named: Sequence[Route]) -> set[int]:
+    return {route.port for route in named} - {route.port for route in named if route.keeps_port}
+
+
 def _without_ports(service: Service, named: Sequence[Route]) -> Service:
     closed = closed_ports(service, named)
     host_ports = tuple(port for port in service.host_ports or () if port not in closed)
     pages = {_page_label(port) for port in closed}
-    for route in (route for route in named if route.port in served):
+    for route in (route for route in named if route.port in _served_ports(named)):
         pages.update(_page_labels(service, route.port, https=route.https))
     return replace(
         service,

@@ -1,0 +1,54 @@
+"""An upgrade does not fail for a phone that is off, but a change of its settings does."""
+
+import pulumi
+import pytest
+from phone_samples import phone_args
+
+from components.phones import postponed, step
+from components.remote.ssh import UnreachableError
+
+HOST = phone_args("one").host
+PATH = "/run/cloudlet-steps/engine-new.sh"
+PROGRAMS = {"phone": HOST.to_inputs(), "script": {"name": "programs.sh"}, "digest": "old"}
+
+
+def off(*_):
+    raise UnreachableError("one does not answer.")
+
+
+@pytest.mark.parametrize("is_off", [False, True])
+@pytest.mark.parametrize("is_preview", [False, True])
+@pytest.mark.parametrize(
+    ("saved", "is_older"),
+    [
+        (None, False),
+        ({"create": f"sh {PATH}", "update": f"sh {PATH}"}, False),
+        ({"create": "sh engine-old.sh", "update": "sh engine-old.sh"}, True),
+        ({"create": f"sh {PATH}"}, True),
+    ],
+    ids=["a new phone", "today's script", "an older script", "with a stored key"],
+)
+def test_only_an_older_command_of_a_phone_that_is_off_waits(
+    monkeypatch, saved, is_older, is_preview, is_off
+):
+    asked, warned = [], []
+    command = {"type": "command:remote:Command", "urn": "urn::one-engine", "inputs": saved}
+    monkeypatch.setattr(postponed.program_state, "if_readable", lambda: [command] if saved else [])
+    monkeypatch.setattr(postponed, "read_host_key", lambda _: asked.append(1) or (is_off and off()))
+    monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: is_preview)
+    monkeypatch.setattr(pulumi, "warn", warned.append)
+    commands = postponed.PostponedCommands(HOST)
+    for _ in range(2):
+        ignored = commands.ignored_inputs("one-engine", PATH)
+    assert len(asked) == (is_older and not is_preview)
+    assert bool(ignored) == len(warned) == (bool(asked) and is_off)
+    assert "stdin" not in (ignored or ())
+
+
+def test_newer_programs_wait_for_their_phone_and_new_settings_do_not(monkeypatch, capsys):
+    monkeypatch.setattr(step, "_run", off)
+    newer = PROGRAMS | {"digest": "new"}
+    assert step.StepProvider().update("one", PROGRAMS, newer).outs == PROGRAMS
+    assert "gets this release's setup steps at the next" in capsys.readouterr().out
+    with pytest.raises(UnreachableError):
+        step.StepProvider().update("one", PROGRAMS, newer | {"script": {"arguments": ["80"]}})
