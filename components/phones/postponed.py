@@ -17,6 +17,7 @@ _INPUTS_OF_SCRIPT: Final = ["connection", "create", "update"]
 
 
 def message(error: UnreachableError) -> str:
+    """Returns the warning for a phone whose steps wait."""
     return f"{error} It gets this release's setup steps at the next `{hint('up')}`."
 
 

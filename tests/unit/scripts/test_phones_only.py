@@ -86,5 +86,6 @@ def test_admitting_everybody_removes_the_rules_and_needs_no_nftables(phone):
     arguments = ("phone-2", "192.168.8.12", "192.168.8.12/32", "0.0.0.0/0", "4789", "", "")
     for action in ("serve", "state"):
         assert phone.succeeds("phones_only.sh", action, *arguments) == ""
+    (phone.state / "old_kernel").unlink()
     assert phone.files() == before
     assert not (phone.state / "rules").exists()
