@@ -12,6 +12,7 @@ from pathlib import Path
 from cloudlet import shipped_files
 from components import compose, config
 from components.compose import StackSpec
+from components.compose.data_folders import FolderRole
 from components.compose.report import one_line
 from components.compose.service_defaults import as_stopped, with_limits, with_timezone
 from components.config.paths import portable
@@ -164,13 +165,19 @@ def load_from(
 ) -> StackSpec:
     """Like :func:`load`, for a caller that then asks ``source`` which files were read."""
     advice = partial(stack_variables.with_own_secrets, stack=stack)
-    lacking = _lacking_files(stack, source.root)
     try:
         spec = source.load(builds=builds)
     except compose.ComposeError as error:
         # The other errors may follow from an absent file. Their advice, such as to set a new
         # password, would not match the stack's data.
+        lacking = _lacking_files(stack, source, stack.imports)
         raise compose.ComposeError(lacking or tuple(map(advice, error.problems))) from None
+    absent_imports = [
+        folder.path
+        for folder in _with_imports(spec, stack.imports).data_folders
+        if (folder.is_expected or folder.role is FolderRole.IMPORT) and not folder.has_files
+    ]
+    lacking = _lacking_files(stack, source, absent_imports)
     # A preview changes nothing, and CI has only what git has.
     if lacking and not run_options.current().previews_command:
         raise compose.ComposeError(lacking)
@@ -189,17 +196,30 @@ def load_from(
     return replace(spec, warnings=(*lacking, *map(advice, spec.warnings)))
 
 
-def _lacking_files(stack: config.StackConfig, root: Path) -> tuple[str, ...]:
+def _lacking_files(
+    stack: config.StackConfig, source: StackSource, absent_imports: Iterable[str]
+) -> tuple[str, ...]:
     """Returns a message for each absent file of ``localFiles``. Compose would do without it, and
-    give a database's client the default of ``${PASSWORD:-secret}``."""
+    give a database's client the default of ``${PASSWORD:-secret}``.
+
+    Nobody needs a file that is only copied with one of the ``absent_imports``: the phone has the
+    data, or `up` refuses to start without it.
+    """
+    folders = [os.path.normpath(stack.files[0].parent / path) for path in absent_imports]
+    read = {os.path.normpath(file) for file in source.folder.opened}
+
+    def is_needed(file: Path) -> bool:
+        path = os.path.normpath(file)
+        return path in read or not any(map(Path(path).is_relative_to, folders))
+
     return tuple(
         one_line(
-            f"stacks.{stack.name}.localFiles: this computer lacks {portable(file, root)}, so the "
-            f"stack would get different values; copy it from a computer that deploys {stack.name}. "
-            "If the stack no longer needs it, remove it from this list"
+            f"stacks.{stack.name}.localFiles: this computer lacks {portable(file, source.root)}, "
+            "so the stack would get different values; copy it from a computer that deploys "
+            f"{stack.name}. If the stack no longer needs it, remove it from this list"
         )
         for file in stack.local_files
-        if not os.path.exists(file)  # noqa: PTH110  never raises
+        if not os.path.exists(file) and is_needed(file)  # noqa: PTH110  never raises
     )
 
 

@@ -12,7 +12,7 @@ from components.compose.translation.disk import DiskEntry
 from components.config.paths import portable
 from components.project import run_options, user_files
 
-from . import checksums, git_files
+from . import checksums, git_files, secret_rules
 
 
 class AppFolder:
@@ -52,6 +52,9 @@ class AppFolder:
 
     def ignored(self, path: str) -> frozenset[str]:
         return git_files.ignored(self._original(path))
+
+    def ignored_as_secret(self, path: str, names: Iterable[str]) -> set[str]:
+        return secret_rules.ignored(self._original(path), names)
 
     def is_template(self, path: str) -> bool:  # noqa: ARG002  for subclasses
         return False

@@ -35,6 +35,17 @@ def is_ignored(path: Path) -> bool | None:
     return _is_true(folder, "check-ignore", "--quiet", "--no-index", "--", inner)
 
 
+def deciding_patterns(folder: Path, *names: str) -> dict[str, bytes]:
+    """Returns the pattern that decides about each of the folder's files that has one."""
+    if not _is_in_repository(folder):
+        return {}
+    words = ("check-ignore", "--verbose", "--no-index", "--stdin", "-z")
+    paths = b"".join(os.fsencode(f"./{name}\0") for name in names)
+    fields = _git(folder, words, may_answer_no=True, given=paths).stdout.split(b"\0")
+    found = zip(fields[3::4], fields[2::4], strict=True)
+    return {os.fsdecode(path).removeprefix("./"): pattern for path, pattern in found}
+
+
 def committed(folder: Path) -> set[tuple[str, str]]:
     """Returns the relative path and the object id of each file in the history of HEAD."""
     has_commit = ("rev-parse", "--quiet", "--verify", "HEAD")
@@ -103,13 +114,18 @@ def _is_true(folder: Path, *words: str) -> bool:
 
 
 def _git(
-    folder: Path, words: tuple[str, ...], *, may_answer_no: bool = False
+    folder: Path, words: tuple[str, ...], *, may_answer_no: bool = False, given: bytes = b""
 ) -> subprocess.CompletedProcess[bytes]:
     # A repository's own settings may name a program to run as its monitor.
     command = ["git", "-c", "core.fsmonitor=false", *words]
     try:
         done = subprocess.run(
-            command, cwd=folder, capture_output=True, timeout=_TIMEOUT_SECONDS, check=False
+            command,
+            cwd=folder,
+            input=given,
+            capture_output=True,
+            timeout=_TIMEOUT_SECONDS,
+            check=False,
         )
     except subprocess.TimeoutExpired:
         raise GitError(f"git has not answered within {_TIMEOUT_SECONDS} s") from None

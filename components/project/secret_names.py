@@ -19,9 +19,14 @@ def is_secret_file(name: str) -> bool:
     return bool(_SECRET.fullmatch(name)) and not _SAMPLE.search(name)
 
 
+def is_editor_copy(name: str) -> bool:
+    """Returns whether editors give their copies of a file such a name."""
+    return bool(_COPY.fullmatch(name))
+
+
 def editor_copies(file: Path) -> list[Path]:
     """Returns the paths at which editors usually save a copy of the file; none for a copy."""
-    if _COPY.fullmatch(name := file.name):
+    if is_editor_copy(name := file.name):
         return []
     names = (f"{name}~", f"#{name}#", f".{name.removeprefix('.')}.swp", f"{name}.bak")
     return [file.parent / copy for copy in names]

@@ -79,6 +79,10 @@ class Disk(Protocol):
         all of its files."""
         ...
 
+    def ignored_as_secret(self, path: str, names: Iterable[str]) -> Collection[str]:
+        """Returns those of the folder's files ``names`` that `add` has made git ignore."""
+        ...
+
     def is_template(self, path: str) -> bool:
         """Returns whether reading fills in placeholders there, which an import would not do."""
         ...

@@ -75,12 +75,16 @@ def with_content(
             compiled = listing.bytecode_of(disk, entry.path, hidden, files)
             facts = replace(facts, has_large_bytecode=not fits(disk, files | compiled))
     names = frozenset(name for name, file in files.items() if file.kind != "folder")
+    ignored = cache(lambda: _ignored(disk, entry, names))
+    folder = (posixpath.dirname(entry.path) or ".") if entry.kind == "file" else entry.path
+    secrets = cache(lambda: {*disk.ignored_as_secret(folder, ignored())})
     facts = replace(
         facts,
         files=names,
         is_code=facts.is_code or (facts.fits and disk.is_template(entry.path)),
         tracked=cache(lambda: _tracked(disk, entry, hidden)),
-        ignored=cache(lambda: _ignored(disk, entry, names)),
+        ignored=cache(lambda: ignored() - secrets()),
+        secrets=secrets,
     )
     if not facts.is_new:
         return facts

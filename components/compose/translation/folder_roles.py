@@ -40,6 +40,8 @@ class FolderFacts:
     ignored: Callable[[], Collection[str]] = frozenset[str]
     """The files that git tracks and ignores. Asking git takes time, so these are functions.
     They raise GitError, and so does each rule that needs them for a role."""
+    secrets: Callable[[], Collection[str]] = frozenset[str]
+    """The files that `add` has made git ignore. They are not among the ``ignored`` ones."""
 
     @property
     def is_new(self) -> bool:

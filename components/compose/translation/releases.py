@@ -190,6 +190,8 @@ class Release:
         names = sorted(name for name in (*self.facts.files, *folder.kept) if not is_cache(name))
         try:
             outside = tuple(name for name in names if name not in self.facts.tracked())
+            # Nobody may be advised to commit these.
+            outside = tuple(name for name in outside if name not in self.facts.secrets())
             has_ignored = any(name in self.facts.ignored() for name in outside)
         except GitError as error:
             self.uses[0].place.warn(role_advice.unknown_backup(folder.path, str(error)))

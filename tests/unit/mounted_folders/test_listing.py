@@ -141,7 +141,8 @@ WALKERS = {
     "receipts.phones": "cloudlet's receipts",
     "project_files.collect": "the lab's program",
     "project_files.add_program": "the paths that the lab's program names",
-    "secret_files._by_name": "the names of the files that git must ignore",
+    "secret_files._walk": "the files that git may have to ignore",
+    "secret_files._subfolders": "the folders that a refused stack may mount",
     "copying._upload": "what the user names to `cp`",
 }
 

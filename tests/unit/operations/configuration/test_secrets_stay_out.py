@@ -2,8 +2,10 @@
 
 import base64
 import subprocess
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from catalogue_samples import FileLab, encrypted
@@ -15,10 +17,11 @@ from cloudlet.operations.configuration import lab_secrets, public_lab, stack_sec
 from cloudlet.operations.errors import OperationError
 from components.compose import ComposeError
 from components.images import build_context, builder, lab_images
-from components.project import run_options, stack_settings
+from components.project import private_keys, run_options, stack_settings
 
 PLANTED = "planted-7f3a9c41"
 OF_LAB = "of-the-lab-51be08aa"
+SQLITE = "SQLite format 3\0"
 COMPOSE = """
 services:
   web:
@@ -259,6 +262,109 @@ def test_a_build_keeps_a_key_that_it_asks_for_and_those_of_other_projects(lab):
     assert {*context_of(lab).secret_files} & {*kept, "testdata/other.pem"} == {"testdata/other.pem"}
 
 
+def mount(lab, volume, files, web=""):
+    """Writes an application with one mount. An empty file stands for a private key."""
+    key = private_key(serialization.PrivateFormat.PKCS8)
+    compose = f"services: {{web: {{image: web, volumes: ['{volume}'], {web}}}}}"
+    write(lab, {"compose.yaml": compose} | {name: text or key for name, text in files.items()})
+    git(lab, "init")
+
+
+def mounted(lab):
+    (folder,) = lab.stacks().specs["notes"].data_folders
+    return folder
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("is_refused_first", [False, True])
+@pytest.mark.parametrize(
+    ("volume", "secret", "others", "role"),
+    [
+        ("./certs:/certs:ro", "certs/live/privkey.pem", {"certs/chain.pem": "public"}, "release"),
+        ("../certs:/certs:ro", "../certs/privkey.pem", {}, "release"),
+        ("./config:/config", "config/.env", {"config/app.yml": "a: 1"}, "mirror"),
+        ("./ssh:/ssh", "ssh/host key", {}, "mirror"),
+        ("./data:/data", "data/rsa_key.pem", {}, "mirror"),
+        ("./vw-data:/data", "vw-data/rsa_key.pem", {"vw-data/db.sqlite3": SQLITE}, "import"),
+    ],
+)
+def test_a_mounted_secret_reaches_the_phones_but_not_git(
+    lab, volume, secret, others, role, is_refused_first
+):
+    mount(lab, volume, {secret: "", **others})
+    if is_refused_first:
+        with pytest.raises(OperationError):
+            lab.add_path("notes", "no name")
+    lab.add_path("notes")
+    folder, file = mounted(lab), (lab.root / "notes" / secret).resolve()
+    assert folder.role == role
+    assert str(file.relative_to(folder.place)) in folder.list_files()
+    assert [*Path(folder.place).rglob(".gitignore")] == []
+    git(lab, "add", ".")
+    assert "PRIVATE KEY" not in git(lab, "diff", "--cached")
+    assert {f"notes/{name}" for name in others} <= {*git(lab, "ls-files").split()}
+    # The plan advises to commit these.
+    assert mounted(lab).outside_git == ()
+    file.unlink()
+    with pytest.raises(ComposeError, match=f"this computer lacks {file.relative_to(lab.root)}"):
+        lab.stacks()
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("volume", "files", "role"),
+    [
+        (".:/app:ro", {".env": "A=1"}, "release"),
+        ("./a:/a:ro", {"a/key.pem": "", "a/.gitignore": "!*.pem"}, "release"),
+        ("./a:/a:ro", {"a/key.pem": "", ".gitignore": "/a/key.pem"}, "mirror"),
+        ("./data:/data", {"data/key.pem": "", ".gitignore": "/data"}, "import"),
+    ],
+)
+def test_only_the_users_own_ignore_rules_decide_a_role(lab, volume, files, role):
+    mount(lab, volume, files)
+    place = lab.root / "notes" / volume.partition(":")[0]
+    before = {*place.rglob(".gitignore")}
+    lab.add_path("notes")
+    assert mounted(lab).role == role
+    assert {*place.rglob(".gitignore")} == before
+    git(lab, "check-ignore", f"notes/{next(iter(files))}")
+
+
+@pytest.mark.integration
+def test_a_data_folder_that_the_user_ignores_after_add_is_imported(lab):
+    mount(lab, "./data:/data", {"data/key.pem": ""})
+    lab.add_path("notes")
+    with (lab.root / "notes/.gitignore").open("a") as rules:
+        rules.write("/data/*\n")
+    assert mounted(lab).role == "import"
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("is_read", [False, True])
+def test_an_imported_folder_may_be_deleted_unless_the_stack_reads_its_secret(lab, is_read):
+    web = "env_file: [{path: data/app.env, required: false}]" * is_read
+    mount(lab, "./data:/data", {"data/app.env": "A=1", "data/db": SQLITE}, web)
+    lab.add_path("notes")
+    (lab.root / "notes/data").rename(lab.root / "moved")
+    if is_read:
+        with pytest.raises(ComposeError, match="this computer lacks notes/data/app"):
+            lab.stacks()
+    else:
+        assert mounted(lab).is_expected
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("name", ["", "no name"])
+def test_add_opens_only_a_part_of_a_large_data_folder(lab, monkeypatch, name):
+    files = {f"data/{number}": "x" for number in range(2500)}
+    mount(lab, "./data:/data", files | {"data/tls/server.key": ""})
+    monkeypatch.setattr(private_keys, "is_key", is_key := Mock(wraps=private_keys.is_key))
+    with suppress(OperationError):
+        lab.add_path("notes", name)
+    assert is_key.call_count < 2100
+    git(lab, "check-ignore", "notes/data/tls/server.key")
+
+
 def packed(lab, monkeypatch):
     """Returns the command line of the builder, and the files that its ignore file leaves."""
     context, seen = context_of(lab), {}
@@ -291,6 +397,9 @@ def test_no_planted_key_or_password_reaches_git_or_an_image(lab, set_secret, mon
     # Known by its name, by the compose file, by the lab's file, and only by its content.
     keys = ("deploy/id_ed25519", "keys/admin", "lab-key", "deploy/github")
     write(lab, dict.fromkeys(keys, ssh) | {"certs/server.pem": tls, "app.py": "print()"})
+    mounts = "    volumes: [./certs:/certs:ro, ./vw-data:/data]\n  tools:"
+    write(lab, {"compose.yaml": COMPOSE.replace("  tools:", mounts), "vw-data/db": SQLITE})
+    write(lab, {"vw-data/rsa_key.pem": tls, "vw-data/.env": f"KEY={PLANTED}"})
     lab.set_all({"cloudlet:ssh.privateKeyFile": "notes/lab-key"})
     git(lab, "init")
     printed = lab.add_path("notes")

@@ -1,0 +1,81 @@
+"""Writes and reads the lines of a .gitignore with which `add` keeps secret files out of git.
+
+What a user ignores shows whether a folder has data or code. These lines show neither, so they stand
+in a block of their own, and the rules for roles leave them out.
+"""
+
+import os
+import re
+from collections.abc import Iterable
+from functools import cache
+from pathlib import Path
+from typing import Final
+
+from components.compose.translation.disk import GitError
+
+from . import git_files
+
+# Users commit these lines, and a new folder's role depends on finding them.
+_START: Final = b"# cloudlet: secret files, which decide no mounted folder's role\n"
+_END: Final = b"# cloudlet: end of secret files\n"
+_BLOCK: Final = re.compile(re.escape(_START) + b"(.*?)" + re.escape(_END), re.DOTALL)
+
+
+def ignore(file: Path, top: Path) -> bool:
+    """Adds the file to the nearest .gitignore, which wins over all others, or to a new one in the
+    folder ``top`` above it. Returns whether that was needed. Outside a repository it is, because
+    `git init` may follow. Raises OSError or GitError."""
+    folder = next(above for above in file.parents if above == top or _has_own_rules(above))
+    rules, line = folder / ".gitignore", _line(file, folder)
+    text = rules.read_bytes() if rules.exists() else b""
+    is_ignored = git_files.is_ignored(file)
+    if is_ignored or (is_ignored is None and line in text.splitlines()):
+        return False
+    if rules.is_symlink():
+        raise GitError("git reads no .gitignore that is a link")
+    if text.endswith(_END):
+        start = text.removesuffix(_END)
+    else:
+        start = text + b"\n" * (text[-1:] not in (b"", b"\n")) + _START
+    rules.write_bytes(start + line + b"\n" + _END)
+    return True
+
+
+def listed(files: Iterable[Path]) -> dict[Path, bytes]:
+    """Returns those of the files, given by real paths, that a block lists, each with its line."""
+    lines_in = cache(_lines_in)
+    return {
+        file: line
+        for file in files
+        for folder in reversed(file.parents)
+        if lines_in(folder) and (line := _line(file, folder)) in lines_in(folder)
+    }
+
+
+def ignored(folder: Path, names: Iterable[str]) -> set[str]:
+    """Returns those of the folder's files that git ignores because of a block. Raises GitError."""
+    folder = folder.resolve()
+    found = listed(folder / name for name in names)
+    lines = {str(file.relative_to(folder)): line for file, line in found.items()}
+    # The user may since have ignored the whole folder.
+    patterns = git_files.deciding_patterns(folder, *lines) if lines else {}
+    return {name for name, pattern in patterns.items() if pattern == lines.get(name)}
+
+
+def _has_own_rules(folder: Path) -> bool:
+    # No rule from above reaches into a repository.
+    return any(os.path.lexists(folder / name) for name in (".gitignore", ".git"))
+
+
+def _line(file: Path, folder: Path) -> bytes:
+    escaped = re.sub(rb"[*?\[\\ ]", rb"\\\g<0>", os.fsencode(file.relative_to(folder)))
+    return b"/" + re.sub(rb"[\r\n]", b"?", escaped)
+
+
+def _lines_in(folder: Path) -> set[bytes]:
+    try:
+        text = (folder / ".gitignore").read_bytes().replace(b"\r\n", b"\n")
+    except OSError:
+        # Git has no rules from such a file, either.
+        return set()
+    return {line for block in _BLOCK.findall(text) for line in block.splitlines()}
