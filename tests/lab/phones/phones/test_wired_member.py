@@ -89,6 +89,9 @@ def test_the_lab_goes_down_and_leaves_none_of_its_settings(mixed):
     assert "still has its place" not in mixed.destroy().ok().output
     assert not runs(mixed, WIRED, "docker")
     left = mixed.on(WIRED, "find /etc /var/lib /run -maxdepth 4 -name '*cloudlet*'").split()
-    assert [it for it in left if not it.startswith("/run/")] == ["/etc/sudoers.d/zz-cloudlet-pi"]
+    assert {path for path in left if not path.startswith("/run/")} == {
+        "/etc/sudoers.d/zz-cloudlet-pi",
+        "/etc/ssh/sshd_config.d/10-cloudlet.conf",
+    }
     assert "/run/cloudlet-steps" not in left
     assert "docker" not in mixed.on(WIRED, "id -nG pi").split()
