@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 
 from components.project import run_options, stack_settings
-from components.project.folder import PROJECT_FILE, lab_folder
+from components.project.folder import lab_folder
 from components.project.own_program import is_own_program
 from components.project.program_terms import setting_name
 
@@ -41,13 +41,7 @@ def describe_kept(words: Iterable[str], lab: str) -> str:
 
 
 def _written(lab: str) -> list[object]:
-    folder = lab_folder()
-    settings = stack_settings.read(stack_settings.file_of(folder, lab))
-    match stack_settings.yaml_or_none(folder / PROJECT_FILE):
-        case {"name": str(project)}:
-            value = settings.get(f"{stack_settings.namespace(settings, project)}:cleanup")
-        case _:
-            return []
+    value = stack_settings.written(lab_folder(), lab, "cleanup")
     # `pulumi config set` without `--path` writes the list as a text.
     with suppress(TypeError, ValueError):
         value = json.loads(value or "")

@@ -26,10 +26,12 @@ from components.dynamic import (
     reporting_phone_errors,
 )
 from components.dynamic.props import HostProps
-from components.project import identities, ownership, public_passphrase, run_options
+from components.project import identities, ownership, public_passphrase, run_options, stack_settings
+from components.project.folder import lab_folder
 from components.project.hints import DEFAULT_STACK, hint, set_secret
 from components.project.hook_threads import in_thread
 from components.project.identities import Saved
+from components.project.own_program import is_own_program
 from components.project.program_terms import by_form, lab_source
 from components.project.saved_state import SavedResource, of_type
 from components.remote import shell
@@ -39,7 +41,7 @@ from components.remote.ssh import Host, OtherLabError, PhoneError
 
 from . import access, claiming, stock_pin
 from . import cleanup as cleanup_setting
-from .admission import Admission, AdmissionProps, apply, public_key
+from .admission import Admission, AdmissionProps, apply, apply_passwords, public_key
 
 FOUND = ("docker_enabled", "docker_running", "in_docker_group")
 # The rules that restore.sh leaves on a phone, by the names under which it prints their files.
@@ -130,6 +132,7 @@ class ContactProvider(Provider):
         cleanup = cleanup_setting.in_force(_props["cleanup"], ownership.lab_name(), host.name)
         try:
             with connect(host) as session:
+                _close_passwords(host)
                 printed = run_script(
                     session, "restore.sh", host.name, host.user, *originals, *cleanup
                 )
@@ -215,6 +218,25 @@ def _is_deleted_with_lab(host: Host) -> bool:
     """Returns whether the phone is simulated, and `down` deletes it after ``pulumi destroy``."""
     is_simulated = Path(host.key_file).parent.match(f".cloudlet/labs/{DEFAULT_STACK}")
     return is_simulated and run_options.current().command == "destroy"
+
+
+def _close_passwords(host: Host) -> None:
+    """Sets the rule for passwords on a phone that leaves the lab, in case no `up` has set it.
+
+    A destroy does not run the program, so only a lab's file can tell that the user wants the rule.
+    """
+    if is_own_program() or _is_deleted_with_lab(host):
+        return
+    match stack_settings.written(lab_folder(), ownership.lab_name(), "ssh"):
+        case {"allowPasswords": "anywhere"}:
+            pass
+        case {}:
+            try:
+                apply_passwords(host, cable_only=True)
+            except PhoneError as error:
+                echo(f"warning: {host.name} may still take its password over the wifi. {error}")
+        case _:
+            pass
 
 
 def _print_leftovers(host: Host, printed: str) -> None:

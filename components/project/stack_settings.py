@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any, Final, cast
 
 from . import user_files
+from .folder import PROJECT_FILE
 
 # The environment variable with the lab of the user's command, so that hints from child processes
 # name the same lab.
@@ -36,6 +37,16 @@ def file_of(folder: Path, lab: str) -> Path:
 def read(file: Path) -> dict[str, Any]:
     """Returns the file's settings, by their keys with the namespace."""
     return _as_map(_as_map(yaml_or_none(file)).get("config"))
+
+
+def written(folder: Path, lab: str, key: str) -> Any:
+    """Returns a setting of the lab's file, such as ``ssh``; ``None`` if missing or unreadable."""
+    settings = read(file_of(folder, lab))
+    match yaml_or_none(folder / PROJECT_FILE):
+        case {"name": str(project)}:
+            return settings.get(f"{namespace(settings, project)}:{key}")
+        case _:
+            return None
 
 
 def has_ssh_setting(file: Path) -> bool:

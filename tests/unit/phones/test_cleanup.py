@@ -61,6 +61,7 @@ def removed_by_destroy(monkeypatch, recorded):
     ownership.work_for("home", "school", tuple)
     calls = []
     monkeypatch.setattr(contact, "connect", lambda _host: nullcontext())
+    monkeypatch.setattr(contact, "apply_passwords", lambda *_, **__: None)
     monkeypatch.setattr(contact, "run_script", lambda *words: calls.append(words) or "")
     found = dict.fromkeys(contact.FOUND, "no")
     state = {"phone": HOST.to_inputs(), "host_key": "ssh-ed25519 AAAA", "found": found}

@@ -110,7 +110,8 @@ def test_up_closes_a_phone_that_was_never_adopted_and_says_where_its_new_pin_is(
     lab.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 
 
-def test_after_down_the_password_stays_closed(lab: Lab) -> None:
+def test_after_down_the_password_is_closed_also_on_a_phone_that_had_no_rule(lab: Lab) -> None:
+    lab.on(ADOPTED, f"rm {SETTINGS}/10-cloudlet.conf; kill -HUP $(cat /run/sshd.pid)")
     assert f"{SETTINGS}/10-cloudlet.conf" in lab.destroy().ok().output
     assert_closed(lab, ADOPTED)
     assert_closed(lab, STOCK, pin(lab))
