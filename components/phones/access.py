@@ -15,6 +15,8 @@ from components.remote import shell
 from components.remote.ssh import CommandResult, PhoneError, Session
 from components.remote.terminal import run_with_password
 
+from . import stock_pin
+
 _PROBE_PASSWORD = f"if {shell.AS_ROOT}true >/dev/null 2>&1; then echo free; else echo asks; fi"
 # Only a real sudo has the option -V.
 _DETECT = (
@@ -68,6 +70,9 @@ def install_root_rule(session: Session, password: str) -> None:
 
 def _as_root(session: Session, root: Root, password: str, line: str) -> CommandResult:
     name, user = session.host.name, session.host.user
+    if not stock_pin.is_private(password):
+        # `up` cannot write a generated PIN into the configuration.
+        password = stock_pin.saved(session.host.with_host_key(session.host_key)) or password
     if not password:
         setter = by_form(lab=f"`{set_secret('cloudlet:password')}`", program="Phone(password=…)")
         raise PhoneError(
@@ -82,5 +87,8 @@ def _as_root(session: Session, root: Root, password: str, line: str) -> CommandR
             f"by adding {user} to the group wheel"
         )
     if _REFUSED.search(result.stdout):
-        raise PhoneError(f"{name}: {root.tool} does not accept the password for {user}")
+        advice = ""
+        if password == stock_pin.PUBLIC:
+            advice = f". cloudlet replaces the image's public PIN; {stock_pin.how_to_store(name)}"
+        raise PhoneError(f"{name}: {root.tool} does not accept the password for {user}{advice}")
     raise PhoneError(f"{name}: {root.tool}: {result.stdout or 'it failed without a message'}")

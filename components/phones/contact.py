@@ -28,11 +28,11 @@ from components.dynamic import (
 from components.dynamic.props import HostProps
 from components.project import identities, ownership, public_passphrase, run_options, stack_settings
 from components.project.folder import lab_folder
-from components.project.hints import DEFAULT_STACK, hint, set_secret
+from components.project.hints import DEFAULT_STACK, hint
 from components.project.hook_threads import in_thread
 from components.project.identities import Saved
 from components.project.own_program import is_own_program
-from components.project.program_terms import by_form, lab_source
+from components.project.program_terms import lab_source
 from components.project.saved_state import SavedResource, of_type
 from components.remote import shell
 from components.remote.logins import connect
@@ -261,10 +261,7 @@ def replace_public_pin(host: Host, password: str) -> None:
         return
     chosen = stock_pin.choose(password, is_public=public_passphrase.is_in(os.environ))
     stock_pin.replace(host, chosen)
-    setter = by_form(
-        lab=f"`{set_secret(f'phonePasswords.{host.name}')}`", program="Phone(password=…)"
-    )
-    advice = f". Without your SSH key, only this PIN gets you in, so store it with {setter}"
+    advice = f". If you lose your SSH key, you need it, so {stock_pin.how_to_store(host.name)}"
     echo(stock_pin.describe(host, chosen) + ("" if chosen else advice))
 
 

@@ -11,6 +11,8 @@ from typing import Final
 
 from components.project import atomic_file, ignored_folders
 from components.project.folder import lab_folder
+from components.project.hints import set_secret
+from components.project.program_terms import by_form
 from components.remote.logins import connect
 from components.remote.scripts import run_script
 from components.remote.shell import parse_facts
@@ -31,11 +33,15 @@ def is_set(host: Host, password: str = PUBLIC) -> bool:
     return parse_facts(printed)["has_password"] == "yes"
 
 
+def is_private(password: str) -> bool:
+    """Returns whether a configured password is neither missing nor the image's."""
+    return password not in ("", PUBLIC)
+
+
 def choose(*configured: str, is_public: bool) -> str:
     """Returns the first ``configured`` password that may replace the public one, or else "".
     ``is_public`` is whether anybody can decrypt the configuration."""
-    private = () if is_public else configured
-    return next((password for password in private if password not in ("", PUBLIC)), "")
+    return "" if is_public else next(filter(is_private, configured), "")
 
 
 def replace(host: Host, chosen: str) -> str:
@@ -64,11 +70,19 @@ def describe_saved(host: Host) -> str:
     return f"The PIN of {host.name} is in {file_of(host)}, and in {ON_PHONE} on the phone"
 
 
+def how_to_store(phone: str) -> str:
+    """Returns the advice that puts a phone's generated PIN into the configuration."""
+    setter = by_form(lab=f"`{set_secret(f'phonePasswords.{phone}')}`", program="Phone(password=…)")
+    return f"store the new PIN with {setter}"
+
+
 def file_of(host: Host) -> Path:
     """Returns this computer's file for the phone's generated PIN. It is named after the host key,
-    because the successor of a stolen phone must not get the same PIN."""
+    because the successor of a stolen phone must not get the same PIN, and a renamed phone keeps
+    its own."""
     digest = hashlib.sha256(host.host_key.encode()).hexdigest()[:8]
-    return lab_folder() / ".cloudlet" / "pins" / f"{host.name}-{digest}"
+    folder = lab_folder() / ".cloudlet" / "pins"
+    return min(folder.glob(f"*-{digest}"), default=folder / f"{host.name}-{digest}")
 
 
 def saved(host: Host) -> str:

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from components.phones import access
+from components.phones import access, stock_pin
 from components.phones.access import Root
 from components.remote import shell, terminal
 from components.remote.ssh import CommandResult, Host, PhoneError
@@ -73,6 +73,7 @@ class Phone:
     """A session whose terminal is ``channel``, on a phone that looks like ``root``."""
 
     host = HOST
+    host_key = "ssh-ed25519 AAAA"
 
     def __init__(self, root: str, words: tuple[bytes, ...] = (), status: int = 1) -> None:
         self._root = root
@@ -200,3 +201,21 @@ def looked(folder: Path, **programs: str) -> Root:
 
 def test_the_rules_text_is_short_enough_for_a_command_line() -> None:
     assert len(shell.text("root_rule.sh")) < 2000
+
+
+@pytest.mark.parametrize(
+    ("configured", "typed"), [("", "123"), (stock_pin.PUBLIC, "123"), (PASSWORD, PASSWORD)]
+)
+def test_a_lost_root_rule_returns_with_the_generated_pin(monkeypatch, tmp_path, configured, typed):
+    monkeypatch.setattr(stock_pin, "lab_folder", lambda: tmp_path)
+    file = stock_pin.file_of(HOST.with_host_key(Phone.host_key))
+    file.parent.mkdir(parents=True)
+    file.write_text("123\n")
+    phone = Phone("sudo asks", SUDO_RIGHT, status=0)
+    using(access.check, phone, configured)
+    assert phone.channel.typed == [f"{typed}\n".encode()]
+
+
+def test_a_computer_without_the_generated_pin_is_told_why_the_public_one_fails() -> None:
+    with pytest.raises(PhoneError, match=r"replaces the image's.*SET=phonePasswords.phone-7"):
+        using(access.check, Phone("sudo asks", SUDO_WRONG), stock_pin.PUBLIC)

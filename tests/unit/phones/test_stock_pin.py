@@ -2,6 +2,7 @@
 
 import subprocess
 from contextlib import contextmanager
+from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
@@ -96,3 +97,8 @@ def test_an_interrupted_replacement_loses_no_pin(phone):
 def test_a_different_phone_of_the_same_name_gets_a_different_pin(phone):
     successor = HOST.with_host_key("ssh-ed25519 B")
     assert stock_pin.replace(HOST, "") != stock_pin.replace(successor, "")
+
+
+def test_the_pin_is_found_after_the_phone_has_got_a_different_name(phone):
+    pin = stock_pin.replace(HOST, "")
+    assert stock_pin.saved(replace(HOST, name="door")) == pin
