@@ -39,7 +39,7 @@ from .wifi import Wifi, WifiSettings
 SECRETS = ("password", "wifi_password")
 # The output in which a refresh records drift in the phone's SSH access.
 LOGINS_DIFFER: Final = "logins_differ"
-# True if the configured password is the image's. As an output: the phone no longer has that one.
+# True if no private password is configured. As an output: the phone lacks the image's public one.
 REPLACES_PIN: Final = "replaces_pin"
 
 
@@ -170,8 +170,8 @@ class Condition(Resource, module="cloudlet", name="Condition"):
         self, name: str, args: ConditionArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
         # None leaves the input out.
-        is_public = pulumi.Output.from_input(args.password).apply(
-            lambda password: password == stock_pin.PUBLIC or None
+        may_be_public = pulumi.Output.from_input(args.password).apply(
+            lambda password: None if stock_pin.is_private(password) else True
         )
         inputs = {
             **settings_text.wanted(ssid=args.wifi.ssid if args.wifi else None, daemon=args.daemon),
@@ -183,7 +183,7 @@ class Condition(Resource, module="cloudlet", name="Condition"):
             "steps": dict(args.steps),
             "programs": dict(args.programs),
             **args.admission.to_inputs(),
-            REPLACES_PIN: pulumi.Output.unsecret(is_public),
+            REPLACES_PIN: pulumi.Output.unsecret(may_be_public),
             "password": pulumi.Output.secret(args.password),
             "wifi_password": pulumi.Output.secret(args.wifi.password if args.wifi else ""),
         }

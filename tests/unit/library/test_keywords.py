@@ -348,8 +348,9 @@ def test_passwords_log_in_over_the_cable_only_unless_the_program_says_otherwise(
     assert Admission().cable_only
 
 
-def test_only_a_phone_with_the_public_pin_has_an_input_for_its_replacement():
-    made, _ = run(lambda: [phone(password="147147"), phone("two", password="private")])
+@pytest.mark.parametrize("password", ["147147", ""])
+def test_only_a_phone_without_a_private_password_has_an_input_for_a_new_pin(password):
+    made, _ = run(lambda: [phone(password=password), phone("two", password="private")])
     assert made.one("one-condition").inputs["replaces_pin"] is True
     assert "replaces_pin" not in made.one("two-condition").inputs
 

@@ -43,12 +43,14 @@ NEW = "second-password"
 
 
 def sent_over_ssh(provider, inputs, monkeypatch):
-    """Returns what a resource sends to a phone that answers each script with `none`."""
+    """Returns what a resource sends to a phone with a private password, which answers each other
+    script with `none`."""
     sent = []
 
     def run(_line, stdin="", *_, **__):
         sent.append(stdin)
-        return CommandResult(status=0, stdout="none", stderr="")
+        answer = "has_password=no" if "has_password=" in stdin else "none"
+        return CommandResult(status=0, stdout=answer, stderr="")
 
     def log_in(host, _password):
         return MagicMock(host=host, host_key=host.host_key, run=run)
