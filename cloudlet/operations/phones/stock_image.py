@@ -81,14 +81,15 @@ def secure(
         if facts["has_password"] == "yes":
             # All phones with this image have the same hostname.
             run_script(session, "hostname.sh", host.name)
+    own = settings.for_phone(host.name).phone_password
+    chosen = stock_pin.choose(own, settings.phone_password, is_public=is_public)
     if facts["has_password"] == "yes":
-        written = (settings.for_phone(host.name).phone_password, settings.phone_password)
-        chosen = stock_pin.choose(*written, is_public=is_public)
         password = stock_pin.replace(host, chosen)
         echo(stock_pin.describe(host, chosen))
-    elif (password := stock_pin.saved(host)) and not stock_pin.is_set(host, password):
-        # The owner has changed the PIN of an earlier run.
-        password = ""
+    else:
+        # An interrupted run may have set one of these, and the owner may have changed it since.
+        unrecorded = (one for one in (stock_pin.saved(host), chosen) if one not in ("", own))
+        password = next((one for one in unrecorded if stock_pin.is_set(host, one)), "")
     return Traits(new_password=password, is_graphical=facts["is_graphical"] == "yes")
 
 

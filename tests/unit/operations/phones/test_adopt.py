@@ -385,6 +385,16 @@ def test_the_next_adopt_stores_the_pin_of_a_failed_one_if_the_phone_still_has_it
     assert stock.secrets == ({} if is_changed else {OWN_PASSWORD: stock.login[1]})
 
 
+def test_the_next_adopt_records_that_a_failed_one_has_set_the_labs_password(stock, monkeypatch):
+    stock.values["phonePasswords"] = {"phone-3": "147147"}
+    with monkeypatch.context() as failing:
+        failing.setattr(adopt.wifi, "switch", Mock(side_effect=PhoneError("no wifi")))
+        with pytest.raises(PhoneError):
+            stock.adopt()
+    stock.adopt()
+    assert stock.secrets == {OWN_PASSWORD: "1234"}
+
+
 @pytest.mark.parametrize("written", ["147147", "1234"])
 def test_under_the_public_passphrase_the_new_pin_is_not_in_the_labs_file(
     stock, monkeypatch, tmp_path, written
