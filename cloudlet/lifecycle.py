@@ -12,7 +12,7 @@ from cloudlet.display.running import PulumiRun
 from cloudlet.operations import new_passphrase, recorded
 from cloudlet.operations.configuration import backup_passwords
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.lifecycle import old_definitions
+from cloudlet.operations.lifecycle import old_definitions, stored_keys
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.pulumi_run.process import INTERRUPTED, SIGNALLED
@@ -236,8 +236,12 @@ def _simulator_made(layout: Layout, stack: str) -> bool:
 
 def pulumi(*arguments: str, watch: PulumiRun) -> int:
     """Runs a Pulumi command, and waits for it to exit even after Ctrl-C. Returns its exit code."""
+    lab = PulumiStack.named(watch.stack)
     # The command may have added secrets to the lab.
-    PulumiStack.named(watch.stack).start_log()
+    lab.start_log()
+    stored_keys.use_own_key(lab)
+    if arguments[0] == "up":
+        stored_keys.remove(lab)
     try:
         return watch.run(arguments)
     except (ToolchainError, UnreadableStateError) as error:

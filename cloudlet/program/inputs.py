@@ -39,7 +39,7 @@ from components.pulumi_compat import is_mocked
 from components.storage import planning
 from components.volumes.copies import CopiesArgs
 
-from . import applications, host_names, stack_variables
+from . import applications, host_names, public_passwords, stack_variables
 from .stack_files import LabStacks, hostnames_of, read_stacks, text_of
 
 # Secrets with this prefix are credentials for an S3 bucket that stores volume backups.
@@ -117,9 +117,12 @@ def read(
     except CloudletError as error:
         raise pulumi.RunError(str(error)) from None
     try:
-        lock = _lock(lab, root)
+        lock, mounts = _lock(lab, root), _image_mounts(lab, root)
+        # With mocks, nothing has checked that the shell's passphrase is this lab's.
+        if not is_mocked():
+            public_passwords.check(lab, root, mounts.last.services)
         hostnames = hostnames_of(lab, root, is_inline=is_inline)
-        stacks = read_stacks(lab, root, _image_mounts(lab, root), lock, hostnames)
+        stacks = read_stacks(lab, root, mounts, lock, hostnames)
         specs, warnings = stacks.specs, stacks.warnings
         names = host_names.read(lab, stacks)
         contexts = lab_images.lab_contexts(lab, specs, root, lock.rebuilt)
@@ -141,6 +144,7 @@ def read(
             heartbeat=parse_duration(lab.swarm.heartbeat),
             data_path_port=lab.swarm.data_path_port,
             token_epoch=lab.token_epoch,
+            admit=tuple(lab.swarm.admit),
         ),
         stacks=specs,
         contexts=contexts,
@@ -191,10 +195,11 @@ def _lab(
 def _phones(lab: config.LabConfig, root: Path, stacks: LabStacks) -> dict[str, PhoneArgs]:
     specs, ssh = stacks.specs, lab.ssh
     admission = Admission(cable_only=ssh.allow_passwords == "cable", admins=ssh.admins)
-    login = ssh_login.read(ssh.private_key_file, admission, is_chosen=bool(ssh.allow_passwords))
+    ssh_login.check(ssh.private_key_file, admission)
     common: dict[str, Any] = {
         **dict(lab.engine),
         **dict(lab.battery),
+        "admission": admission,
         "key_file": portable(ssh.private_key_file, root),
         "routing": lab.routing,
         "registry": registry_place(lab),
@@ -216,7 +221,7 @@ def _phones(lab: config.LabConfig, root: Path, stacks: LabStacks) -> dict[str, P
         }
 
     return {
-        name: PhoneArgs(**phone_fields(name, login, **common, **keywords(phone)))
+        name: PhoneArgs(**phone_fields(name, **common, **keywords(phone)))
         for name, phone in lab.phones.items()
     }
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import posixpath
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -12,6 +12,7 @@ from pathlib import Path
 from cloudlet import shipped_files
 from components import compose, config
 from components.compose import StackSpec
+from components.compose.data_folders import FolderRole
 from components.compose.report import one_line
 from components.compose.service_defaults import as_stopped, with_limits, with_timezone
 from components.config.paths import portable
@@ -31,7 +32,7 @@ from components.project import run_options, stack_settings
 from components.project.folder import PROJECT_FILE
 from components.stacks.loading import LabStacks, Surroundings, WantedStack, load_stacks
 
-from . import sandbox, stack_variables
+from . import colliding_secrets, sandbox, stack_variables
 
 Specs = dict[str, StackSpec]
 
@@ -163,20 +164,26 @@ def load_from(
     source: StackSource, lab: config.LabConfig, stack: config.StackConfig, *, builds: bool
 ) -> StackSpec:
     """Like :func:`load`, for a caller that then asks ``source`` which files were read."""
-    root, last = source.root, source.last
     advice = partial(stack_variables.with_own_secrets, stack=stack)
-    lacking = _lacking_files(stack, root)
     try:
         spec = source.load(builds=builds)
     except compose.ComposeError as error:
         # The other errors may follow from an absent file. Their advice, such as to set a new
         # password, would not match the stack's data.
+        lacking = _lacking_files(stack, source, stack.imports)
         raise compose.ComposeError(lacking or tuple(map(advice, error.problems))) from None
+    absent_imports = [
+        folder.path
+        for folder in _with_imports(spec, stack.imports).data_folders
+        if (folder.is_expected or folder.role is FolderRole.IMPORT) and not folder.has_files
+    ]
+    lacking = _lacking_files(stack, source, absent_imports)
     # A preview changes nothing, and CI has only what git has.
     if lacking and not run_options.current().previews_command:
         raise compose.ComposeError(lacking)
     if stack.lab_secrets is None and spec.shadowing:
-        _refuse_shadowing(stack.name, spec, used_secrets(lab, stack, root, lab.secrets, last))
+        kept = _review_collisions(spec, lab, stack, source)
+        spec = replace(spec, warnings=(*spec.warnings, *kept))
     if isinstance(source.folder, sandbox.SandboxFolder):
         source.folder.check_builds(spec)
     spec = _with_imports(spec, stack.imports)
@@ -189,37 +196,45 @@ def load_from(
     return replace(spec, warnings=(*lacking, *map(advice, spec.warnings)))
 
 
-def _lacking_files(stack: config.StackConfig, root: Path) -> tuple[str, ...]:
+def _lacking_files(
+    stack: config.StackConfig, source: StackSource, absent_imports: Iterable[str]
+) -> tuple[str, ...]:
     """Returns a message for each absent file of ``localFiles``. Compose would do without it, and
-    give a database's client the default of ``${PASSWORD:-secret}``."""
+    give a database's client the default of ``${PASSWORD:-secret}``.
+
+    Nobody needs a file that is only copied with one of the ``absent_imports``: the phone has the
+    data, or `up` refuses to start without it.
+    """
+    folders = [os.path.normpath(stack.files[0].parent / path) for path in absent_imports]
+    read = {os.path.normpath(file) for file in source.folder.opened}
+
+    def is_needed(file: Path) -> bool:
+        path = os.path.normpath(file)
+        return path in read or not any(map(Path(path).is_relative_to, folders))
+
     return tuple(
         one_line(
-            f"stacks.{stack.name}.localFiles: this computer lacks {portable(file, root)}, so the "
-            f"stack would get different values; copy it from a computer that deploys {stack.name}. "
-            "If the stack no longer needs it, remove it from this list"
+            f"stacks.{stack.name}.localFiles: this computer lacks {portable(file, source.root)}, "
+            "so the stack would get different values; copy it from a computer that deploys "
+            f"{stack.name}. If the stack no longer needs it, remove it from this list"
         )
         for file in stack.local_files
-        if not os.path.exists(file)  # noqa: PTH110  never raises
+        if not os.path.exists(file) and is_needed(file)  # noqa: PTH110  never raises
     )
 
 
-def _refuse_shadowing(stack: str, spec: StackSpec, used: Sequence[str]) -> None:
-    """Refuses a stack that gets a lab-wide secret, unasked, in place of its own. Neither value is
-    safe to choose, because a database keeps the one with which it first started."""
-    others = [name for name in used if name not in spec.shadowing]
-    own = f"[{', '.join(others)}]" if others else "false"
-    problems = tuple(
-        one_line(
-            f"{file}: {name} differs from the lab's secret of that name, which would replace it. "
-            f"If {stack} has run with the lab's secret, its data needs that one: write labSecrets: "
-            f"[{', '.join(used)}] under stacks.{stack}. For this file's value, write labSecrets: "
-            f"{own}"
-        )
-        for name, file in spec.shadowing.items()
-        if name in used
-    )
-    if problems:
-        raise compose.ComposeError(problems)
+def _review_collisions(
+    spec: StackSpec, lab: config.LabConfig, stack: config.StackConfig, source: StackSource
+) -> list[str]:
+    """Returns the warnings of :func:`colliding_secrets.review`. Raises ComposeError."""
+    root, last = source.root, source.last
+    used = used_secrets(lab, stack, root, lab.secrets, last)
+
+    def without(secret: str) -> StackSpec:
+        others = tuple(name for name in used if name != secret)
+        return source_of(lab, replace(stack, lab_secrets=others), root, last).load(builds=True)
+
+    return colliding_secrets.review(spec, used, without, last.environments)
 
 
 def _with_imports(spec: StackSpec, imports: Iterable[str]) -> StackSpec:

@@ -12,14 +12,14 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
 
-from components.dynamic import Provider, repair_hint
+from components.dynamic import Provider, changed_keys, echo_once, repair_hint
 from components.dynamic.props import DRIFT
 from components.remote import shell
 from components.remote.logins import connect
 from components.remote.scripts import checked
-from components.remote.ssh import Host
+from components.remote.ssh import Host, UnreachableError
 
-from . import installed
+from . import installed, postponed
 from .survey import cached_survey
 
 # A phone may have to download Docker over a slow wifi.
@@ -73,7 +73,13 @@ class StepProvider(Provider):
         return CreateResult(props["phone"]["name"], _run(props))
 
     def update(self, _id: str, _olds: _Inputs, _news: _Inputs) -> UpdateResult:
-        return UpdateResult(_run(_news))
+        try:
+            return UpdateResult(_run(_news))
+        except UnreachableError as error:
+            if changed_keys(_olds, _news, self.updates) != ["digest"]:
+                raise
+            echo_once(postponed.message(error))
+            return UpdateResult(dict(_olds))
 
 
 class Step(Resource, module="cloudlet", name="Step"):

@@ -45,6 +45,7 @@ _OF_LAB: Final = {
     "cloudlet:registry": "the RegistryPlace",
     "cloudlet:stacks": "your program",
     "registry.port": "RegistryPlace.port",
+    "swarm.admit": "SwarmSettings(admit=…)",
     "swarm.addressPool": "address_pool",
     "swarm.dataPathPort": "data_path_port",
 }
@@ -57,7 +58,7 @@ _OF_ONE_PHONE: Final = {
 }
 _KEY_IN_SCRIPT: Final = re.compile(
     r"\b(cloudlet:(routing: host|backup(: false)?|wifi(Password|\.ssid|\.static)?)"
-    r"|ssh\.allowPasswords)\b"
+    r"|ssh\.allowPasswords|swarm\.admit)\b"
 )
 _ADDRESS_IN_SCRIPT: Final = re.compile(r"\bphones\.([\w-]+)\.address\b")
 

@@ -6,6 +6,7 @@
 . include/graphical_interface.sh
 . include/services.sh
 . include/nft.sh
+. include/phones_only.sh
 . include/sshd.sh
 
 # Removes what Swarm leaves behind: stopped tasks with their anonymous volumes, and a network that the
@@ -85,10 +86,11 @@ remove_settings() {
 	fi
 }
 
-allow_passwords() {
-	[ -e "$SSHD_FILE" ] || return 0
-	rm "$SSHD_FILE"
-	sshd_reload || echo "sshd refuses passwords over the wifi until the phone reboots"
+# Prints the file that refuses passwords over the wifi. It stays, because sshd, the wifi and the root rule stay.
+password_rule() {
+	if [ -e "$SSHD_FILE" ]; then
+		printf 'password_rule=%s\n' "$SSHD_FILE"
+	fi
 }
 
 # Prints the file that lets USER become root without a password. The file and our key stay, because the
@@ -140,6 +142,7 @@ main() {
 		remove_volumes
 	fi
 	close_firewall
+	remove_phones_only
 	if [ "$was_enabled" = no ] && service_is_enabled docker; then
 		service_disable docker
 	fi
@@ -158,10 +161,10 @@ main() {
 			delgroup "$user" docker >/dev/null
 		fi
 	fi
-	allow_passwords
 	restore_graphical_interface
 	rm -rf "$CLOUDLET_DIR" /run/cloudlet-steps
 	root_rule "$user"
+	password_rule
 }
 
 main "$@"

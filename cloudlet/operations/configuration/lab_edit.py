@@ -12,6 +12,9 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 from components import config
 from components.compose.spelling import nearest
 from components.config.paths import portable
+from components.project.selection import is_simulated
+
+from . import public_lab
 
 Key: TypeAlias = tuple[str, ...]
 Value: TypeAlias = "str | bool | float | list[str]"
@@ -71,6 +74,13 @@ class LabEdit:
         else:
             self._plain[_path(key)] = value if isinstance(value, str) else json.dumps(value)
 
+    def extend(self, key: Key, items: Sequence[str]) -> None:
+        """Appends to a list. Its present items are not written again, as they may be encrypted."""
+        present: list[str] = self.get(*key[:-1]).get(key[-1]) or []
+        self._put(key, [*present, *items])
+        numbered = enumerate(items, len(present))
+        self._plain |= {f"{_path(key)}[{index}]": item for index, item in numbered}
+
     def set_exactly(self, key: Key, value: Value) -> None:
         """Sets a value like :meth:`set`, but a string such as ``8080`` stays a string."""
         if isinstance(value, str) and _TYPED.fullmatch(value):
@@ -80,7 +90,10 @@ class LabEdit:
             self.set(key, value)
 
     def set_secret(self, key: Key, value: str, *, is_exact: bool = False) -> None:
-        """Sets an encrypted value. Pulumi strips one trailing newline, unless ``is_exact``."""
+        """Sets an encrypted value. Pulumi strips one trailing newline, unless ``is_exact``.
+        Raises OperationError for an application's password that a real lab would not protect."""
+        if key[0] in ("stackSecrets", "namePasswords") and not is_simulated(self.stack.name):
+            public_lab.refuse_real_secret(self.stack, ".".join(key))
         self._put(key, value)
         self._encrypted.add(key[0])
         self._secret[_path(key)] = value + "\n" * (is_exact and value.endswith("\n"))

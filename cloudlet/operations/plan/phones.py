@@ -21,7 +21,7 @@ _LOGIN: Final = {
     "host_key": "hostKey",
 }
 # Resources whose changes follow from other resources, or that report their own repairs.
-_QUIET_PARTS: Final = ("contact", "facts", "condition", "membership", "wifi-joined")
+_QUIET_PARTS: Final = ("contact", "facts", "condition", "membership", "wifi-joined", "phones-only")
 _Settings = Mapping[str, str | None]
 
 
@@ -107,11 +107,34 @@ def _remarks(changes: Sequence[ValueChange], parts: Mapping[str, PreviewStep]) -
     # A changed setting already explains why steps run again.
     if repeated and not changes:
         yield f"repeats its setup: {', '.join(repeated)}"
+    if any(_loses_key(part) for part in parts.values()):
+        yield "logs in through an agent from now on, so no SSH key stays in the Pulumi state"
     membership = parts.get("membership")
     if membership and membership.action in (PlanAction.ADD, PlanAction.REPLACE):
         yield "joins the swarm again"
     if _is_repaired(parts.get("condition")):
         yield "is repaired"
+    if condition := parts.get("condition"):
+        yield from _login_remarks(condition)
+
+
+def _login_remarks(condition: PreviewStep) -> Iterator[str]:
+    """Compares with the outputs, because the inputs also change while a phone is off."""
+    if condition.action is not PlanAction.CHANGE:
+        return
+    # Imported late, because they load SSH, which is slow.
+    from components.phones import admission, stock_pin  # noqa: PLC0415
+
+    old, new = map(admission.Admission.from_inputs, (condition.outputs, condition.new))
+    if new.cable_only and not old.cable_only:
+        yield admission.CLOSES
+    if condition.new.get("replaces_pin") is True and not condition.outputs.get("replaces_pin"):
+        yield stock_pin.PLANNED
+
+
+def _loses_key(part: PreviewStep) -> bool:
+    """Returns whether this is a command of a release that stored the SSH key in its inputs."""
+    return "create" in part.old and "update" not in part.old and "update" in part.new
 
 
 def _old_settings(

@@ -111,6 +111,8 @@ def record():
         lab = Lab(folder, len(ROLES))
         stacks = {name: {"file": str(folder / f"{name}.yml")} for name in ("go_coffee", "site")}
         settings = {"stacks": stacks, "names": {"page": "site_page:8000"}}
+        # The release's default, so that the upgrade moves no service to a different network.
+        settings["proxyNetwork"] = "shared"
         small_swarm.configure(lab, ROLES, **settings)
         try:
             lab.lab_up("--blank")
@@ -122,7 +124,7 @@ def record():
             make_authority(lab)
             with released.at_work(code):
                 lab.up().ok()
-            # The release would refuse this key. It only ends a warning.
+            # The release would refuse this key. With it, the upgrade leaves the logins as they are.
             lab.pulumi("config", "set", "--path", "cloudlet:ssh.allowPasswords", "anywhere").ok()
             (SCHOOL / "lab.yaml").write_text(lab.config.read_text().replace(str(folder), FOLDER))
             save_state(lab, SCHOOL / RELEASED)

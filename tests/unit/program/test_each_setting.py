@@ -81,7 +81,7 @@ class Change:
 
 
 CHANGES = {
-    "phones.a.address": Change("10.0.0.9", f"a-network {LOGINS} {SERVICE}"),
+    "phones.a.address": Change("10.0.0.9", f"a-network a-phones-only {LOGINS} {SERVICE}"),
     "phones.a.role": Change("worker", "swarm-a swarm-managers roll-call", MANAGERS),
     "phones.a.hostKey": Change(KEY, "roll-call a-contact"),
     "phones.a.labels.a": Change("x", "swarm-a volumes", DATA),
@@ -93,7 +93,7 @@ CHANGES = {
     "phones.a.graphicalInterface": Change(False, "a-graphical-interface"),
     "ssh.user": Change("me", LOGINS),
     "ssh.privateKeyFile": Change("other", "roll-call a-contact a-condition entry"),
-    "ssh.allowPasswords": Change("cable", "a-contact a-condition"),
+    "ssh.allowPasswords": Change("anywhere", "a-contact a-condition"),
     "ssh.admins.a": Change(KEY, "a-contact a-condition"),
     "password": Change("147147", "roll-call a-contact a-condition"),
     "phonePasswords.a": Change("147147", "roll-call a-contact a-condition"),
@@ -136,7 +136,7 @@ CHANGES = {
     "names.a.keepPort": Change(True, SERVICE, NAMES),
     "names.a.force": Change(True, REFUSAL, PUBLIC | ROOT | {"names.a.public": True}),
     "namePasswords.a": Change("second-password", "a-names", PASSWORD | {"names.a.login": True}),
-    "proxyNetwork": Change("perStack", f"cloudlet-names-proxy-rollout {SERVICE}", NAMES),
+    "proxyNetwork": Change("shared", f"cloudlet-names-proxy-rollout {SERVICE}", NAMES),
     "proxyImage": Change("caddy:2", "cloudlet-names-proxy-rollout", NAMES),
     "domain": Change("b.org", "a-names", DOMAIN),
     "authority": Change(authority, "a-names", NAMES),
@@ -168,7 +168,8 @@ CHANGES = {
     "swarm.addressPoolMask": Change(25, "swarm-init"),
     "swarm.certificateExpiry": Change("99h", "swarm-init"),
     "swarm.heartbeat": Change("9s", "swarm-init"),
-    "swarm.dataPathPort": Change(7789, "swarm-init a-network a-condition"),
+    "swarm.dataPathPort": Change(7789, "swarm-init a-network a-condition a-phones-only"),
+    "swarm.admit": Change(["10.0.0.20"], "a-phones-only"),
     "tokenEpoch": Change(1, "swarm-init"),
     "cleanup": Change(["images"], "a-contact"),
     # Only the check of a running lab's volumes reads it.

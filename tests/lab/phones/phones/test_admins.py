@@ -77,8 +77,8 @@ def found(blank: Lab) -> dict[str, dict[str, str]]:
 
 @pytest.fixture(scope="module")
 def older(blank: Lab, found: dict[str, dict[str, str]]) -> Lab:
-    """A running lab without the settings."""
-    configure(blank)
+    """A running lab whose phones have no rule for passwords."""
+    configure(blank, allowPasswords="anywhere")
     blank.up().ok()
     return blank
 
@@ -108,9 +108,8 @@ def kill_up_in_the_change(lab: Lab) -> None:
     assert unconfirmed(lab) == list(KINDS)
 
 
-def test_an_older_lab_keeps_its_password_and_gets_one_warning(older: Lab) -> None:
-    printed = older.pulumi("preview", "--expect-no-changes", "--suppress-progress").ok().output
-    assert printed.partition("Diagnostics:")[2].count("ssh.allowPasswords: is missing") == 1
+def test_a_lab_that_says_so_keeps_its_password(older: Lab) -> None:
+    older.pulumi("preview", "--expect-no-changes").ok()
     assert [logs_in(wifi(older, phone)) for phone in KINDS] == [True, True]
 
 
@@ -204,7 +203,7 @@ def test_refresh_and_up_repair_logins_that_somebody_changed(older: Lab) -> None:
 def test_if_the_key_fails_after_the_change_the_password_still_logs_in(older: Lab) -> None:
     admins = {"ada": public_key(OWN)}
     configure(older, allowPasswords="anywhere", admins=admins)
-    assert "allowPasswords: is missing" not in older.up().ok().output
+    older.up().ok()
     # The owner's setting, which sshd has not read yet.
     older.on("phone-2", f"echo AuthorizedKeysFile .ssh/elsewhere >{SETTINGS}/owner.conf")
     configure(older, allowPasswords="cable", admins=admins)
@@ -240,7 +239,7 @@ def test_a_key_with_a_passphrase_does_everything_through_the_agent(
     locked.chmod(0o600)
     subprocess.run(["ssh-keygen", "-q", "-p", "-N", "open-sesame", "-f", locked], check=True)
     admins = {"ada": public_key(plain)}
-    # A stack with a new name needs the docker provider, and the new key runs each command again.
+    # A stack with a new name needs the docker provider.
     configure(older, locked, "other", allowPasswords="cable", admins=admins)
     older.environment.pop("SSH_AUTH_SOCK", None)
     older.pulumi("preview").ok()
@@ -250,7 +249,8 @@ def test_a_key_with_a_passphrase_does_everything_through_the_agent(
 
     with agent(bob, plain) as socket:
         older.environment["SSH_AUTH_SOCK"] = socket
-        assert "phone-2-engine updated" in older.up().ok().output
+        engine = older.pulumi("up", "--yes", "--skip-preview", "--replace=**phone-2-engine").ok()
+        assert "phone-2-engine replaced" in engine.output
         assert "other_idle" in older.operations("shell", "phone-2", "--", "docker", "ps").output
         older.operations("status").ok()
         older.pulumi("preview", "--refresh", "--expect-no-changes").ok()
@@ -266,4 +266,4 @@ def test_a_key_with_a_passphrase_does_everything_through_the_agent(
         older.environment["SSH_AUTH_SOCK"] = socket
         older.destroy().ok()
     assert {phone: snapshot(older, phone) for phone in KINDS} == found
-    assert [logs_in(wifi(older, phone)) for phone in KINDS] == [True, True]
+    assert [logs_in(wifi(older, phone)) for phone in KINDS] == [False, False]
