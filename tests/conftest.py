@@ -40,7 +40,7 @@ USERS_VARIABLES = (
 # With these, the slower tests reach this computer's Docker and the package servers.
 COMPUTERS_VARIABLES = (
     *("DOCKER_HOST", "DOCKER_CONTEXT", "DOCKER_CONFIG"),
-    *("http_proxy", "https_proxy", "no_proxy"),
+    *("http_proxy", "https_proxy", "no_proxy", "SSL_CERT_FILE"),
 )
 # These limits end a test that hangs, and include its fixtures. The first mark that it has counts.
 TIMEOUT_MINUTES = {"slow": 150, "lab": 45, "integration": 15}
