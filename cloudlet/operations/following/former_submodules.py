@@ -38,6 +38,10 @@ def has_own_content(git: Git, folder: Path) -> bool:
     status = ("--work-tree=.", "status", "--porcelain", "--ignored", "--untracked-files=normal")
     if (folder / ".git").is_dir() or git(folder, *status, "--ignore-submodules=dirty"):
         return True
+    # `status` hides the edits of a file with `assume-unchanged` or `skip-worktree`.
+    files = git(folder, "--work-tree=.", "ls-files", "-v").splitlines()
+    if not all(line.startswith("H ") for line in files):
+        return True
     return any(has_own_content(git, inner) for inner in _submodules(git, folder, "HEAD"))
 
 

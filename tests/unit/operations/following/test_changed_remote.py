@@ -77,6 +77,15 @@ def test_a_former_submodule_with_files_of_its_own_stops_the_round(run, tmp_path,
     follow(tmp_path / "lab")
 
 
+@pytest.mark.parametrize("flag", ["--assume-unchanged", "--skip-worktree"])
+def test_an_edit_that_git_status_hides_stops_the_round_too(run, tmp_path, flag):
+    commit(run, "removed")
+    run(f"cd lab/www/theme; git update-index {flag} style.css; echo mine >style.css")
+    with pytest.raises(CloneError, match="www/theme is no longer a submodule"):
+        follow(tmp_path / "lab")
+    assert (tmp_path / "lab/www/theme/style.css").read_text() == "mine\n"
+
+
 def test_a_renamed_branch_is_named_with_the_command_that_follows_it(run, tmp_path):
     run("git -C admin branch -m main")
     with pytest.raises(CloneError, match=r"origin has no branch master.*=origin/NEW_NAME"):
