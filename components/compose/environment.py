@@ -18,11 +18,11 @@ _Placed = tuple[str, YamlNode]
 
 
 def read_bytes(
-    path: str, read: Read, node: YamlNode, *, required: bool = True, is_config: bool = False
+    path: str, read: Read, node: YamlNode, *, required: bool = True, may_be_encrypted: bool = False
 ) -> bytes | None:
     """Reads a file that the compose file refers to. On failure, it returns ``None`` and reports an
-    error at the YAML ``node``, unless the file is missing and not ``required``. Only a config may
-    be encrypted, because its service may decrypt it."""
+    error at the YAML ``node``, unless the file is missing and not ``required``. With
+    ``may_be_encrypted``, the caller decides about SOPS ciphertext."""
     try:
         content = read(path)
     except (FileTooLargeError, NotCheckedOutError) as error:
@@ -35,8 +35,8 @@ def read_bytes(
         node.problem(f"file {node.shown} is not a path; write the path of a file")
     else:
         data = content.encode() if isinstance(content, str) else content
-        why = missing_content.why_missing(data) if is_config else missing_content.why_unusable(data)
-        if not why:
+        check = missing_content.why_missing if may_be_encrypted else missing_content.why_unusable
+        if not (why := check(data)):
             return data
         node.problem(f"file {node.shown} {why}")
     return None

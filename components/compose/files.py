@@ -138,9 +138,15 @@ def _data(
 
 
 def _file(node: YamlNode, kind: Kind, read: Read) -> bytes | None:
-    data = read_bytes(node.text(), read, node, is_config=kind == "config")
+    data = read_bytes(node.text(), read, node, may_be_encrypted=True)
     # The translation has checked the mounted files, from which it generates configs.
     if "\0" not in node.text() and (why := missing_content.why_encrypted(data or b"")):
+        if kind == "secret":
+            node.problem(
+                f"file {node.shown} {why}. If the service decrypts it, list it under configs, with "
+                "its path in /run/secrets as the target"
+            )
+            return None
         node.warn(f"file {node.shown} {why}, unless the service decrypts it")
     return data
 

@@ -65,6 +65,12 @@ def test_ciphertext_never_becomes_a_password(app, use, data):
         app.plan()
 
 
+def test_a_secret_that_the_service_decrypts_is_refused_with_a_way_out(app):
+    app.write({"compose.yaml": READ["secret"].encode(), "www/file": SOPS_YAML})
+    with pytest.raises(ComposeError, match="If the service decrypts it, list it under configs"):
+        app.plan()
+
+
 @pytest.mark.parametrize("use", SENT)
 def test_a_file_that_the_service_may_decrypt_gets_one_warning(app, use):
     app.write({"compose.yaml": SENT[use].encode(), "www/file": SOPS_YAML})
