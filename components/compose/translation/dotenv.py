@@ -23,6 +23,15 @@ _MEANINGS = dict(zip('abfnrtv"\\', '\a\b\f\n\r\t\v"\\', strict=True)) | {"$": "$
 _MAX_LENGTH = 128 * 1024
 
 
+def parse_file(
+    text: str, form: str, variables: Mapping[str, str], report: Report, earlier: Mapping[str, str]
+) -> dict[str, str]:
+    """Parses an entry of ``env_file``, whose ``format`` is ``form``."""
+    if form == "raw":
+        return parse_raw(text, variables)
+    return parse_env(text, variables, report, earlier)
+
+
 def parse_env(
     text: str, variables: Mapping[str, str], report: Report, earlier: Mapping[str, str]
 ) -> dict[str, str]:

@@ -1,6 +1,6 @@
 """Completes what comes from another Compose project or file, and adds it to the including file."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from components.compose.node import YamlNode
 
@@ -8,6 +8,9 @@ from .long_forms import SPELLING, needs_started
 from .nodes import Keys, PairList, entries, items, node_like, plain, put, without
 from .overriding import overridden
 from .scope import Scope, inherited
+
+# Returns the names of the passwords that differ between two forms of a service.
+DifferingPasswords = Callable[[YamlNode, YamlNode], list[str]]
 
 
 def as_base(service: YamlNode) -> YamlNode:
@@ -41,7 +44,11 @@ def completed(project: YamlNode, folder: str, scope: Scope) -> YamlNode:
 
 
 def add_included(
-    sections: Keys, own: Keys, included: YamlNode, tagged: Sequence[tuple[str, ...]]
+    sections: Keys,
+    own: Keys,
+    included: YamlNode,
+    tagged: Sequence[tuple[str, ...]],
+    passwords: DifferingPasswords,
 ) -> None:
     """Adds an included project to a file's ``sections``. What is already there wins: the file's
     ``own`` definitions, and those of its earlier includes."""
@@ -56,18 +63,33 @@ def add_included(
                 later = overridden(definitions[key], added, (), (section, key))
                 if key in written:
                     later = overridden(later, written[key], tagged, (section, key))
-                _warn_of_conflict(added, merged[key], later)
+                _report_conflict(section, added, merged[key], later, passwords)
         sections[section] = node_like(sections.get(section, node), merged)
 
 
-def _warn_of_conflict(added: YamlNode, result: YamlNode, in_order: YamlNode) -> None:
-    """Warns if the later include would change values, as a later override file does."""
+def _report_conflict(
+    section: str,
+    added: YamlNode,
+    result: YamlNode,
+    in_order: YamlNode,
+    passwords: DifferingPasswords,
+) -> None:
+    """Reports the values that the later include would change if it were an override file."""
     if not (result.is_mapping and in_order.is_mapping):
         return
     ours, theirs = result.entries(), in_order.entries()
-    if differing := [
-        key for key in ours if key in theirs and plain(ours[key]) != plain(theirs[key])
-    ]:
+    differing = [key for key in ours if key in theirs and plain(ours[key]) != plain(theirs[key])]
+    if not differing:
+        return
+    refused = differing if section == "secrets" else []
+    if section == "services":
+        refused = passwords(result, in_order)
+    if refused:
+        added.problem(
+            f"an earlier include sets {', '.join(refused)} differently, so a password depends on "
+            "their order; write the value that the service needs into the including file"
+        )
+    else:
         added.warn(
             f"an earlier include also sets {', '.join(differing)}, and wins, as with docker "
             "compose; to let this file win, include it first"

@@ -55,11 +55,12 @@ def remove_repeats(service: Keys) -> None:
     """Removes duplicates from a service's lists, keeping the last item for each value or target."""
     for key in _SETS:
         if key in service:
-            last = {_identity(item, key): item for item in service[key].items()}
+            last = {identity(item, key): item for item in service[key].items()}
             service[key] = node_like(service[key], list(last.values()))
 
 
-def _identity(item: YamlNode, key: str) -> str:
+def identity(item: YamlNode, key: str) -> str:
+    """Returns the value or target by which an item counts once in the list ``key``."""
     keys = item.entries() if item.is_mapping else {"source": item}
     name = text(keys, "target") or text(keys, "source")
     if key == "tmpfs":

@@ -3,6 +3,7 @@
 import posixpath
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 
 from components.compose.build import REMOTE
 from components.compose.keys import TOP_KEYS, TOP_REFUSED
@@ -20,6 +21,7 @@ from components.compose.substitution import fill
 from components.compose.yaml_text import Document, decoded, parse_documents
 from components.project import missing_content
 
+from . import passwords
 from .disk import Disk, normalize_path
 from .dotenv import parse_env, warn_of_overridden
 from .includes import add_included, as_base, completed
@@ -171,7 +173,8 @@ class Project:
                 own[section] = node_like(node, definitions)
         sections = dict(own)
         for item in items(document.sections, "include"):
-            add_included(sections, own, self._included(item, folder, scope, files), document.tagged)
+            included = self._included(item, folder, scope, files)
+            add_included(sections, own, included, document.tagged, partial(self._passwords, scope))
         for section, node in sections.items():
             for key in node.entries():
                 self.scopes.setdefault((section, key), scope)
@@ -185,8 +188,28 @@ class Project:
                 tagged=document.tagged,
             )
             extended = {name: self._extended(file, name, ()) for name in services}
+            for name, written in entries(own, "services").items():
+                if written is not services[name] and "extends" in written.entries():
+                    self._check_base(file, name, written, extended[name])
             sections["services"] = node_like(sections["services"], extended)
         return sections
+
+    def _check_base(self, file: _File, name: str, written: YamlNode, result: YamlNode) -> None:
+        """Refuses a service whose included definition replaces a password of its base."""
+
+        def service(key: str) -> YamlNode:
+            return written if key == name else file.service(key)
+
+        without_include = self._extended(replace(file, service=service), name, ())
+        base_wins = overridden(result, without_include, (), ("services", name))
+        if names := self._passwords(file.scope, result, base_wins):
+            written.entries()["extends"].problem(
+                f"the base and an included file set {', '.join(names)} differently, so a password "
+                "depends on their order; write the value that the service needs beside this key"
+            )
+
+    def _passwords(self, scope: Scope, one: YamlNode, other: YamlNode) -> list[str]:
+        return passwords.differing(one, other, scope.variables, partial(self.text, required=False))
 
     def _included(
         self, item: YamlNode, beside: str, outer: Scope, above: tuple[str, ...]

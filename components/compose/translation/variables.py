@@ -6,11 +6,11 @@ from components.compose.node import YamlNode
 from components.compose.report import Report
 from components.compose.stand_ins import explanation
 from components.compose.templates import literal
-from components.project.typed_passwords import is_credential_name
 
-from .dotenv import parse_env, parse_raw, warn_of_overridden
+from .dotenv import parse_file, warn_of_overridden
 from .long_forms import SPELLING
 from .nodes import Keys, entries, flag, items, node_like, text
+from .passwords import has_password
 from .project import Project
 from .scope import Scope, inherited
 
@@ -28,15 +28,15 @@ def inherit(service: Keys, top: Scope, own: Scope) -> None:
 def _inherited(pairs: YamlNode, top: Scope, own: Scope) -> YamlNode:
     pairs = inherited(pairs, top)
     for name, child in pairs.entries().items():
-        if child.value is None and own.variables.get(name):
-            _report_unused_value(child, name)
+        if child.value is None and (value := own.variables.get(name)):
+            _report_unused_value(child, name, is_password=has_password(name, value))
     return pairs
 
 
-def _report_unused_value(place: YamlNode, name: str) -> None:
+def _report_unused_value(place: YamlNode, name: str, *, is_password: bool) -> None:
     """Reports an entry for which Compose does not read the env file of an included project. A
     password must not silently be missing, or get a default."""
-    report = place.report.problem if is_credential_name(name) else place.report.warn
+    report = place.report.problem if is_password else place.report.warn
     report(
         place.path,
         f"as with docker compose, the included project's variables do not apply to {name} here; "
@@ -59,12 +59,12 @@ def read_env_files(
     from_files = _from_files(files, {**known, **top.variables}, own, project, replaced)
     values = {name: node.text() for name, node in from_files.items() if name not in written}
     if len(files) < len(listed):
-        _warn_of_repeats(
-            listed, _differing(values, listed, {**known, **top.variables}, own, project)
-        )
+        differing = _differing(values, listed, {**known, **top.variables}, own, project)
+        _report_repeats(listed, differing)
     if own is not top:
-        for name in _differing(values, files, {**known, **own.variables}, own, project):
-            _report_unused_value(from_files[name], name)
+        differing = _differing(values, files, {**known, **own.variables}, own, project)
+        for name, is_password in differing.items():
+            _report_unused_value(from_files[name], name, is_password=is_password)
     environment = {
         name: node if node.value is None else node_like(node, literal(node.scalar()))
         for name, node in (from_files | written).items()
@@ -90,38 +90,34 @@ def _differing(
     variables: Mapping[str, str],
     scope: Scope,
     project: Project,
-) -> list[str]:
-    """Returns the names of those ``values`` that would differ with these files and variables."""
+) -> dict[str, bool]:
+    """Returns the names of those ``values`` that would differ with these files and variables, each
+    with whether it has a password."""
     others: dict[str, str] = {}
     for keys in (file.entries() for file in files if "path" in file.entries()):
         content = project.text(keys["path"], required=False) or ""
-        for name, value in _parse(content, keys, variables, Report(source=""), others).items():
+        parsed = parse_file(content, text(keys, "format"), variables, Report(source=""), others)
+        for name, value in parsed.items():
             is_labs = _lab_wins(name, keys["path"].text(), scope)
             others[name] = scope.variables[name] if is_labs else value
-    return [name for name, value in values.items() if others.get(name, value) != value]
+    return {
+        name: has_password(name, value) or has_password(name, others[name])
+        for name, value in values.items()
+        if others.get(name, value) != value
+    }
 
 
-def _warn_of_repeats(files: list[YamlNode], names: list[str]) -> None:
+def _report_repeats(files: list[YamlNode], differing: Mapping[str, bool]) -> None:
     identities = [*map(_identity, files)]
-    repeats = [file for index, file in enumerate(files) if _identity(file) in identities[:index]]
-    if names:
-        repeats[-1].warn(
+    last = [file for index, file in enumerate(files) if _identity(file) in identities[:index]][-1]
+    if differing:
+        report = last.report.problem if any(differing.values()) else last.report.warn
+        report(
+            last.path,
             "is listed twice, and counts only at its first place, as with docker compose. That "
-            f"decides the value of {', '.join(names)}; to choose the order, write env_file: "
-            "!override with each file once"
+            f"decides the value of {', '.join(differing)}; write env_file: !override with each "
+            "file once, and put last the one whose values the service needs",
         )
-
-
-def _parse(
-    content: str,
-    file: Keys,
-    variables: Mapping[str, str],
-    report: Report,
-    earlier: Mapping[str, str],
-) -> dict[str, str]:
-    if text(file, "format") == "raw":
-        return parse_raw(content, variables)
-    return parse_env(content, variables, report, earlier)
 
 
 def _from_files(
@@ -143,7 +139,8 @@ def _from_files(
         content = project.text(keys["path"], required=flag(keys, "required", default=True)) or ""
         report = file.report.of(project.disk.shown(path))
         earlier = {name: node.text() for name, node in assigned.items()}
-        values = _parse(content, keys, earlier if variables is None else variables, report, earlier)
+        known = earlier if variables is None else variables
+        values = parse_file(content, text(keys, "format"), known, report, earlier)
         warn_of_overridden(values, scope.variables, report)
         for name, value in values.items():
             if name in replaced:

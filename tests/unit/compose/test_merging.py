@@ -125,6 +125,75 @@ def test_a_password_of_an_included_project_is_never_dropped(keys):
     assert (spec.services["web"].environment, spec.warnings) == ({"DB_PASSWORD": "plum-tree"}, ())
 
 
+PASSWORDS = ["DB_PASSWORD=%s", "DATABASE_URL=postgres://app:%s@db/app"]
+
+
+def refusal(first, files):
+    with pytest.raises(ComposeError) as raised:
+        stack(first, files)
+    assert "plum" not in str(raised.value)
+    return str(raised.value)
+
+
+def test_a_url_never_loses_the_password_of_an_included_project():
+    files = {"sub/c.yaml": web("env_file: a.env"), "sub/.env": "DB_PASSWORD=plum-tree"}
+    files["sub/a.env"] = PASSWORDS[1] % "${DB_PASSWORD:-default}"
+    assert "do not apply to DATABASE_URL here" in refusal("include: [sub/c.yaml]", files)
+
+
+@pytest.mark.parametrize("line", PASSWORDS)
+def test_a_repeated_env_file_never_decides_a_password(line):
+    files = {"a.env": line % "plum-one", "b.env": line % "plum-two"}
+    first = web("env_file: [a.env, b.env]")
+    assert "env_file: !override" in refusal(first, files | {OVERRIDE: web("env_file: a.env")})
+    spec = stack(first, {OVERRIDE: web("env_file: !override [b.env, a.env]")})
+    assert spec.services["web"].environment == dict([(line % "plum-one").split("=")])
+
+
+SECRETS = "secrets: {plum-one: {file: plum-one}, plum-two: {file: plum-two}}\n"
+WITH_PASSWORD = [
+    *(f"environment: ['{line}']" for line in PASSWORDS),
+    "env_file: ./%s",
+    "command: [redis-server, --requirepass, %s]",
+    "secrets: [{source: %s, target: db}]",
+]
+PASSWORD_FILES = {name: f"DB_PASSWORD={name}" for name in ("plum-one", "plum-two")}
+
+
+@pytest.mark.parametrize("keys", WITH_PASSWORD)
+def test_the_order_of_includes_never_decides_a_password(keys):
+    files = PASSWORD_FILES | {"a.yaml": web(keys % "plum-one"), "b.yaml": web(keys % "plum-two")}
+    first = SECRETS + "include: [a.yaml, b.yaml]\n"
+    assert "into the including file" in refusal(first, files)
+    chosen = stack(first + web(keys % "plum-two")).services["web"]
+    assert chosen == stack(SECRETS + "include: [b.yaml]").services["web"]
+
+
+def test_the_order_of_includes_never_decides_the_file_of_a_secret():
+    secret = "secrets: {db: {file: %s}}\n"
+    files = PASSWORD_FILES | {"a.yaml": secret % "plum-one", "b.yaml": secret % "plum-two"}
+    first = "include: [a.yaml, b.yaml]\n" + web("secrets: [db]")
+    assert "b.yaml: secrets.db: an earlier include sets file" in refusal(first, files)
+    stack(first + secret % "plum-two")
+
+
+@pytest.mark.parametrize("keys", WITH_PASSWORD)
+def test_an_include_never_replaces_the_password_of_a_base(keys):
+    files = PASSWORD_FILES | {"a.yaml": web(keys % "plum-one"), "b.yaml": web(keys % "plum-two")}
+    first, extends = SECRETS + "include: [a.yaml]\n", "extends: {file: b.yaml, service: web}"
+    assert "beside this key" in refusal(first + web(extends), files)
+    chosen = stack(first + web(f"{extends}, {keys % 'plum-two'}")).services["web"]
+    assert chosen == stack(SECRETS + "include: [b.yaml]").services["web"]
+
+
+def test_includes_that_agree_on_the_password_may_differ_otherwise():
+    keys = "environment: {DB_PASSWORD: plum-one, MODE: %s}"
+    spec = stack(
+        "include: [a.yaml, b.yaml]", {"a.yaml": web(keys % "a"), "b.yaml": web(keys % "b")}
+    )
+    assert spec.services["web"].environment["MODE"] == "a"
+
+
 @pytest.mark.parametrize("condition", ["service_healthy", "service_completed_successfully"])
 @pytest.mark.parametrize("how", ["override", "extends"])
 def test_a_later_list_of_depends_on_waits_only_for_the_start(condition, how):
