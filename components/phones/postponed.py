@@ -10,7 +10,7 @@ import pulumi
 
 from components.dynamic import program_state
 from components.project.hints import hint
-from components.remote.ssh import Host, UnreachableError, read_host_key
+from components.remote.ssh import Host, HostKeyError, UnreachableError, read_host_key
 
 # Not `stdin`, which has the wifi's password: a phone that misses a new one would be lost.
 _INPUTS_OF_SCRIPT: Final = ["connection", "create", "update"]
@@ -43,6 +43,9 @@ class PostponedCommands:
         except UnreachableError as error:
             pulumi.warn(message(error))
             return True
+        except HostKeyError:
+            # The step's own login reports this, with advice.
+            return False
         return False
 
 

@@ -5,7 +5,7 @@ import pytest
 from phone_samples import phone_args
 
 from components.phones import postponed, step
-from components.remote.ssh import UnreachableError
+from components.remote.ssh import HostKeyError, UnreachableError
 
 HOST = phone_args("one").host
 PATH = "/run/cloudlet-steps/engine-new.sh"
@@ -52,3 +52,14 @@ def test_newer_programs_wait_for_their_phone_and_new_settings_do_not(monkeypatch
     assert "gets this release's setup steps at the next" in capsys.readouterr().out
     with pytest.raises(UnreachableError):
         step.StepProvider().update("one", PROGRAMS, newer | {"script": {"arguments": ["80"]}})
+
+
+def test_a_phone_with_a_different_host_key_is_left_to_the_error_of_its_step(monkeypatch):
+    def flashed(_):
+        raise HostKeyError("one shows a different host key", "ssh-ed25519 AAAA")
+
+    command = {"type": "command:remote:Command", "urn": "urn::one-engine", "inputs": {}}
+    monkeypatch.setattr(postponed.program_state, "if_readable", lambda: [command])
+    monkeypatch.setattr(postponed, "read_host_key", flashed)
+    monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
+    assert postponed.PostponedCommands(HOST).ignored_inputs("one-engine", PATH) is None
