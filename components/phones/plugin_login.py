@@ -9,6 +9,7 @@ import hashlib
 import weakref
 from pathlib import Path
 
+from components.project import ignored_folders
 from components.project.errors import CloudletError
 from components.remote.signing_agent import SigningAgent
 from components.remote.ssh import Host, load_key
@@ -33,6 +34,7 @@ def offer_key(host: Host, plugin_folder: Path) -> None:
     agents, link = shared(_Agents), plugin_folder / socket_path(host)
     with agents:
         try:
+            ignored_folders.make_generated(link.parent)
             if host.key_file not in agents.by_key_file:
                 agents.by_key_file[host.key_file] = agent = SigningAgent(load_key(host.key_file))
                 # At the exit, or when the process begins its next inline program.

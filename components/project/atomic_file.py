@@ -51,7 +51,6 @@ def replace_link(link: Path, target: Path) -> None:
     """Makes ``link`` a symbolic link to ``target``, also beside other writers. Raises OSError."""
     if link.is_symlink() and link.readlink() == target:
         return
-    link.parent.mkdir(parents=True, exist_ok=True)
     temporary = link.with_name(f"{link.name}.{secrets.token_hex(4)}")
     temporary.symlink_to(target)
     temporary.replace(link)

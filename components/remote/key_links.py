@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any, cast
 
 from components.dial import key_link
+from components.project import ignored_folders
 from components.project.atomic_file import replace_link
 from components.project.folder import lab_folder
 from components.project.saved_state import SavedResource, of_type
@@ -31,6 +32,7 @@ def use(key_file: str, phone: Mapping[str, Any]) -> None:
     # For some keys with a passphrase, ssh needs the public key, and looks for it beside the link.
     for suffix in ("", ".pub"):
         if own != _absolute(phone["key_file"]):
+            ignored_folders.make_generated(link.parent)
             replace_link(Path(f"{link}{suffix}"), Path(f"{own}{suffix}"))
         elif Path(f"{link}{suffix}").is_symlink():
             Path(f"{link}{suffix}").unlink(missing_ok=True)

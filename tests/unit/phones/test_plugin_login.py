@@ -113,3 +113,8 @@ def test_a_project_that_takes_no_link_gets_advice(project):
     (project / ".cloudlet").write_text("")
     with pytest.raises(CloudletError, match="move the project to a writable disk"):
         offer(private_key(project / "id"), project)
+
+
+def test_git_ignores_the_link_in_a_project_without_a_rule_for_it(project):
+    offer(private_key(project / "id"), project)
+    assert (project / ".cloudlet/.gitignore").read_text() == "*\n"

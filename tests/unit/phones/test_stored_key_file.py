@@ -78,3 +78,8 @@ def test_down_in_a_new_clone_takes_the_key_from_the_labs_file(bob, tmp_path, mon
     monkeypatch.setattr(PulumiStack, "resources", lambda _: SAVED)
     stored_keys.use_own_key(PulumiStack(name="lab", config_file=file))
     assert key_in_provider(ONE) == bob
+
+
+def test_git_ignores_the_links_in_a_project_without_a_rule_for_them(bob):
+    stored_key_file.keep(replace(ONE, key_file=bob))
+    assert Path(".cloudlet/.gitignore").read_text() == "*\n"
