@@ -33,10 +33,12 @@ def without_keys(state: Mapping[str, Any]) -> dict[str, Any]:
 def remove(stack: PulumiStack) -> None:
     """Removes the keys from the lab's state. Call it before `up`, which reports any problem."""
     with suppress(OperationError, UnreadableStateError):
+        # Before the read, because a run that ends just after it would lose its last write.
+        if stack.is_locked():
+            return
         state = stack.read_state()
         # An import would erase the signs from which `up` recovers an interrupted run.
-        is_settled = not state["deployment"].get("pending_operations") and not stack.is_locked()
-        if is_settled and any(_old_commands(state)):
+        if not state["deployment"].get("pending_operations") and any(_old_commands(state)):
             stack.replace_state(without_keys(state))
 
 

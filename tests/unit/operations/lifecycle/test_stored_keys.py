@@ -61,3 +61,10 @@ def test_up_edits_the_state_once_and_leaves_an_interrupted_run_to_its_recovery(s
 
     assert edits(state) == [cleaned]
     assert edits(cleaned) == edits(interrupted) == edits(state, is_locked=True) == []
+
+
+def test_the_last_write_of_a_run_that_just_ends_is_not_undone(state):
+    stack = Mock(is_locked=lambda: not stack.read_state.called)
+    stack.read_state.return_value = state
+    stored_keys.remove(stack)
+    stack.replace_state.assert_not_called()
