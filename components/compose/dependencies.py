@@ -1,11 +1,13 @@
 """Reads ``depends_on``: which services of a stack wait for which."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from .model import Service
 from .node import YamlNode
 
+# Like ``restart: true`` under ``depends_on``, where `docker stack deploy` accepts only a list.
+RESTART_WITH = "x-cloudlet-restart-with"
 _DONE = "service_completed_successfully"
 _STARTED = "service_started"
 _CONDITIONS = (_STARTED, "service_healthy", _DONE)
@@ -53,6 +55,21 @@ def depends_on(node: YamlNode, known: frozenset[str]) -> Dependencies:
         restart=tuple(restart),
         outside=tuple(name for name in names if name not in known),
     )
+
+
+def with_restarts(needed: Dependencies, nodes: Sequence[YamlNode]) -> Dependencies:
+    """Adds the names under ``x-cloudlet-restart-with`` in each of a service's files."""
+    restart = [*needed.restart]
+    for keys in (node.entries() for node in nodes):
+        for item in keys[RESTART_WITH].items() if RESTART_WITH in keys else ():
+            if item.text() in needed.inside:
+                restart.append(item.text())
+            else:
+                item.warn(
+                    "cloudlet ignores this name; write a service of the same stack that "
+                    "depends_on lists"
+                )
+    return replace(needed, restart=tuple(dict.fromkeys(restart)))
 
 
 def check_cycles(

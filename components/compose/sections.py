@@ -6,6 +6,7 @@ from typing import TypeAlias
 from components.project.program_terms import setting_name
 
 from .data_folders import ROLE
+from .dependencies import RESTART_WITH
 from .files import FROM_VARIABLE
 from .formats import FORMAT
 from .keys import SERVICE_IGNORED, SERVICE_KEYS, SERVICE_REFUSED
@@ -29,6 +30,7 @@ _EXTENSIONS = (
     IMPORT,
     PHONES_NEEDED,
     REPLACED_BY,
+    RESTART_WITH,
     SAME_WORD_SIZE,
     SCHEDULE,
 )

@@ -10,7 +10,7 @@ from components.project.program_terms import by_form
 from . import secret_marks
 from .build import build
 from .capabilities import capabilities
-from .dependencies import Dependencies, depends_on
+from .dependencies import Dependencies, depends_on, with_restarts
 from .deploy import deploy, duration, restart
 from .devices import with_devices
 from .environment import Read, environment
@@ -100,6 +100,7 @@ def service(nodes: Sequence[YamlNode], name: str, around: FileContext) -> Servic
     needed = fields.read(
         "depends_on", lambda needs: depends_on(needs, around.services), Dependencies()
     )
+    needed = with_restarts(needed, nodes)
     command = fields.read("command", _command, ())
     variables = environment(layers, around.variables, around.read)
 

@@ -125,6 +125,8 @@ services:
       PRODUCT_CLIENT_URL: product:5001
     sysctls: *give-up
     depends_on: [postgres, rabbitmq, product]
+    # The original programs never connect to the broker a second time.
+    x-cloudlet-restart-with: [rabbitmq]
     deploy:
       replicas: ${COUNTER_REPLICAS:-1}
       resources: *small
@@ -135,6 +137,7 @@ services:
       <<: *database
       APP_NAME: barista-service
     depends_on: [postgres, rabbitmq]
+    x-cloudlet-restart-with: [rabbitmq]
     deploy:
       # The original counter sends drinks to the kitchen, so only KITCHEN_REPLICAS adds capacity.
       replicas: ${BARISTA_REPLICAS:-1}
@@ -146,6 +149,7 @@ services:
       <<: *database
       APP_NAME: kitchen-service
     depends_on: [postgres, rabbitmq]
+    x-cloudlet-restart-with: [rabbitmq]
     deploy:
       replicas: ${KITCHEN_REPLICAS:-1}
       resources: *small

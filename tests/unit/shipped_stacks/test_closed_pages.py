@@ -12,6 +12,7 @@ from cloudlet.program import inputs, outputs, web_pages
 from components.compose.model import services_by_name
 from components.config.keys import SECRET_KEYS
 from components.services.fingerprints import spec_digest
+from components.stacks import rollout_restarts
 from tests.unit.compose_goldens import STACKS
 from tests.unit.names.test_lab_names import SSH, preview  # noqa: F401  (a fixture)
 
@@ -115,6 +116,21 @@ def test_a_lab_that_keeps_its_ports_restarts_nothing(root, file):
     for path in (root / "stacks").glob("*.yml"):
         path.write_text(path.read_text().replace("${CLOUDLET_HTTP_BIND:-127.0.0.1}:", ""))
     assert digests(read(root, file)) == kept
+
+
+def test_the_up_that_closes_rabbitmq_restarts_the_programs_that_never_reconnect(root):
+    before, spec = (read(root, "go_coffee.yml", given).stacks["app"] for given in (OPEN, {}))
+    changed = {
+        name
+        for name, service in spec.services.items()
+        if spec_digest(service, []) != spec_digest(before.services[name], [])
+    }
+    assert changed == {"rabbitmq"}
+    assert {
+        name
+        for name, service in spec.services.items()
+        if changed.intersection(rollout_restarts.dependencies(service, spec))
+    } == {"barista", "counter", "kitchen"}
 
 
 def test_a_new_lab_has_portainer_at_an_https_hostname(root):

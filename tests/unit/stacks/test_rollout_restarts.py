@@ -120,3 +120,23 @@ def test_the_plan_names_the_restart_and_its_cause(digest, monkeypatch):
     assert is_planned(RELEASED, news)
     assert news[SERVICE_PLAN]["remarks"] == ["restarts after the change of app_web"]
     assert touches(news[SERVICE_PLAN]["edited"], "TaskTemplate")
+
+
+def with_extension(names):
+    services = yaml.safe_load(text_of({"front": ["db", "web"]}))
+    services["services"]["front"]["x-cloudlet-restart-with"] = names
+    return load(yaml.safe_dump(services), source="app.yml", stack="app", variables={}, read=bytes)
+
+
+def test_a_file_for_docker_stack_deploy_asks_for_the_restart_with_an_extension():
+    spec = with_extension(["web"])
+    assert rollout_restarts.dependencies(spec.services["front"], spec) == ["web"]
+    assert spec.warnings == ()
+
+
+@pytest.mark.parametrize("name", ["front", "other_web"])
+def test_the_extension_warns_of_a_name_that_is_no_dependency_in_the_same_stack(name):
+    spec = with_extension([name])
+    assert rollout_restarts.dependencies(spec.services["front"], spec) == []
+    (warning,) = spec.warnings
+    assert "that depends_on lists" in warning

@@ -20,6 +20,7 @@ PRIVATE = HOSTNAMES | {
     "notes": {"service": "notes_web:80", "login": True},
 }
 NAMED = {"wiki_web", "wiki_api", "notes_web", "other_web"}
+BROKERS_CLIENTS = {"go_coffee_counter", "go_coffee_barista", "go_coffee_kitchen"}
 QUEUES = """
 from cloudlet.cli import prepare
 from load_test.shop import open_shop
@@ -68,7 +69,7 @@ class TestAnOpenLabCloses:
         before, printed = containers(lab), lab.operations("preview", "--json").ok().output
         lab.up().ok()
         restarted = {name.partition(".")[0] for name in before - containers(lab)}
-        assert restarted == {*NAMED, *PORTS, "cloudlet-names_proxy"}
+        assert restarted == {*NAMED, *PORTS, *BROKERS_CLIENTS, "cloudlet-names_proxy"}
         items = json.JSONDecoder().raw_decode(printed, printed.index("{\n"))[0]["items"]
         assert {f"{item['stack']}_{item['name']}" for item in items if item["effects"]} == restarted
 
