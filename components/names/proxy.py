@@ -133,7 +133,7 @@ def routes(
             problems.append(f"{key}: {mistake}")
         else:
             stack, service = services[target.service]
-            port = target.port or _tcp_ports(service)[0].target
+            port = target.port or _preferred_ports(service)[0].target
             titles = map(service.labels.get, _page_labels(service, port, https=target.https))
             title = next(filter(None, titles), name)
             main = names.targets[name]
@@ -270,11 +270,14 @@ def unknown_service(service: str, known: Sequence[str]) -> str:
 
 
 def _target_error(target: Target, stack: StackSpec, service: Service, *, shared: bool) -> str:
-    name, ports = target.service, _tcp_ports(service)
+    name, ports = target.service, _preferred_ports(service)
     if service.has_no_network:
         return f"{name} has network_mode: none; remove that key, or this hostname"
     if len(network_of(stack)) > LONGEST_SERVICE and not shared:
-        return f"the name {network_of(stack)} is too long for a network; shorten the stack's name"
+        return (
+            f"the name {network_of(stack)} is too long for a network; shorten the stack's name, "
+            "or write cloudlet:proxyNetwork: shared"
+        )
     if target.port is None and len({port.target for port in ports}) != 1:
         return (
             f"{name} publishes {'several ports' if ports else 'no port'}; add the port on which "
@@ -286,14 +289,14 @@ def _target_error(target: Target, stack: StackSpec, service: Service, *, shared:
             f"{target.port} is the published port of {name}; write the container's port, as in "
             f"{name}:{inner[0]}"
         )
-    if target.keep_port and {*_tcp_ports(service, target.port)} & {*service.closed_ports}:
+    kept = _preferred_ports(service, target.port)
+    if target.keep_port and {*kept} & {*service.closed_ports}:
         return (
             f"keepPort cannot open a port that the file of {name} closes with 127.0.0.1 or with "
-            "internal networks; remove keepPort, or open the port in that file"
+            "internal networks; remove keepPort, or open the port in that file. For a shipped "
+            "stack, give the stack the variable CLOUDLET_HTTP_BIND: 0.0.0.0"
         )
-    if target.keep_port and all(
-        port.published in PORTS for port in _tcp_ports(service, target.port)
-    ):
+    if target.keep_port and all(port.published in PORTS for port in kept):
         port = target.port or ports[0].target
         return (
             f"keepPort has no port of {name} to keep; write one under the service's ports, as in "
@@ -357,6 +360,12 @@ def _without_ports(service: Service, named: Sequence[Route]) -> Service:
 def _tcp_ports(service: Service, target: int | None = None) -> list[Port]:
     ports = service.host_ports or (*service.ports, *service.closed_ports)
     return [port for port in ports if port.protocol == "tcp" and target in (None, port.target)]
+
+
+def _preferred_ports(service: Service, target: int | None = None) -> list[Port]:
+    """Returns the open TCP ports, or the closed ones if none is open."""
+    ports = _tcp_ports(service, target)
+    return [port for port in ports if port not in service.closed_ports] or ports
 
 
 def _page_labels(service: Service, port: int, *, https: bool) -> list[str]:

@@ -89,8 +89,25 @@ def test_a_hostname_takes_over_a_closed_port_like_an_open_one(
     assert (web.ports, web.proxied_ports) == ((), (80,))
     assert "Wiki" in closed.names.pages
     assert spec_digest(web, []) == spec_digest(lab("").stacks["wiki"].services["web"], [])
-    with pytest.raises(pulumi.RunError, match="keepPort cannot open"):
+    with pytest.raises(pulumi.RunError, match=r"keepPort cannot open.*CLOUDLET_HTTP_BIND"):
         lab(address, {"service": "wiki_web", "keepPort": True})
+
+
+@pytest.mark.parametrize("form", ["file", "compose"])
+@pytest.mark.parametrize("closed", ["127.0.0.1:70:70", "127.0.0.1:70:80"])
+@pytest.mark.parametrize("keeps", [False, True])
+def test_a_closed_port_does_not_disturb_the_hostname_of_the_open_one(
+    tmp_path: Path, form: str, closed: str, keeps: bool
+) -> None:
+    lab = read(
+        tmp_path,
+        f"ports: ['{closed}', '81:80']",
+        stacks={"wiki": {form: "wiki.yml"}},
+        names={"wiki": {"service": "wiki_web", "keepPort": keeps}},
+    )
+    web = lab.stacks["wiki"].services["web"]
+    assert web.proxied_ports == (80,)
+    assert [port.published for port in web.ports] == [81] * keeps
 
 
 def test_with_a_shared_network_the_proxys_service_is_the_same_for_all_names(tmp_path: Path) -> None:
@@ -169,9 +186,8 @@ def test_a_title_stays_text_and_a_secret_stays_off_the_page(tmp_path: Path) -> N
             "names.a.paths./api: the lab has no service notes_wep; did you mean notes_web?",
         ),
         (
-            {"stacks": {"w" * 49: {"file": "notes.yml"}}, "names": {"a": "w" * 49 + "_web"}}
-            | {"proxyNetwork": "perStack"},
-            "is too long for a network; shorten the stack's name",
+            {"stacks": {"w" * 49: {"file": "notes.yml"}}, "names": {"a": "w" * 49 + "_web"}},
+            "for a network; shorten the stack's name, or write cloudlet:proxyNetwork: shared",
         ),
         ({"domain": "school.local"}, "domain: clients ask no name server"),
         ({"domain": "a.org {"}, "domain: 'a.org {' is not a domain"),
