@@ -70,7 +70,13 @@ def old_tasks(lab, tmp_path_factory):
     phones = lab.value("phones")
     phones["phone-2"]["role"] = "worker"
     lab.configure(
-        ssh=ssh, phones=phones, secrets=None, stacks={"hole": stack}, names={"hole": "hole_web:80"}
+        ssh=ssh,
+        phones=phones,
+        secrets=None,
+        stacks={"hole": stack},
+        names={"hole": "hole_web:80"},
+        # The release's default, so that the upgrade has no reason to restart hole_web.
+        proxyNetwork="shared",
     )
     make_authority(lab)
     with released.at_work(released.unpack(tmp_path_factory.mktemp("fourth") / "code", FOURTH)):
