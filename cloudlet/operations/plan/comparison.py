@@ -136,7 +136,9 @@ def _change(was: EngineStep, step: EngineStep, base: Creation, head: Creation) -
         replaces |= old["spec"]["Mode"].keys() != new["spec"]["Mode"].keys()
         yield from (Diagnostic(text=message) for message in rollout_plan.data_messages(old, new))
     op = "replace" if replaces else "update" if keys else "same"
-    state = {**was.new, "outputs": was.inputs}
+    # The commit counts as deployed, so its `up` has renewed the certificates.
+    applied = {"is_expiry_applied": True} if step.kind == "SwarmInit" else {}
+    state = {**was.new, "outputs": {**was.inputs, **applied}}
     step = replace(step, new={**step.new, "inputs": inputs})
     yield replace(step, op=op, old=state, changed_inputs=frozenset(keys))
 
