@@ -93,6 +93,7 @@ def test_a_phone_is_contacted_then_put_on_wifi_then_given_docker(made: Recorder)
         "one-preflight",
         "one-facts",
         "one-condition",
+        "one-phones-only",
     }
 
 
