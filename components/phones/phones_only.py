@@ -73,7 +73,7 @@ class PhonesOnlyProvider(installed.Installer):
             # A phone that is off must not block its removal.
             echo_once(str(error))
             echo(
-                f"{_props['phone']['name']} still admits only this lab's phones to Swarm's ports. "
+                f"{_props['phone']['name']} may still close Swarm's ports to other machines. "
                 "For a swarm without cloudlet, disable its service cloudlet-phones-only, delete "
                 "/etc/nftables.d/59_cloudlet-phones.nft, and reboot it"
             )
