@@ -60,10 +60,10 @@ def agents_reach_each_other(lab, *phones):
     assert wait_for(lambda: reached() == [len(phones)] * len(phones), 90, pause=2), reached()
 
 
-def visit(host, *options):
+def visit(host, path="/"):
     url = f"https://{host}-{default_lab.STACK}.local"
     words = f"-sk -m 10 -o /dev/null -w '%{{http_code}}' --connect-to ::{FIRST}:443"
-    return stranger.run(f"curl {words} {url}{' '.join(options)}")
+    return stranger.run(f"curl {words} {url}{path}")
 
 
 def test_a_stranger_reaches_only_the_ports_of_the_golden_file(lab, neighbour):
@@ -100,8 +100,9 @@ def test_only_the_phones_get_an_image(lab, neighbour):
 
 def test_a_stranger_gets_no_first_login(neighbour):
     assert visit("greeter") == "401"
-    admin = json.dumps({"Username": "stranger", "Password": "long enough for Portainer"})
-    assert visit("portainer", "/api/users/admin/init", f"--json '{admin}'") == "409"
+    # Portainer answers 404 here while its first visitor would become its admin.
+    assert visit("portainer", "/api/users/admin/check") == "204"
+    assert visit("portainer", "/api/endpoints") == "401"
 
 
 def test_a_container_reaches_no_port_of_swarm(lab):
