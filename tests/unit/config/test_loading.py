@@ -99,6 +99,7 @@ def test_defaults_are_filled_in(root: Path) -> None:
         "certificate_expiry": "8760h",
         "heartbeat": "5s",
         "data_path_port": 4789,
+        "admit": [],
     }
     assert lab.warnings == ()
 
