@@ -35,7 +35,7 @@ def problems(spec: StackSpec, secrets: Collection[str]) -> list[str]:
     through a line of ``.env``. So it does for one with a hidden value, if the image builder itself
     reads an environment variable of that name, such as PATH."""
     marked = marked_values(spec.services.values(), "build")
-    certain = {it for it in secrets if len(it) >= _UNMISTAKABLE_LENGTH or it in marked}
+    certain = {text for text in secrets if len(text) >= _UNMISTAKABLE_LENGTH or text in marked}
     refused = dict(_secret_arguments(spec, certain))
     return [
         *(f"{key} {SECRET_ARGUMENT}" for key in refused),

@@ -46,7 +46,9 @@ class IgnorePatterns:
 
     def asks_for(self, path: str) -> bool:
         """Returns whether a ``!`` pattern names this very path, without a wildcard."""
-        return any(it.is_exception and it.text in (path, literal(path)) for it in self.patterns)
+        return any(
+            rule.is_exception and rule.text in (path, literal(path)) for rule in self.patterns
+        )
 
     def match(self, path: str, above: PatternMatches = ()) -> tuple[bool, PatternMatches]:
         """Returns whether ``path``, which is relative to the build context, is ignored.
