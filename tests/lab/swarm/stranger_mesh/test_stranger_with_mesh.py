@@ -25,11 +25,16 @@ def simulators_images():
     """The virtual phone has no route out, so a tunnel brings it the simulated lab's registry."""
     key = ROOT / default_lab.KEY
     public = key.with_name(f"{key.name}.pub").read_text().strip()
-    on(f"su cloudlet -c 'mkdir -p ~/.ssh; echo {public} >>~/.ssh/authorized_keys'")
+    # A user of its own, because the lab's user may forward no port, as on Alpine.
+    on(f"""set -e
+        useradd -m -p '*' tunnel
+        su tunnel -c 'mkdir ~/.ssh; echo {public} >~/.ssh/authorized_keys'
+        printf 'Match User tunnel\\nAllowTcpForwarding remote\\n' >>/etc/ssh/sshd_config
+        systemctl restart ssh""")
     command = [
         *("ssh", "-N", "-F/dev/null", f"-i{key}", f"-p{virtual_pair.port(PHONE, 22)}"),
         *("-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null", "-oBatchMode=yes"),
-        *(f"-R{MIRROR_PORT}:{stranger.NAMES.push_host}", f"cloudlet@{LOOPBACK}"),
+        *(f"-R{MIRROR_PORT}:{stranger.NAMES.push_host}", f"tunnel@{LOOPBACK}"),
     ]
     with subprocess.Popen(command) as tunnel:
         try:
