@@ -92,6 +92,9 @@ def _refuse_late_variable(words: Sequence[str]) -> None:
         return
     options = [known.option for known in TARGETS.get(target, ()) if known.kind == "option"]
     for previous, word in pairwise(leading):
+        if (target, previous, word) == ("lab", "usb", "run"):
+            # The rest is a command of its own, which names its lab itself.
+            return
         is_value = previous.startswith("-") and previous in options
         if is_value or not _is_variable(target, word):
             continue

@@ -367,3 +367,8 @@ def test_env_selects_an_existing_stack_without_its_passphrase(selected):
     del os.environ["PULUMI_CONFIG_PASSPHRASE"]
     run("env --stack school")
     assert selected() == "school"
+
+
+def test_a_command_on_the_simulated_computer_may_name_its_lab():
+    words = ["lab", "--name", "attic", "usb", "run", "make", "adopt", "ALL=1", "STACK=attic"]
+    assert translate(words) == words
