@@ -11,7 +11,7 @@ import click
 import pytest
 
 from cloudlet import cli
-from cloudlet.cli import prepare
+from cloudlet.cli import make_form, prepare
 from cloudlet.make.targets import TARGETS, UsageError
 from cloudlet.operations import passphrase, pulumi_cli
 from cloudlet.operations.backup import restore
@@ -371,4 +371,4 @@ def test_env_selects_an_existing_stack_without_its_passphrase(selected):
 
 def test_a_command_on_the_simulated_computer_may_name_its_lab():
     words = ["lab", "--name", "attic", "usb", "run", "make", "adopt", "ALL=1", "STACK=attic"]
-    assert translate(words) == words
+    assert make_form.translate(words) == words
