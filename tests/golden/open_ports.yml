@@ -5,8 +5,8 @@ every phone:
 manager:
   80/tcp: The proxy. It serves the front page and the root certificate, and redirects all else to HTTPS.
   443/tcp: The proxy, with a login in front of each application that has none from cloudlet.
-  5353/udp: mDNS, which answers for the hostnames that end in .local.
   8000/tcp: The page of stacks/hello, whose file publishes this port.
   guard/udp: A port from 61000 up for each service with a volume, so that it cannot start twice. Nothing listens behind it.
-manager without a firewall:
-  random/udp of avahi-daemon: The port from which the mDNS server asks other servers. It ignores what it has not asked for.
+manager without a domain:
+  5353/udp: mDNS, which answers for the hostnames that end in .local.
+  random/udp of avahi-daemon: The port from which the mDNS server asks other servers. postmarketOS's firewall closes it.

@@ -72,7 +72,7 @@ def test_a_stranger_reaches_only_the_ports_of_the_golden_file(lab, neighbour):
         for phone, address in (("phone-1", FIRST), ("phone-2", SECOND))
     }
     assert reached == {
-        "phone-1": stranger.expected("every phone", "manager", "manager without a firewall"),
+        "phone-1": stranger.expected("every phone", "manager", "manager without a domain"),
         "phone-2": stranger.expected("every phone"),
     }
 

@@ -1,6 +1,7 @@
 """The stranger's list on a virtual phone, which has its own kernel and the default `routing: mesh`.
 
-The lab lacks monitoring, which publishes no port, and is too heavy for an emulated processor.
+The lab lacks monitoring, which publishes no port, and is too heavy for an emulated processor. It has a
+domain, because the virtual phone cannot install the server for mDNS.
 """
 
 import subprocess
@@ -59,6 +60,8 @@ def neighbour(tmp_path_factory, removed_at_the_end):
             "--phones=1",
             phones=virtual_pair.settings({PHONE: "manager"})["phones"],
             engine={"registryMirror": f"http://127.0.0.1:{MIRROR_PORT}"},
+            domain="school.internal",
+            authority=None,
             wifi=None,
             wifiPassword=None,
         )
@@ -83,7 +86,6 @@ def test_a_stranger_reaches_no_container_through_the_phone(neighbour):
 
 def test_the_ports_stay_closed_without_the_phones_own_firewall(neighbour):
     on("nft delete table inet filter")
-    groups = ("every phone", "manager", "manager without a firewall")
-    assert neighbour.ports(ADDRESS, on) == stranger.expected(*groups)
+    assert neighbour.ports(ADDRESS, on) == stranger.expected("every phone", "manager")
     assert neighbour.containers(ADDRESS, on) == []
     assert neighbour.tcp(ADDRESS, [5081, 7945], to="127.0.0.1") == []
