@@ -1,7 +1,7 @@
 """The stranger's list on a virtual phone, which has its own kernel and the default `routing: mesh`.
 
-The lab lacks monitoring, which publishes no port, and is too heavy for an emulated processor. It has a
-domain, because the virtual phone cannot install the server for mDNS.
+The lab lacks monitoring, which publishes no port, and is too heavy for an emulated processor.
+It has a domain, because the virtual phone cannot install the server for mDNS.
 """
 
 import subprocess
