@@ -21,7 +21,7 @@ LOCAL = "local"
 # The subdomain of the lab's front page.
 FRONT_PAGE = "lab"
 # A name, a hyphen and the lab's name must fit into the 63 characters of one DNS label.
-_LONGEST_LAB = 32
+LONGEST_LAB = 32
 # bcrypt's limit.
 _LONGEST_PASSWORD = 72
 _NAME = r"^[a-z0-9]([a-z0-9-]{0,28}[a-z0-9])?$"
@@ -94,7 +94,7 @@ class Names:
 
 
 def _label(lab: str) -> str:
-    return re.sub(r"[^a-z0-9]+", "-", lab.lower())[:_LONGEST_LAB].strip("-") or FRONT_PAGE
+    return re.sub(r"[^a-z0-9]+", "-", lab.lower())[:LONGEST_LAB].strip("-") or FRONT_PAGE
 
 
 def _name(name: str) -> str:

@@ -20,12 +20,14 @@ _ANSWERS = [
 def run(name: str, **answers: str | None) -> None:
     """Ask a few questions, and write a lab's file for real phones."""
     from cloudlet.operations.configuration.new_lab import new_lab
+    from components.config.names import LONGEST_LAB
 
-    if not re.fullmatch(r"[a-z0-9][a-z0-9-]{0,61}", name):
+    # Hostnames cut a longer name, so two labs could share them.
+    if not re.fullmatch(r"[a-z0-9][a-z0-9-]*", name) or len(name) > LONGEST_LAB:
         wrong = f"{name!r} cannot be a lab's name; " if name else ""
         raise OperationError(
             f"{wrong}name the lab, as in `{hint('new-lab', name='school')}`, with lower-case "
-            "letters, digits and hyphens, at most 62 of them"
+            f"letters, digits and hyphens, at most {LONGEST_LAB} of them"
         )
     prepare.stack(name, create=True, check=False, secrets=False)
     given = {field: answer for field, answer in answers.items() if answer is not None}

@@ -50,6 +50,14 @@ def test_what_make_was_not_given_is_asked_for(
     assert message in capsys.readouterr().err
 
 
+def test_new_lab_refuses_a_name_that_its_hostnames_would_cut(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr("cloudlet.cli.prepare.stack", lambda *_, **__: pytest.fail("accepted"))
+    assert cli.main(["new-lab", "a" * 33]) == 1
+    assert "at most 32 of them" in capsys.readouterr().err
+
+
 class Pulumi:
     """Every call of pulumi ends like this."""
 

@@ -143,6 +143,19 @@ def test_a_new_lab_has_portainer_at_an_https_hostname(root):
     assert web_pages.closed(lab.stacks.values()) == {}
 
 
+@pytest.mark.parametrize(
+    ("target", "warns"),
+    [
+        ("app_portainer:9443", True),
+        ("https://app_portainer:9443", False),
+        ("app_portainer:9000", False),
+    ],
+)
+def test_an_https_port_without_https_gets_a_warning(root, target, warns):
+    warnings = "\n".join(read(root, "portainer.yml", names={"portainer": target}).warnings)
+    assert ("names.portainer: port 9443 usually speaks only HTTPS" in warnings) == warns
+
+
 def test_a_hostname_without_a_port_finds_the_closed_one_of_a_compose_folder(root):
     lab = read(root, "wiki/compose.yaml", names={"wiki": "app_web"})
     assert pages(lab)["Wiki"] == "https://wiki-our-school.local"
