@@ -83,6 +83,7 @@ class SwarmArgs:
 
     def __post_init__(self) -> None:
         check_plain("SwarmArgs", vars(self), "services")
+        check_type("SwarmArgs.settings", self.settings, SwarmSettings)
         check_type("SwarmArgs.members", self.members, Mapping)
         for name, member in self.members.items():
             check_type(f"SwarmArgs.members[{name!r}]", member, Member)

@@ -11,6 +11,8 @@ from .fields import matching, quoted, text_like, within
 
 # The prefix length of the phones' network, unless wifi.static.prefix is set.
 DEFAULT_PREFIX = 24
+# A shorter prefix is probably a typo, and advice to keep it would admit strangers.
+_WIDEST_ADVISED = 16
 _HOST = r"^[A-Za-z0-9]([A-Za-z0-9.:_-]{0,251}[A-Za-z0-9])?$"
 # Unspecified, loopback, multicast and reserved addresses.
 _UNUSABLE = [
@@ -74,12 +76,28 @@ def _machines(value: str) -> str:
             f"{quoted(value)} is neither an IPv4 address nor a network; write one like "
             "192.168.8.20 or 192.168.8.0/24"
         ) from None
+    address = IPv4Address(value.partition("/")[0])
+    if address.is_unspecified and network.num_addresses == 1:
+        raise ValueError(
+            f"{value} admits nobody; write a machine's address, like 192.168.8.20. 0.0.0.0/0 "
+            "opens Swarm's ports and the registry to every machine that reaches them"
+        )
     if "/" in value and str(network) != value:
         raise ValueError(
-            f"{quoted(value)} is not a network's first address and length; write {network} for "
-            f"that network, or {value.partition('/')[0]} for one machine"
+            f"{quoted(value)} is not a network's first address and length; "
+            f"write {_meant_machines(address, network)}"
         )
     return value
+
+
+def _meant_machines(address: IPv4Address, network: IPv4Network) -> str:
+    if address.is_unspecified:
+        return "one like 192.168.8.0/24"
+    if network.prefixlen >= _WIDEST_ADVISED:
+        return f"{network} for that network, or {address} for one machine"
+    local = IPv4Network((address, DEFAULT_PREFIX), strict=False)
+    alone = "" if address == local.network_address else f", or {address} for one machine"
+    return f"{local} for its local network{alone}"
 
 
 def _data_path_port(value: int) -> int:

@@ -225,6 +225,8 @@ def _advice_for_common_mistake(path: Path) -> str | None:
     match path:
         case (str(key), *_) if key.startswith("secrets."):
             return "remove it from the lab's file, and run `pulumi config set` again with --path"
+        case ("swarm", "allow"):
+            return "did you mean admit?"
         case ("stacks", stack, "secrets"):
             return f"for a secret of this stack, run {set_secret(f'{stack}.NAME')}"
         case ("phones", phone, "password") | ("phones", phone, "ssh", "password"):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Network
-from typing import Any, NotRequired, TypedDict
+from typing import Any, NotRequired, TypedDict, cast
 
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
@@ -18,6 +18,7 @@ from components.dial import ELECTION_SECONDS, QUORUM_NEXT_STEPS
 from components.dynamic import Provider, echo, echo_once, plan_words, reporting_phone_errors
 from components.dynamic.props import ManagerProps
 from components.project import ranges
+from components.project.argument_errors import ArgumentValueError
 from components.project.arguments import check_plain, check_range
 from components.project.hints import hint
 from components.project.plan_data import EXPIRY_CHECK
@@ -78,7 +79,7 @@ class SwarmSettings:
 
     def __post_init__(self) -> None:
         check_plain("SwarmSettings", vars(self), "token_epoch")
-        check_setting("SwarmSettings.admit", self.admit, Sequence[Machines])
+        _check_admit(self.admit)
         masks = ranges.ADDRESS_POOL_MASK.in_program
         shortest = max(masks.lowest, IPv4Network(self.address_pool).prefixlen)
         check_range(
@@ -105,6 +106,12 @@ class SwarmSettings:
             # An input, so that `up` updates a swarm that has a different limit.
             "task_history": TASK_HISTORY,
         }
+
+
+def _check_admit(admit: object) -> None:
+    if not isinstance(admit, list | tuple):
+        raise ArgumentValueError('SwarmSettings.admit must be a list, as in ["192.168.8.20"]')
+    check_setting("SwarmSettings.admit", cast("object", admit), Sequence[Machines])
 
 
 class _SettingsProps(TypedDict):

@@ -48,6 +48,11 @@ def test_no_port_of_swarm_opens_before_its_phone_has_the_rules(monkeypatch):
     [
         ("laptop", "write one like 192.168.8.20 or"),
         ("192.168.8.20/24", "write 192.168.8.0/24 for that network, or 192.168.8.20 for one"),
+        ("10.1.2.3/16", "write 10.1.0.0/16 for that network"),
+        ("192.168.8.20/0", "write 192.168.8.0/24 for its local network, or 192.168.8.20 for one"),
+        ("192.168.8.0/2", "write 192.168.8.0/24 for its local network$"),
+        ("0.0.0.0", "admits nobody.*0.0.0.0/0 opens .* to every machine"),
+        ("0.0.0.0/32", "admits nobody"),
         ("fe80::1", "neither an IPv4 address"),
         ("10.0.0.1 } accept", "neither an IPv4 address"),
     ],
@@ -57,6 +62,25 @@ def test_a_mistake_in_admit_is_named_in_both_forms(tmp_path, written, advice):
         read(tmp_path, swarm={"admit": [written]})
     with pytest.raises(ValueError, match=rf"SwarmSettings\.admit.*{advice}"):
         SwarmSettings(admit=[written])
+
+
+@pytest.mark.parametrize("given", ["192.168.8.20", {"192.168.8.20"}, None])
+def test_admit_that_is_no_list_gets_an_example(given):
+    with pytest.raises(pulumi.RunError, match=r'admit must be a list, as in \["192.168.8.20"\]'):
+        SwarmSettings(admit=given)
+
+
+def test_settings_as_a_dict_are_refused_without_a_traceback():
+    def program():
+        Swarm("s", managers=[Phone("one", address="10.0.0.1")], settings={"admit": []})
+
+    with pytest.raises(pulumi.RunError, match="settings is a dict; write a SwarmSettings"):
+        run(program)
+
+
+def test_allow_is_answered_with_admit(tmp_path):
+    with pytest.raises(Exception, match=r"swarm\.allow: unknown key; did you mean admit\?"):
+        read(tmp_path, swarm={"allow": ["192.168.8.20"]})
 
 
 def step(type_, action, old, new):
