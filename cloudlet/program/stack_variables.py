@@ -6,12 +6,8 @@ from components import config
 from components.compose import Origin
 from components.names import name_variables, site
 from components.names.hostnames import hosts
-from components.project import localhost
+from components.project import http_bind, localhost
 from components.project.hints import set_secret
-
-# The address of those ports of the shipped stacks that have a login or the lab's data, without
-# HTTPS. The files' default is 127.0.0.1, which keeps a port closed.
-HTTP_BIND = "CLOUDLET_HTTP_BIND"
 
 
 def values(lab: config.LabConfig, stack: config.StackConfig) -> dict[str, str]:
@@ -58,7 +54,7 @@ def _variables(
 ) -> dict[str, tuple[str, Origin | None]]:
     variables: dict[str, tuple[str, Origin | None]] = {"ENTRY_ADDRESS": (lab.entry_address, None)}
     if localhost.is_only_entry(lab.entry_address, (phone.address for phone in lab.phones.values())):
-        variables[HTTP_BIND] = ("0.0.0.0", None)  # noqa: S104  the addresses of a simulated phone
+        variables[http_bind.NAME] = (http_bind.OPEN, None)  # the addresses of a simulated phone
     variables |= name_variables.of(lab, stack.name)
     for name, secret in lab.secrets.items():
         if stack.lab_secrets is None or name in stack.lab_secrets:

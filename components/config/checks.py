@@ -10,6 +10,7 @@ from typing import cast
 
 from pydantic import SecretStr
 
+from components.project import http_bind
 from components.project.hints import set_secret
 
 from . import fields
@@ -47,6 +48,7 @@ def check_across_keys(
     yield from _registry(written)
     yield from _backup(written)
     yield from _secrets(written, encrypted)
+    yield from _http_bind(written)
 
 
 def _members(written: Document) -> Iterator[ConfigProblem]:
@@ -292,6 +294,17 @@ def _secrets(written: Document, encrypted: Collection[str] | None) -> Iterator[C
                 text="is in plain text; to encrypt it, run "
                 f"{set_secret(_AS_PATHS.get(key, f'cloudlet:{key}'))}",
             )
+
+
+def _http_bind(written: Document) -> Iterator[ConfigProblem]:
+    of_stacks = (("stackSecrets", stack) for stack in written.names("stackSecrets"))
+    for secrets in (("secrets",), *of_stacks):
+        if http_bind.NAME in written.names(*secrets):
+            yield ConfigProblem(path=(*secrets, http_bind.NAME), text=http_bind.NO_SECRET)
+    for stack in written.names("stacks"):
+        path = ("stacks", stack, "variables", http_bind.NAME)
+        if written.text(*path) not in (None, *http_bind.VALUES):
+            yield ConfigProblem(path=path, text=http_bind.WRONG_VALUE)
 
 
 def _list(names: list[str]) -> str:

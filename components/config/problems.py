@@ -9,6 +9,7 @@ from pydantic import BaseModel, TypeAdapter, ValidationError
 from pydantic.fields import FieldInfo
 
 from components.compose.spelling import TYPING_MISTAKE, nearest
+from components.project import http_bind
 from components.project.errors import CloudletError
 from components.project.hints import set_secret
 
@@ -125,6 +126,8 @@ def _text(
     owner, last = _owner(path, model), str(path[-1])
     if fault == "extra_forbidden":
         return f"unknown key; {_unknown_key_advice(path, value, model)}"
+    if path[2:] == ("variables", http_bind.NAME):
+        return http_bind.WRONG_VALUE
     if fault == "missing":
         return f"is missing: {_known(owner)[last].description}"
     if fault == "value_error":
@@ -225,6 +228,8 @@ def _advice_for_common_mistake(path: Path) -> str | None:
     match path:
         case (str(key), *_) if key.startswith("secrets."):
             return "remove it from the lab's file, and run `pulumi config set` again with --path"
+        case (http_bind.NAME,) | ("stacks", _, http_bind.NAME):
+            return http_bind.WRONG_PLACE
         case ("swarm", "allow"):
             return "did you mean admit?"
         case ("stacks", stack, "secrets"):

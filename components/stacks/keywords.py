@@ -20,6 +20,7 @@ from components.mounted_folders.image_mounts import ImageMounts, Lookup
 from components.mounted_folders.stack_paths import StackPaths
 from components.mounted_folders.stack_source import StackSource
 from components.names import name_variables
+from components.project import http_bind
 from components.project.argument_errors import ArgumentTypeError, ArgumentValueError
 from components.project.arguments import check_keywords, check_plain, check_type, is_output
 from components.project.own_program import record_in_code
@@ -204,6 +205,10 @@ def _source(
         )
         for key, value in values.items():
             argument = f"stacks.{name}.{kind}.{key}"
+            if key == http_bind.NAME and kind == "secrets":
+                raise ArgumentValueError(f"{argument}: {http_bind.NO_SECRET}")
+            if key == http_bind.NAME and not is_output(value) and value not in http_bind.VALUES:
+                raise ArgumentValueError(f"{argument}: {http_bind.WRONG_VALUE}")
             variables[key] = (placeholders.add if is_output(value) else as_text)(argument, value)
             origins[key] = Origin(key=argument, plain=kind == "variables" and not is_output(value))
     files, root = _files(given), Path.cwd()

@@ -11,6 +11,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.plain_file import NAMESPACE
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.compose.spelling import misspelt, nearest
+from components.project import http_bind
 from components.project.hints import SECRET_SETTINGS as SETTINGS
 from components.project.hints import hint
 
@@ -106,6 +107,9 @@ def store(stack: PulumiStack, name: str) -> str:
     path = path_of(name)
     if _PREVIOUS.fullmatch(name):
         raise OperationError(f"{name} can only be read; to remove it, edit {stack.file.name}")
+    owner, variable = _owner_and_variable(name)
+    if variable == http_bind.NAME:
+        raise OperationError(f"{variable} {http_bind.NO_SECRET}")
     written = plain_file.settings(stack.file) or {}
     _refuse_misspelt_setting(name, names(written))
     if written and name.startswith("namePasswords."):
@@ -120,7 +124,6 @@ def store(stack: PulumiStack, name: str) -> str:
     # Imported late, because the loader is slow to import, and tab completion needs this module.
     from .stack_secrets import keep_previous, keep_setting, set_own  # noqa: PLC0415
 
-    owner, variable = _owner_and_variable(name)
     with stack.changing():
         # Another command may have added the secret during the prompt.
         known = names(plain_file.settings(stack.file) or {})
