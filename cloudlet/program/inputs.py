@@ -39,7 +39,7 @@ from components.pulumi_compat import is_mocked
 from components.storage import planning
 from components.volumes.copies import CopiesArgs
 
-from . import applications, host_names, public_passwords, stack_variables
+from . import applications, host_names, key_in_git, public_passwords, stack_variables
 from .stack_files import LabStacks, hostnames_of, read_stacks, text_of
 
 # Secrets with this prefix are credentials for an S3 bucket that stores volume backups.
@@ -131,6 +131,8 @@ def read(
     except CloudletError as error:
         raise pulumi.RunError(lab.masked(str(error))) from None
     warnings += secret_places.masked(unlocked, specs.values())
+    if not is_mocked():
+        warnings += key_in_git.warnings(lab.ssh.private_key_file, root)
     return LabArgs(
         phones=_phones(lab, root, stacks),
         password=_password(lab.password),

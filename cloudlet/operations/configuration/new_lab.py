@@ -24,10 +24,14 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import NAMESPACE
 from cloudlet.operations.phones import stock_image
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
+from cloudlet.program import key_in_git
 from cloudlet.toolchain.environment import PASSPHRASES
 from components import config
+from components.compose.translation.disk import GitError
 from components.config.addresses import DEFAULT_PREFIX
+from components.config.fields import from_root
 from components.config.names import LOCAL
+from components.mounted_folders import secret_rules
 from components.names import certificates
 from components.phones import stock_pin
 from components.project import public_passphrase, user_files
@@ -106,6 +110,7 @@ def new_lab(stack: PulumiStack, given: Mapping[str, str], echo: Callable[[str], 
             f"If no machine has {answers.floating_address}, remove the # before floatingAddress in "
             f"{stack.file.name}. Then browsers still reach the lab when phone-1 dies."
         )
+    _keep_out_of_git(from_root(ROOT, answers.key_file), echo)
     if not Path(answers.key_file).expanduser().exists():
         echo(
             f"You have no {answers.key_file} yet. To make one, run ssh-keygen -t ed25519 -f "
@@ -140,6 +145,21 @@ def _write(stack: PulumiStack, text: str, known: Mapping[str, str], *, has_stack
             with contextlib.suppress(OperationError):
                 stack.remove()
             raise
+
+
+def _keep_out_of_git(key: Path, echo: Callable[[str], None]) -> None:
+    """Makes git ignore an SSH key in the project folder, which need not exist yet."""
+    inner, root = key_in_git.path_in_project(key, ROOT), ROOT.resolve()
+    if inner is None:
+        return
+    try:
+        if secret_rules.ignore(root / inner, root):
+            echo(f"git now ignores {inner}, because this key controls all phones")
+    except (OSError, GitError) as error:
+        reason = error.strerror if isinstance(error, OSError) else error
+        echo(f"warning: cannot keep the key {inner} out of git ({reason}); list it in .gitignore")
+    for warning in key_in_git.warnings(key, ROOT):
+        echo(f"warning: {warning}")
 
 
 def _ask_for_passphrase() -> bool:

@@ -409,3 +409,16 @@ def test_a_new_lab_never_gets_the_simulated_labs_passphrase(stack, monkeypatch, 
     monkeypatch.setattr(prompts.getpass, "getpass", lambda _: next(typed))
     make(stack)
     assert new_lab.os.environ["PULUMI_CONFIG_PASSPHRASE"] == "my own"
+
+
+@pytest.mark.parametrize(
+    ("key", "line"),
+    [("labkey", "/labkey"), ("keys/a", "/keys/a"), ("../labkey", ""), (".cloudlet/key", "")],
+)
+def test_git_ignores_a_key_in_the_project_before_it_exists(stack, tmp_path, monkeypatch, key, line):
+    (root := tmp_path / "project").mkdir()
+    (root / "stacks").symlink_to(ROOT / "stacks")
+    monkeypatch.setattr(new_lab, "ROOT", root)
+    assert (f"git now ignores {key}" in make(stack, {"key_file": key})) == bool(line)
+    rules = [file.read_text().splitlines()[1] for file in root.glob(".gitignore")]
+    assert rules == ([line] if line else [])
