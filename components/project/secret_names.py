@@ -5,8 +5,11 @@ from pathlib import Path
 from typing import Final
 
 _SECRET: Final = re.compile(
-    r"\.env(\..+)?|.+\.env|\.envrc|id_(rsa|ecdsa|ed25519)|\.netrc|\.git-credentials"
+    r"\.env([-._ ].+)?|.+\.env|env\.(bak|backup|old|orig|save)|\.envrc"
+    r"|id_(rsa|ecdsa|ed25519)|\.netrc|\.git-credentials|acme\.json"
 )
+# A truststore has the same format, but only public certificates.
+_KEY_STORE: Final = re.compile(r"(?i)(?!.*(trust|cacerts)).+\.(pfx|p12|jks)")
 _COPY: Final = re.compile(r"#(.+)#|(.+?)(?:~|\.(?:~\d+~|bak|old|orig|save(?:\.\d+)?|sw[a-p]))")
 _SAMPLE: Final = re.compile(r"(?i)(?<![a-z])(example|sample|template|dist|defaults?)(?![a-z])")
 
@@ -17,6 +20,13 @@ def is_secret_file(name: str) -> bool:
     if (copy := _COPY.fullmatch(name)) and is_secret_file(copy[1] or copy[2]):
         return True
     return bool(_SECRET.fullmatch(name)) and not _SAMPLE.search(name)
+
+
+def is_key_store(name: str) -> bool:
+    """Returns whether this is the name of a PKCS #12 or Java key store or a copy of one."""
+    if copy := _COPY.fullmatch(name):
+        return is_key_store(copy[1] or copy[2])
+    return bool(_KEY_STORE.fullmatch(name))
 
 
 def is_editor_copy(name: str) -> bool:

@@ -28,7 +28,7 @@ from .lab_edit import LabEdit
 _UNSEARCHED = {".git", ".cloudlet", ".venv", "node_modules", "site-packages", "vendor"}
 # A mounted folder may have a million files. After so many, only a likely name is worth a look.
 _MAX_OPENED = 2000
-_LIKE_A_KEY = re.compile(r"(?i)^id_|(key|priv\w*|\.(pem|p8|asc))\d*(\.(pem|txt))?$")
+_LIKE_A_KEY = re.compile(r"(?i)^id_|(key|priv\w*|\.(pem|der|p8|asc|pfx|p12|jks))\d*(\.(pem|txt))?$")
 
 
 @dataclass(frozen=True, kw_only=True)

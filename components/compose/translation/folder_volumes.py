@@ -44,12 +44,14 @@ from .nodes import Keys, append, items, mapping, node_like, text
 from .packing import SQLITE_HEADER, PackError, fits, pack
 from .releases import Release
 from .role_choice import role_for
+from .secret_notes import note_files
 from .unfetched import check_content
 
 VOLUMES = "data folders that become volumes"
 _CONFIGS = "files that become read-only configs"
 _NO_WRITING = f"{_CONFIGS}; if a service writes or chowns one, add :rw to its mount"
 _PRIVATE = "paths that only root and their owner may read; for other users, run chmod o+rX on them"
+_SECRET = "secret files that only root and their owner may read; a numeric user: sets the owner"
 _MIRRORED = "mirrored files, whose edits and deletions each `up` sends"
 
 
@@ -205,8 +207,8 @@ class FolderVolumes:
             append(use.service, "configs", config)
 
     def _note_private(self, files: Iterable[DiskEntry]) -> None:
-        for entry in filter(_is_private, files):
-            self._draft.note(_PRIVATE, shown(entry.path))
+        private = filter(_is_private, files)
+        note_files(self._draft, self._disk, private, usual=_PRIVATE, secret=_SECRET)
 
     def _folder(self, path: str, top: DiskEntry | None) -> None:
         """Mounts the folder by its role. ``top`` is ``None`` if this computer lacks the folder."""

@@ -35,9 +35,11 @@ from .folder_roles import FolderFacts
 from .nodes import Keys, append, mapping, node_like
 from .packing import MAX_FILES, RELEASE_CONFIGS, PackError, UnfitError, pack, unpack
 from .renaming import service_key, swarm_name
+from .secret_notes import note_files
 
 _RELEASED = "read-only folders that roll back with their services, and pin none to a phone"
-_OUTSIDE_GIT = "releases with files that neither git nor a scheduled backup has; commit them"
+_OUTSIDE_GIT = "files of releases that neither git nor a scheduled backup has; commit them"
+_SECRET = "secret files of releases that git does not ignore; keep them out of your commits"
 _NONE_ABSENT: tuple[Files, Versions] = {}, {}
 
 
@@ -199,8 +201,13 @@ class Release:
         # The next commit takes the other files, so they are worth only a note.
         if has_ignored:
             self.uses[0].place.warn(role_advice.without_backup(folder))
-        elif outside:
-            self.draft.note(_OUTSIDE_GIT, folder.path)
+        else:
+            # A kept file is only on the phones.
+            files = (
+                self.files.get(name) or DiskEntry(path=normalize_path(self.path, name), kind="file")
+                for name in outside
+            )
+            note_files(self.draft, self.disk, files, usual=_OUTSIDE_GIT, secret=_SECRET)
         return folder
 
     def _report_missing_ro(self, folder: DataFolder) -> None:

@@ -543,3 +543,44 @@ def test_the_simulated_lab_stores_invented_passwords_but_no_real_credential(
 def test_a_real_lab_stores_nothing_under_the_public_passphrase(set_secret):
     with pytest.raises(OperationError, match="first run `make passphrase CHANGE=1"):
         set_secret("wiki.WIKI_PASSWORD", PLANTED)
+
+
+@pytest.mark.integration
+def test_key_stores_binary_keys_and_copies_of_env_reach_neither_git_nor_an_image(lab):
+    secret = {"certs/site.pfx", "a.P12", "a.jks", "a.jks.old", "acme.json", "certs/der.key"}
+    secret |= {".env copy", ".env-old", ".env_backup", "env.bak"}
+    public = {".env-example", ".env_sample", "env.py", "truststore.jks", "cacerts.p12"}
+    public |= {"signing.key", "vendor/test.p12"}
+    compose = "services: {web: {build: .}}"
+    files = dict.fromkeys({*secret, *public, "asked.jks"}, "x")
+    write(lab, files | {"compose.yaml": compose, ".dockerignore": "!asked.jks"})
+    key, der = Ed25519PrivateKey.generate(), serialization.Encoding.DER
+    (lab.root / "notes/certs/der.key").write_bytes(
+        key.private_bytes(der, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
+    )
+    (lab.root / "notes/signing.key").write_bytes(
+        key.public_key().public_bytes(der, serialization.PublicFormat.SubjectPublicKeyInfo)
+    )
+    git(lab, "init")
+    lab.add_path("notes")
+    git(lab, "add", ".")
+    staged = {name.removeprefix("notes/") for name in git(lab, "ls-files").splitlines()}
+    assert staged & {*files} == public
+    context = context_of(lab)
+    assert {*context.secret_files} == {*map(build_context.literal, secret)}
+    assert "certs/site.pfx" in "".join(lab_images.warnings({"notes": {"web": context}}))
+
+
+@pytest.mark.integration
+def test_the_plan_advises_neither_to_open_nor_to_commit_a_key(lab):
+    mount(lab, "./certs:/certs:ro", {"certs/tls": "", "certs/a.pfx": "x", "certs/chain": "x"})
+    lab.set_all({"cloudlet:stacks.notes.compose": "notes/compose.yaml"})
+    for file in (lab.root / "notes/certs").iterdir():
+        file.chmod(0o600)
+    notes = lab.stacks().specs["notes"].notes
+
+    def named(words):
+        return [note.rpartition(": ")[2] for note in notes if words in note]
+
+    assert named("chmod o+rX") == named("; commit them") == ["./certs/chain"]
+    assert named("secret files") == ["./certs/a.pfx, ./certs/tls"] * 2
