@@ -42,8 +42,8 @@ def build(layout: Layout, environment: Mapping[str, str] | None = None) -> Path:
     """
     given = dict(os.environ if environment is None else environment)
     print_stderr(
-        f"Building Pulumi {WANTED} from source, because the download failed. This takes some "
-        "minutes."
+        f"Building Pulumi {WANTED} from source, because no download is available. This takes "
+        "some minutes."
     )
     go = str(compiler(layout, given))
     go_environment = _environment(layout, given)
