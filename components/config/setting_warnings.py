@@ -18,7 +18,6 @@ from .model import (
     Configuration,
 )
 from .model.stacks import NoBackup
-from .names import Target
 
 
 def warnings_for(written: Configuration, managers: Sequence[PhoneConfig]) -> tuple[str, ...]:
@@ -27,7 +26,6 @@ def warnings_for(written: Configuration, managers: Sequence[PhoneConfig]) -> tup
         *_manager_warnings(managers, len(written.phones)),
         *_mixed_addresses(written),
         *_proxy_warnings(written),
-        *_https_ports_without_https(written),
         *_unused_passwords(written),
         *_unknown_lab_secrets(written),
         *_sizes_without_failover(written),
@@ -67,17 +65,6 @@ def _proxy_warnings(written: Configuration) -> Iterator[str]:
             "proxyImage: must be Caddy, because cloudlet configures no other proxy; unless it "
             "is your own build of Caddy, remove this key"
         )
-
-
-def _https_ports_without_https(written: Configuration) -> Iterator[str]:
-    for name, entry in written.names.items():
-        for text in dict.fromkeys((entry.service, *entry.paths.values())):
-            target = Target.of(text)
-            if target.port in (443, 9443) and not target.https:
-                yield (
-                    f"names.{name}: port {target.port} usually speaks only HTTPS; if so, write "
-                    f"https://{text}"
-                )
 
 
 def _unused_passwords(written: Configuration) -> Iterator[str]:

@@ -43,15 +43,13 @@ def adapted(spec: StackSpec, routes: Sequence[Route], gateway: str | None) -> St
 def warnings(spec: StackSpec, routes: Sequence[Route]) -> Iterator[str]:
     """Yields a warning for each compose setting that may work on one machine, but not in a lab."""
     for service in spec.services.values():
+        plain = _named_ports(service, spec, [route for route in routes if not route.https])
+        lines = [*_https_warnings(service, spec, plain)]
         if service.as_compose:
             named = _named_ports(service, spec, routes)
-            plain = _named_ports(service, spec, [route for route in routes if not route.https])
-            lines = (
-                *_https_warnings(service, spec, plain),
-                *_address_warnings(service, spec, named),
-            )
-            for line in (*lines, *_docker_warnings(service, spec, named)):
-                yield f"stacks.{spec.name}: services.{service.name}: {line}"
+            lines += _address_warnings(service, spec, named)
+            lines += _docker_warnings(service, spec, named)
+        yield from (f"stacks.{spec.name}: services.{service.name}: {line}" for line in lines)
 
 
 def _named_ports(service: Service, spec: StackSpec, routes: Sequence[Route]) -> set[int]:

@@ -1,5 +1,5 @@
-# Each port that another machine on the wifi reaches in a lab from `new-lab`, with the reason why it is open. The lab
-# has Portainer, monitoring, a built image and an application from the catalogue. tests/lab/swarm/stranger compares.
+# Each port that another machine on the wifi reaches in a lab from `new-lab SHOP=none`, with the reason why it is open.
+# The lab has Portainer, monitoring, a built image and an application from the catalogue. tests/lab/swarm/stranger compares.
 every phone:
   22/tcp: SSH, by which cloudlet and the other phones log in. It takes no password over the wifi.
 manager:

@@ -153,7 +153,7 @@ def test_a_new_lab_has_portainer_at_an_https_hostname(root):
 )
 def test_an_https_port_without_https_gets_a_warning(root, target, warns):
     warnings = "\n".join(read(root, "portainer.yml", names={"portainer": target}).warnings)
-    assert ("names.portainer: port 9443 usually speaks only HTTPS" in warnings) == warns
+    assert warnings.count("port 9443 seems to speak HTTPS") == warns
 
 
 def test_a_hostname_without_a_port_finds_the_closed_one_of_a_compose_folder(root):
