@@ -26,8 +26,8 @@ from components.project import run_log
 from components.project.folder import lab_folder
 from components.project.hints import DEFAULT_STACK, hint
 from components.project.run_options import RunOptions
-from components.project.saved_state import UnreadableStateError
 from components.project.selection import is_simulated
+from components.state.saved_state import UnreadableStateError
 
 _QUIET = ("--suppress-outputs", "--suppress-progress")
 _NO_PROMPT = ("--yes", "--skip-preview")

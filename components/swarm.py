@@ -25,15 +25,15 @@ from .phone import Phone, PhoneArgs
 from .phones.phones_only import Admitted
 from .placement.constraints import Node
 from .placement.groups import volume_groups
-from .project import identities
 from .project.argument_errors import ArgumentValueError
 from .project.arguments import check_choice, check_keywords, check_one_form, check_plain, check_type
-from .project.saved_state import of_type
 from .pulumi_compat import is_mocked, pass_on_aliases
 from .remote import pace
 from .remote.swarm_api import Access
 from .services import privileges
 from .services.provider_retries import retry_hooks
+from .state import identities
+from .state.saved_state import of_type
 from .storage.cluster import Cluster
 from .storage.declaration import DECLARATION, Declaration
 from .storage.declared_stacks import DeclaredStacks

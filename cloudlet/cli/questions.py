@@ -17,7 +17,7 @@ from components.compose.identifiers import PROXY_STACKS
 from components.project import run_options
 from components.project.folder import lab_folder
 from components.project.hints import hint, option_hint
-from components.project.saved_state import SavedResource
+from components.state.saved_state import SavedResource
 
 
 def before_up(stack: PulumiStack, *, yes: bool) -> None:

@@ -17,8 +17,8 @@ from cloudlet.pulumi_run.process import SIGNALLED
 from cloudlet.toolchain.terminal import say
 from components.dynamic.lab_lock import LabBusyError
 from components.project.hints import hint, option_hint
-from components.project.saved_state import UnreadableStateError
 from components.remote.swarm_api import NoManagerError
+from components.state.saved_state import UnreadableStateError
 
 _PASSING = (LabBusyError, NoManagerError, RegistryOutageError, UnreadableStateError)
 

@@ -13,8 +13,8 @@ from components.config.encrypted_values import EncryptedValues
 from components.config.lab import LabConfig as Configured
 from components.placement.groups import VolumeGroup
 from components.project.own_program import is_own_program, record_in_code
-from components.project.saved_state import SavedResource, of_type
 from components.remote.ssh import Host
+from components.state.saved_state import SavedResource, of_type
 from components.storage.declaration import DECLARATION, Declaration
 
 from . import passphrase, plain_file, program_lab, recorded

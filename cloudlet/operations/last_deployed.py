@@ -4,7 +4,7 @@ from functools import partial
 
 from components.config import LabConfig
 from components.mounted_folders import last_deployment
-from components.project.saved_state import SavedResource, UnreadableStateError
+from components.state.saved_state import SavedResource, UnreadableStateError
 
 from .pulumi_cli import PulumiStack
 

@@ -12,8 +12,8 @@ from cloudlet.pulumi_run.launch import Launch
 from cloudlet.toolchain import lab_drafts, lab_writes
 from cloudlet.toolchain.environment import PASSPHRASES
 from components.project import atomic_file, lab_key
-from components.project.saved_state import State
 from components.project.slow_hash import slow_hash
+from components.state.saved_state import State
 
 from .errors import OperationError
 from .pulumi_cli import ROOT, PulumiStack, salt_of

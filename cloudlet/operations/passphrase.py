@@ -18,8 +18,8 @@ from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import file_backend
 from components.project import ignored_folders, lab_key, public_passphrase
 from components.project.hints import DEFAULT_STACK, hint
-from components.project.saved_state import UnreadableStateError
 from components.project.selection import is_simulated
+from components.state.saved_state import UnreadableStateError
 
 from . import new_passphrase, prompts, system_keyring
 from .errors import OperationError

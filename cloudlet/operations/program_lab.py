@@ -17,8 +17,8 @@ from components.config.model.phones import PhoneSsh, WrittenPhone, WrittenSsh
 from components.config.resolving import resolve
 from components.mounted_folders.stack_paths import StackPaths
 from components.placement.constraints import Node
-from components.project.saved_state import SavedResource, of_type, plain
 from components.remote.ssh import Host
+from components.state.saved_state import SavedResource, of_type, plain
 
 from .errors import OperationError
 from .plain_file import HIDDEN

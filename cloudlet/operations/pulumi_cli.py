@@ -19,9 +19,10 @@ from cloudlet.toolchain.environment import PASSPHRASES
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import file_backend, missing_file, parse_invocation, state_file
-from components.project import run_log, saved_state
+from components.project import run_log
 from components.project.folder import lab_folder
 from components.project.run_options import RunOptions
+from components.state import saved_state
 
 from .errors import OperationError
 

@@ -9,7 +9,7 @@ from cloudlet.toolchain.layout import current_layout
 from components.images.image_lock import Locked
 from components.project.hints import DEFAULT_STACK, hint
 from components.project.own_program import is_own_program
-from components.project.saved_state import of_type
+from components.state.saved_state import of_type
 
 from .errors import SimulatorStoppedError
 from .pulumi_cli import PulumiStack

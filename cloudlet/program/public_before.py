@@ -1,7 +1,7 @@
 """Reads from the Pulumi state which routes the proxy has already."""
 
 from components.dynamic import program_state
-from components.project import saved_state
+from components.state import saved_state
 
 
 def routes() -> set[tuple[str, str]]:

@@ -9,8 +9,8 @@ import pulumi
 
 from components.compose import StackSpec
 from components.compose.model import services_by_name
-from components.project.identities import Saved
-from components.project.saved_state import of_type
+from components.state.identities import Saved
+from components.state.saved_state import of_type
 
 if TYPE_CHECKING:
     from components.swarm import Swarm

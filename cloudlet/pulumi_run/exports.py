@@ -3,8 +3,8 @@
 from collections.abc import Callable
 from copy import deepcopy
 
-from components.project.saved_state import State
 from components.run import shared
+from components.state.saved_state import State
 
 
 class _Exports(dict[tuple[str, str], State | None]):

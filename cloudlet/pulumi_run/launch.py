@@ -16,7 +16,7 @@ from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import CHANGING, names_a_stack, parse_invocation
 from components.project import run_log
 from components.project.hints import DEFAULT_STACK, LAB, hint
-from components.project.saved_state import UnreadableStateError
+from components.state.saved_state import UnreadableStateError
 
 from . import docker_variables, locks, new_stack, orphans, read_only, recovery
 from .short_commands import PulumiCli

@@ -9,8 +9,8 @@ from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import current_layout
 from components.project import lab_key, public_passphrase
 from components.project.hints import hint
-from components.project.saved_state import UnreadableStateError
 from components.project.selection import is_simulated
+from components.state.saved_state import UnreadableStateError
 
 from . import exports
 from .short_commands import PulumiCli

@@ -14,8 +14,9 @@ from typing import Any, Self
 from cloudlet.toolchain.environment import PASSPHRASES, absolute_paths
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.project import DEFAULT_STACK, Invocation, file_backend, state_file
-from components.project import run_log, saved_state
+from components.project import run_log
 from components.project.folder import PROJECT_FILE
+from components.state import saved_state
 
 from . import exports
 

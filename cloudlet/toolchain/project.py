@@ -11,8 +11,8 @@ from urllib.parse import unquote
 from components.project import user_files
 from components.project.folder import PROJECT_FILE, project_folder
 from components.project.hints import DEFAULT_STACK, hint
-from components.project.saved_state import UnreadableStateError, from_file
 from components.project.selection import selected_lab
+from components.state.saved_state import UnreadableStateError, from_file
 
 from .errors import ToolchainError
 

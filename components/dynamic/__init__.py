@@ -18,13 +18,14 @@ from pulumi.dynamic import CheckResult, ConfigureRequest, DiffResult, ResourcePr
 from pulumi.output import UNKNOWN
 
 from components import moved, pulumi_compat
-from components.project import ownership, run_log, run_options, saved_state
+from components.project import ownership, run_log, run_options
 from components.project.errors import CloudletError
 from components.project.hints import hint
-from components.project.identities import Saved
 from components.remote import pace, scripts
 from components.remote.ssh import PhoneError
 from components.run import shared
+from components.state import saved_state
+from components.state.identities import Saved
 
 from . import lab_lock, outdated_state, plan_words, targeting
 from .props import PREVIEW, with_present_names

@@ -6,8 +6,8 @@ from typing import cast
 import pulumi
 
 from components.project.hook_threads import in_thread
-from components.project.identities import Saved
-from components.project.saved_state import of_type
+from components.state.identities import Saved
+from components.state.saved_state import of_type
 
 from . import program_state
 

@@ -3,9 +3,9 @@
 from collections.abc import Callable, Container, Iterable, Mapping
 from typing import Any
 
-from components.project.saved_state import SavedResource, of_type
 from components.remote.ssh import Host, PhoneError
 from components.run import RunLock, shared
+from components.state.saved_state import SavedResource, of_type
 
 from . import lab_lock
 from .revisions import REVISION, Revision

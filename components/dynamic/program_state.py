@@ -6,10 +6,10 @@ from functools import partial
 
 import pulumi
 
-from components.project import saved_state
-from components.project.saved_state import SavedResource, UnreadableStateError
 from components.pulumi_compat import is_inline, is_mocked
 from components.run import shared
+from components.state import saved_state
+from components.state.saved_state import SavedResource, UnreadableStateError
 
 
 class _Warned(set[str]):

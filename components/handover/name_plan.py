@@ -9,8 +9,8 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 
 from components.compose import StackSpec
-from components.project.identities import Saved, docker_stacks
 from components.services.fingerprints import fingerprint
+from components.state.identities import Saved, docker_stacks
 
 _KINDS = {
     "docker:index/service:Service": "services",

@@ -17,10 +17,10 @@ from typing import Any, cast
 from components.compose import Network, StackSpec
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.model import services_by_name
-from components.project.identities import Saved, docker_stacks
-from components.project.saved_state import SavedResource, of_type
 from components.services import marks
 from components.services.fingerprints import network_suffix
+from components.state.identities import Saved, docker_stacks
+from components.state.saved_state import SavedResource, of_type
 
 NETWORK_TYPE = "docker:index/network:Network"
 # The input of a ``Compatibility`` with the ids of the networks that its `up` may delete early.

@@ -11,8 +11,8 @@ from functools import reduce
 from itertools import product
 from typing import Any
 
-from components.project.identities import Saved, docker_stacks
-from components.project.saved_state import SavedResource, of_type
+from components.state.identities import Saved, docker_stacks
+from components.state.saved_state import SavedResource, of_type
 
 from . import claims
 from .claims import ANY_PORT, Claims

@@ -13,7 +13,6 @@ from typing import Any, Final, TypedDict
 
 from components.dynamic import echo, run_end
 from components.project.hints import hint
-from components.project.identities import Saved
 from components.project.polling import Deadline, clock
 from components.remote.engine_api import Engine
 from components.remote.parallel import map_all
@@ -25,6 +24,7 @@ from components.services import jobs
 from components.services.convergence import ALIVE
 from components.services.disk_marks import mounts_of
 from components.services.waiting import progress_of
+from components.state.identities import Saved
 
 from . import network_plan, predecessors, resuming
 from .held_spec import Record

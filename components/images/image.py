@@ -17,11 +17,11 @@ from components.dynamic import Provider, echo, echo_once
 from components.dynamic.memo import cached
 from components.dynamic.props import SwarmProps
 from components.project.hints import hint
-from components.project.identities import Saved, in_swarm
 from components.project.program_terms import setting_name
 from components.remote.engine_api import Engine, EngineError, auth_headers
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
+from components.state.identities import Saved, in_swarm
 
 from . import pull_errors
 from .architecture import is_described, platform_name

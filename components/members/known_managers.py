@@ -15,9 +15,10 @@ from pulumi.output import Unknown
 
 from components.dynamic import Provider, echo_once
 from components.dynamic.props import UNSETTLED, ManagerProps
-from components.project import dial_file, identities
+from components.project import dial_file
 from components.project.folder import lab_folder
-from components.project.identities import Saved
+from components.state import identities
+from components.state.identities import Saved
 
 # With two managers in the list, one is still reachable while the other is off.
 MIN_MANAGERS = 2

@@ -18,7 +18,7 @@ from components.compose.data_folders import (
     is_release,
 )
 from components.compose.model import ImageVolumes
-from components.project.saved_state import SavedResource, of_type, plain
+from components.state.saved_state import SavedResource, of_type, plain
 
 IMAGE_VOLUMES = "image_volumes"
 

@@ -14,10 +14,10 @@ from components.compose.data_folders import (
 from components.compose.report import one_line
 from components.project import run_options
 from components.project.hints import copy_hint, hint
-from components.project.saved_state import SavedResource
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id
 from components.remote.swarm_objects import NodeObject
+from components.state.saved_state import SavedResource
 from components.volumes import in_swarm
 
 from .deployed_folders import had_here, refusals

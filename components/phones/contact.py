@@ -26,18 +26,19 @@ from components.dynamic import (
     reporting_phone_errors,
 )
 from components.dynamic.props import HostProps
-from components.project import identities, ownership, public_passphrase, run_options, stack_settings
+from components.project import ownership, public_passphrase, run_options, stack_settings
 from components.project.folder import lab_folder
 from components.project.hints import DEFAULT_STACK, hint
 from components.project.hook_threads import in_thread
-from components.project.identities import Saved
 from components.project.own_program import is_own_program
 from components.project.program_terms import lab_source
-from components.project.saved_state import SavedResource, of_type
 from components.remote import shell
 from components.remote.logins import connect
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, OtherLabError, PhoneError
+from components.state import identities
+from components.state.identities import Saved
+from components.state.saved_state import SavedResource, of_type
 
 from . import access, claiming, stock_pin
 from . import cleanup as cleanup_setting

@@ -8,12 +8,12 @@ import pulumi
 
 from components.dynamic import program_state
 from components.project import run_options
-from components.project.identities import phone_name
-from components.project.saved_state import of_type
 from components.pulumi_compat import is_mocked
 from components.remote import key_links
 from components.remote.ssh import Host
 from components.run import shared
+from components.state.identities import phone_name
+from components.state.saved_state import of_type
 
 
 class _Linked(set[str]):

@@ -12,10 +12,10 @@ from dataclasses import dataclass
 from typing import Self
 
 from components.run import shared
+from components.state.saved_state import SavedResource, of_type
 
 from .hints import hint, name_lab
 from .program_terms import setting_name
-from .saved_state import SavedResource, of_type
 
 FILE = "/var/lib/cloudlet/owner"
 # With the value 1, this environment variable lets a run use the phones of a different lab.

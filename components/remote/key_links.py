@@ -15,7 +15,7 @@ from components.dial import key_link
 from components.project import ignored_folders
 from components.project.atomic_file import replace_link
 from components.project.folder import lab_folder
-from components.project.saved_state import SavedResource, of_type
+from components.state.saved_state import SavedResource, of_type
 
 
 def own_key(phone: Mapping[str, Any]) -> str:

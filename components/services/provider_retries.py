@@ -14,14 +14,14 @@ import pulumi
 from components import dial
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.dynamic import program_state
-from components.project import saved_state
 from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.project.hook_threads import in_thread
-from components.project.identities import Saved
 from components.remote.engine_api import NAME_TAKEN, NO_LEADER, NOT_FOUND, NOT_MANAGER
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
+from components.state import saved_state
+from components.state.identities import Saved
 
 from . import leftovers
 

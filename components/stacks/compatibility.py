@@ -17,11 +17,12 @@ from components.dynamic import Provider, echo_once
 from components.handover import unfinished
 from components.images.architecture import compatibility_warning, incompatibility, mixed_word_sizes
 from components.placement.constraints import Node, candidates
-from components.project import identities, repeats
+from components.project import repeats
 from components.project.errors import CloudletError
-from components.project.identities import Saved
-from components.project.saved_state import of_type
 from components.services import orphans, privileges
+from components.state import identities
+from components.state.identities import Saved
+from components.state.saved_state import of_type
 from components.unrecorded import sweep
 from components.unrecorded.ledger import LedgerProps
 

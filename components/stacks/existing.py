@@ -18,11 +18,11 @@ import pulumi
 
 from components.compose import StackSpec
 from components.dynamic import program_state
-from components.project import identities
 from components.project.hook_threads import in_thread
-from components.project.identities import Saved
 from components.remote.swarm_objects import ServiceSpec
 from components.services import leftovers
+from components.state import identities
+from components.state.identities import Saved
 from components.swarm import Swarm
 from components.unrecorded.objects import Recorded, Wanted, recorded_in
 from components.unrecorded.verdict import Verdict

@@ -25,7 +25,7 @@ from components.project.argument_errors import ArgumentTypeError, ArgumentValueE
 from components.project.arguments import check_keywords, check_plain, check_type, is_output
 from components.project.own_program import record_in_code
 from components.project.program_terms import reading_keywords
-from components.project.saved_state import of_type
+from components.state.saved_state import of_type
 from components.storage import planning
 from components.storage.swarm_storage import StorageArgs
 from components.swarm import Swarm

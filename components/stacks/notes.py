@@ -10,8 +10,8 @@ from pulumi.output import UNKNOWN
 from components.compose import StackSpec
 from components.compose.translation.filler import mark_of
 from components.dynamic import program_state
-from components.project.saved_state import of_type
 from components.services.fingerprints import content_name, hashed_fields
+from components.state.saved_state import of_type
 
 from .placeholders import Placeholders
 

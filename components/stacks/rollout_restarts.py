@@ -14,7 +14,7 @@ from pulumi.output import Unknown
 from components.compose import Service, StackSpec
 from components.dynamic import program_state
 from components.project.plan_data import ServicePlan
-from components.project.saved_state import of_type, plain
+from components.state.saved_state import of_type, plain
 
 Props = Mapping[str, Any]
 # The input with the ``file_digest`` of each dependency, by its name in Swarm.

@@ -17,13 +17,13 @@ from components.handover.claims import Claims
 from components.handover.held_spec import OldNetworks
 from components.handover.services import HandoverProps
 from components.handover.unfinished import Watch, left_stopped
-from components.project import identities
 from components.project.hook_threads import in_thread
-from components.project.identities import Saved
-from components.project.saved_state import of_type
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import manager_of, update_spec
 from components.run import shared
+from components.state import identities
+from components.state.identities import Saved
+from components.state.saved_state import of_type
 from components.swarm import Swarm
 from components.unrecorded.ledger import Ledger
 from components.unrecorded.objects import Found, Wanted, recorded_in

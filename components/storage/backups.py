@@ -12,10 +12,10 @@ from components.dynamic import aliases, program_state
 from components.phone import Phone
 from components.phones import copy_places
 from components.phones.copy_places import Peer
-from components.project import identities
 from components.project.hook_threads import in_thread
-from components.project.identities import Saved
-from components.project.saved_state import of_type
+from components.state import identities
+from components.state.identities import Saved
+from components.state.saved_state import of_type
 from components.volumes.copies import Copies, CopiesArgs
 from components.volumes.copy_passwords import BackupPasswords
 from components.volumes.generated_password import GeneratedPassword

@@ -11,9 +11,10 @@ import pulumi
 
 from components.compose import StackSpec
 from components.dynamic import program_state
-from components.project import identities, run_options
+from components.project import run_options
 from components.project.hook_threads import in_thread
-from components.project.saved_state import SavedResource
+from components.state import identities
+from components.state.saved_state import SavedResource
 
 
 def warn(

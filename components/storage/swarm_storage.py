@@ -19,10 +19,10 @@ from components.images.image_facts import Registries
 from components.images.lock_file import LockFile
 from components.phones.copy_places import commands, declared
 from components.placement.groups import VolumeGroup, folder_groups, volume_groups
-from components.project import identities
-from components.project.identities import Saved
 from components.pulumi_compat import without_source_positions
 from components.services.stack_order import StackOrder
+from components.state import identities
+from components.state.identities import Saved
 from components.volumes.copies import CopiesArgs
 from components.volumes.folder_labels import FolderLabels
 from components.volumes.volume_homes import Volumes

@@ -11,13 +11,13 @@ from typing import Any
 import pulumi
 
 from components.dynamic import program_state
-from components.project import identities
 from components.project.hints import hint
 from components.project.hook_threads import in_thread
 from components.remote.docker_ssh import start_control_master
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 from components.services import leftovers
+from components.state import identities
 
 from .objects import Found, recorded_in
 

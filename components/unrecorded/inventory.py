@@ -12,13 +12,13 @@ from pulumi.output import UNKNOWN
 from components.compose import Content, StackSpec
 from components.dynamic import program_state
 from components.handover import name_plan, network_plan
-from components.project import identities
 from components.project.hook_threads import in_thread
-from components.project.identities import Saved
-from components.project.saved_state import of_type
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 from components.services import marks
+from components.state import identities
+from components.state.identities import Saved
+from components.state.saved_state import of_type
 from components.storage.declared_stacks import DeclaredStacks
 from components.storage.in_program import logger
 

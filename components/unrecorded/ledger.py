@@ -10,9 +10,9 @@ from collections.abc import Collection, Container, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Self, TypedDict
 
-from components.project.identities import Saved
-from components.project.saved_state import of_type
 from components.services import marks
+from components.state.identities import Saved
+from components.state.saved_state import of_type
 
 from .objects import Found, Recorded, Wanted
 

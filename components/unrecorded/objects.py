@@ -7,11 +7,11 @@ from typing import Any, Self
 
 from components.compose import Content, Network, Service, StackSpec
 from components.compose.identifiers import NAMESPACE_LABEL
-from components.project.identities import Saved
-from components.project.saved_state import SavedResource, of_type
 from components.services import marks
 from components.services.adoption import is_same_network, network_spec
 from components.services.fingerprints import content_name
+from components.state.identities import Saved
+from components.state.saved_state import SavedResource, of_type
 
 # As in the paths of Docker's API. Services come first, because they use the others.
 KINDS = ("services", "networks", "secrets", "configs")

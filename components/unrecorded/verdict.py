@@ -11,11 +11,11 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Self, cast
 
-from components.project.identities import Saved
-from components.project.saved_state import of_type
 from components.remote.swarm_objects import ServiceSpec
 from components.services.early_start import EARLY_LABEL
 from components.services.sending import wants_tasks
+from components.state.identities import Saved
+from components.state.saved_state import of_type
 
 from .ledger import Ledger
 from .objects import Found, Wanted, recorded_in, undeletable_ids

@@ -19,12 +19,12 @@ from components.dynamic import Provider, echo_once, repair_hint, targeting
 from components.dynamic.props import DRIFT, UNSETTLED, HostProps
 from components.phones import installed
 from components.phones.copy_places import are_external
-from components.project import saved_state
 from components.project.hints import hint
 from components.project.program_terms import lab_source
 from components.remote.errors import NoAnswerError
 from components.remote.parallel import map_all, query_all, query_reachable
 from components.remote.ssh import Host, PhoneError, UnreachableError
+from components.state import saved_state
 
 from . import old_passwords
 from .old_passwords import Leftover

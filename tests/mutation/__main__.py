@@ -47,7 +47,7 @@ SUBJECTS = {
     },
     "ownership": {
         "components/mounted_folders/steps.py": ["mounted_folders/test_steps.py"],
-        "components/project/identities.py": [
+        "components/state/identities.py": [
             "library/test_refactoring.py",
             "stacks/test_existing.py",
         ],

@@ -10,7 +10,7 @@ from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.toolchain.terminal import say
 from components.project.hints import hint
 from components.project.own_program import is_own_program
-from components.project.saved_state import SavedResource, UnreadableStateError, of_type, plain
+from components.state.saved_state import SavedResource, UnreadableStateError, of_type, plain
 
 SETTING = "backupPassword"
 

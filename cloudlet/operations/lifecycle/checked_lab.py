@@ -11,8 +11,8 @@ from dataclasses import dataclass, replace
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.operations.recorded import RecordedState
 from components.project.own_program import is_own_program
-from components.project.saved_state import SavedResource, of_type
 from components.remote.ssh import Host
+from components.state.saved_state import SavedResource, of_type
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -4,10 +4,10 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.pulumi_run import exports
 from components.dynamic.lab_lock import LabBusyError
-from components.project.saved_state import UnreadableStateError
 from components.remote.parallel import query_all
 from components.remote.ssh import Host, UnreachableError, connect
 from components.remote.swarm_api import NoManagerError, any_manager
+from components.state.saved_state import UnreadableStateError
 
 from . import take_over
 

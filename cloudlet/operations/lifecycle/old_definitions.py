@@ -6,7 +6,7 @@ from typing import Any
 
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.compose.identifiers import NAMESPACE_LABEL
-from components.project.saved_state import of_type
+from components.state.saved_state import of_type
 
 # Later releases set none of these.
 _DEFINED = ("env", "args", "commands", "healthcheck", "labels")

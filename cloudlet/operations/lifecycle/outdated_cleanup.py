@@ -11,7 +11,7 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 from components.project import run_options
 from components.project.hints import hint
 from components.project.own_program import is_own_program
-from components.project.saved_state import of_type
+from components.state.saved_state import of_type
 
 
 def confirm(stack: PulumiStack) -> None:

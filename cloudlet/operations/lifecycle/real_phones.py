@@ -7,8 +7,8 @@ put the shipped file back, or a shared backend may have another lab of that name
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.project.hints import hint
-from components.project.saved_state import of_type
 from components.project.selection import SIMULATED_NETWORKS, is_simulated
+from components.state.saved_state import of_type
 
 
 def is_disposable(stack: PulumiStack) -> bool:

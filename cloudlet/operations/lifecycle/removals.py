@@ -6,7 +6,7 @@ from typing import Any
 from cloudlet.operations.plan.model import ItemKind, Plan, PlanAction
 from components.phones import cleanup
 from components.project.hints import hint
-from components.project.identities import phone_name
+from components.state.identities import phone_name
 
 from . import state_edits
 

@@ -5,7 +5,7 @@ from typing import Any, cast
 
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.project.hints import option_hint
-from components.project.saved_state import SavedResource, of_type, plain
+from components.state.saved_state import SavedResource, of_type, plain
 from components.volumes.renewal import anonymous_volumes
 
 

@@ -13,7 +13,7 @@ from cloudlet.operations.recorded import outputs_of
 from components.dynamic import revisions
 from components.dynamic.props import REPLACED, UNSETTLED
 from components.images.image import RESTORED
-from components.project.identities import phone_name
+from components.state.identities import phone_name
 from components.volumes.scan_model import MOVING
 
 _IMAGES = ("cloudlet:Image", "cloudlet:LockedImages")

@@ -12,9 +12,9 @@ from typing import Any
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.project import stack_settings
-from components.project.saved_state import UnreadableStateError
 from components.remote import key_links
 from components.remote.shell import AS_ROOT
+from components.state.saved_state import UnreadableStateError
 
 # The plugin requires a host. It never connects to this one: a deletion runs nothing, and an update
 # uses the new inputs.

@@ -18,10 +18,10 @@ from cloudlet.operations.services.running import SwarmSnapshot
 from cloudlet.operations.updates.problems import failed, unfinished
 from cloudlet.operations.volumes import backup_status, conflicts, standbys, unsaved
 from components.project.hints import hint
-from components.project.identities import phone_name
-from components.project.saved_state import of_type
 from components.remote.parallel import in_background
 from components.remote.ssh import PhoneError
+from components.state.identities import phone_name
+from components.state.saved_state import of_type
 from components.volumes.backup_lineage import Comparison
 from components.volumes.standby import Protected
 

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 from cloudlet.pulumi_run.events import EngineStep, Props
 from components.members.swarm_init import immutable_changes
-from components.project import identities
 from components.stacks import fixed_names, rollout_plan
+from components.state import identities
 
 from .events import UNKNOWN
 

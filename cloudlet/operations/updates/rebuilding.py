@@ -13,7 +13,7 @@ from components.compose.secret_marks import marked_values
 from components.images import built_image, lab_images, registry_login
 from components.images.image_lock import Locked
 from components.project.hints import hint
-from components.project.saved_state import of_type
+from components.state.saved_state import of_type
 
 from . import versions
 from .running_lab import RunningLab

@@ -13,12 +13,12 @@ from components.phones.copy_places import READ_SCRIPT, age, format_time, parse_t
 from components.project.durations import format_duration
 from components.project.hints import hint
 from components.project.program_terms import by_form
-from components.project.saved_state import SavedResource, of_type
 from components.project.sizes import format_size
 from components.remote.logins import connect
 from components.remote.parallel import query_reachable
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
+from components.state.saved_state import SavedResource, of_type
 from components.volumes import backup_lineage, old_passwords
 from components.volumes.decision import CLOCK_SKEW
 from components.volumes.on_phones import FILES_SECONDS

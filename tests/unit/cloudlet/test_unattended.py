@@ -13,9 +13,9 @@ from cloudlet.operations.errors import OperationError, RegistryOutageError
 from cloudlet.operations.lifecycle import obstacles, take_over, unfinished_down
 from cloudlet.operations.updates import outages, unattended
 from components.dynamic.lab_lock import LabBusyError
-from components.project.saved_state import UnreadableStateError
 from components.remote.ssh import PhoneError, UnreachableError
 from components.remote.swarm_api import NoManagerError
+from components.state.saved_state import UnreadableStateError
 
 
 @pytest.fixture

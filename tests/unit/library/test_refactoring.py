@@ -18,9 +18,9 @@ from components.images.registry import RegistryProvider
 from components.members.known_managers import KnownManagersProvider
 from components.phones import contact
 from components.phones.contact import ContactProvider
-from components.project import identities
 from components.project.errors import CloudletError
 from components.stacks.compatibility import CompatibilityProvider
+from components.state import identities
 from components.volumes.volume_homes import VolumesProvider
 from tests.lab.support.school import SCHOOL, UPGRADED
 from tests.lab.support.school_edits import NET

@@ -8,7 +8,7 @@ from catalogue_samples import FileLab, encrypted
 from cloudlet.operations import last_deployed
 from cloudlet.program import stack_files
 from components.compose import ComposeError
-from components.project.saved_state import UnreadableStateError
+from components.state.saved_state import UnreadableStateError
 
 COMPOSE = """
 services:

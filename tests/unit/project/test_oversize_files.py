@@ -19,8 +19,8 @@ from components.images.image_lock import LockError
 from components.mounted_folders.app_folder import AppFolder
 from components.mounted_folders.kept_files import Receipt
 from components.mounted_folders.receipts import Receipts
-from components.project import saved_state
 from components.project.run_log import Log
+from components.state import saved_state
 
 ALIASES = "a0: &a0 [x]\n" + "".join(
     f"a{n + 1}: &a{n + 1} [{', '.join([f'*a{n}'] * 9)}]\n" for n in range(11)

@@ -16,7 +16,8 @@ from pulumi.dynamic.dynamic import serialize_provider
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.dynamic import Provider, program_state, targeting
-from components.project import run_options, saved_state
+from components.project import run_options
+from components.state import saved_state
 
 IN_FILE = json.dumps({"checkpoint": {"latest": {"resources": [{"id": "file"}, {"delete": True}]}}})
 EXPORTED = json.dumps({"deployment": {"resources": [{"id": "export"}]}})

@@ -11,7 +11,7 @@ from cloudlet.pulumi_run.short_commands import PulumiCli
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.project import plain_state_file
 from components.project import public_passphrase
-from components.project.saved_state import UnreadableStateError
+from components.state.saved_state import UnreadableStateError
 
 FILE = Path("Pulumi.school.yaml")
 

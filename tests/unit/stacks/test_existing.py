@@ -3,10 +3,10 @@
 import pytest
 
 from components.compose import load
-from components.project import identities
 from components.services.adoption import idle_service
 from components.services.early_start import EARLY_LABEL
 from components.stacks.existing import Adoption, from_state, others_services
+from components.state import identities
 from components.unrecorded.objects import Found, Wanted
 from components.unrecorded.verdict import Verdict
 

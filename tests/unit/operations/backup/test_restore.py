@@ -18,7 +18,6 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.mounted_folders.kept_files import Receipt
 from components.mounted_folders.receipts import Receipts
-from components.project.saved_state import UnreadableStateError
 from components.remote.ssh import (
     AuthenticationError,
     Host,
@@ -27,6 +26,7 @@ from components.remote.ssh import (
     UnreachableError,
     load_key,
 )
+from components.state.saved_state import UnreadableStateError
 from tests.unit.operations_samples import a_backup, host_key, lab, state_of
 
 PHONES = {"phone-1": "manager", "phone-2": "worker"}

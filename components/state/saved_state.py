@@ -19,11 +19,10 @@ from pathlib import Path
 from threading import Lock
 from typing import Any
 
+from components.project import run_options
+from components.project.errors import CloudletError
+from components.project.processes import capture
 from components.run import shared
-
-from . import run_options
-from .errors import CloudletError
-from .processes import capture
 
 # What `pulumi stack export` prints. Its key `deployment` always has a dictionary.
 State = dict[str, Any]
