@@ -33,6 +33,7 @@ from .remote.swarm_api import Access
 from .services import privileges
 from .services.provider_retries import retry_hooks
 from .state import identities
+from .state.records import Saved
 from .state.saved_state import of_type
 from .storage.cluster import Cluster
 from .storage.declaration import DECLARATION, Declaration
@@ -329,7 +330,7 @@ class Swarm(pulumi.ComponentResource):
             }
         )
 
-        async def before_rename(saved: identities.Saved) -> identities.Saved:
+        async def before_rename(saved: Saved) -> Saved:
             contact, swarm_id = await member.phone.contact.saved(), await self.init.id.future()
             return identities.membership(saved, swarm_id, contact) if contact else ()
 

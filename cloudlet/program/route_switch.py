@@ -9,7 +9,7 @@ import pulumi
 
 from components.compose import StackSpec
 from components.compose.model import services_by_name
-from components.state.identities import Saved
+from components.state.records import Saved
 from components.state.saved_state import of_type
 
 if TYPE_CHECKING:

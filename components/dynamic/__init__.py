@@ -25,7 +25,7 @@ from components.remote import pace, scripts
 from components.remote.ssh import PhoneError
 from components.run import shared
 from components.state import saved_state
-from components.state.identities import Saved
+from components.state.records import Saved
 
 from . import lab_lock, outdated_state, plan_words, targeting
 from .props import PREVIEW, with_present_names

@@ -6,7 +6,7 @@ from typing import cast
 import pulumi
 
 from components.project.hook_threads import in_thread
-from components.state.identities import Saved
+from components.state.records import Saved
 from components.state.saved_state import of_type
 
 from . import program_state

@@ -10,7 +10,8 @@ from dataclasses import dataclass
 
 from components.compose import StackSpec
 from components.services.fingerprints import fingerprint
-from components.state.identities import Saved, docker_stacks
+from components.state.identities import docker_stacks
+from components.state.records import Saved
 
 _KINDS = {
     "docker:index/service:Service": "services",

@@ -19,7 +19,8 @@ from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.model import services_by_name
 from components.services import marks
 from components.services.fingerprints import network_suffix
-from components.state.identities import Saved, docker_stacks
+from components.state.identities import docker_stacks
+from components.state.records import Saved
 from components.state.saved_state import SavedResource, of_type
 
 NETWORK_TYPE = "docker:index/network:Network"

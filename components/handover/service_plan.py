@@ -11,7 +11,8 @@ from functools import reduce
 from itertools import product
 from typing import Any
 
-from components.state.identities import Saved, docker_stacks
+from components.state.identities import docker_stacks
+from components.state.records import Saved
 from components.state.saved_state import SavedResource, of_type
 
 from . import claims

@@ -24,7 +24,7 @@ from components.services import jobs
 from components.services.convergence import ALIVE
 from components.services.disk_marks import mounts_of
 from components.services.waiting import progress_of
-from components.state.identities import Saved
+from components.state.records import Saved
 
 from . import network_plan, predecessors, resuming
 from .held_spec import Record

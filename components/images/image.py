@@ -21,7 +21,8 @@ from components.project.program_terms import setting_name
 from components.remote.engine_api import Engine, EngineError, auth_headers
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
-from components.state.identities import Saved, in_swarm
+from components.state.identities import in_swarm
+from components.state.records import Saved
 
 from . import pull_errors
 from .architecture import is_described, platform_name

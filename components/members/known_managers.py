@@ -18,7 +18,7 @@ from components.dynamic.props import UNSETTLED, ManagerProps
 from components.project import dial_file
 from components.project.folder import lab_folder
 from components.state import identities
-from components.state.identities import Saved
+from components.state.records import Saved
 
 # With two managers in the list, one is still reachable while the other is off.
 MIN_MANAGERS = 2

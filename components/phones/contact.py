@@ -37,7 +37,7 @@ from components.remote.logins import connect
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, OtherLabError, PhoneError
 from components.state import identities
-from components.state.identities import Saved
+from components.state.records import Saved
 from components.state.saved_state import SavedResource, of_type
 
 from . import access, claiming, stock_pin

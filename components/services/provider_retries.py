@@ -21,7 +21,7 @@ from components.remote.engine_api import NAME_TAKEN, NO_LEADER, NOT_FOUND, NOT_M
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 from components.state import saved_state
-from components.state.identities import Saved
+from components.state.records import Saved
 
 from . import leftovers
 

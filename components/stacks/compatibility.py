@@ -21,7 +21,7 @@ from components.project import repeats
 from components.project.errors import CloudletError
 from components.services import orphans, privileges
 from components.state import identities
-from components.state.identities import Saved
+from components.state.records import Saved
 from components.state.saved_state import of_type
 from components.unrecorded import sweep
 from components.unrecorded.ledger import LedgerProps

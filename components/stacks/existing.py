@@ -22,7 +22,7 @@ from components.project.hook_threads import in_thread
 from components.remote.swarm_objects import ServiceSpec
 from components.services import leftovers
 from components.state import identities
-from components.state.identities import Saved
+from components.state.records import Saved
 from components.swarm import Swarm
 from components.unrecorded.objects import Recorded, Wanted, recorded_in
 from components.unrecorded.verdict import Verdict

@@ -22,7 +22,7 @@ from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import manager_of, update_spec
 from components.run import shared
 from components.state import identities
-from components.state.identities import Saved
+from components.state.records import Saved
 from components.state.saved_state import of_type
 from components.swarm import Swarm
 from components.unrecorded.ledger import Ledger

@@ -4,12 +4,11 @@ A secret address encrypts each input that has a phone. Ids, dependencies and the
 ``Contact`` are always readable.
 """
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
+from .records import Saved
 from .saved_state import SavedResource, of_type
-
-Saved = Sequence[SavedResource]
 
 
 def phone_name(contact: SavedResource) -> str:

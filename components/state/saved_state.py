@@ -12,7 +12,7 @@ import json
 import os
 import subprocess
 import zlib
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -24,9 +24,11 @@ from components.project.errors import CloudletError
 from components.project.processes import capture
 from components.run import shared
 
+from .raw import SavedResource
+from .records import Saved, current
+
 # What `pulumi stack export` prints. Its key `deployment` always has a dictionary.
 State = dict[str, Any]
-SavedResource = Mapping[str, Any]
 
 # The organization of every stack outside of Pulumi Cloud. Older backends refuse it in a name.
 NO_ORGANIZATION = "organization"
@@ -79,6 +81,11 @@ def read(
     raise UnreadableStateError(stack, reason or f"pulumi ended with status {done.returncode}")
 
 
+def resources_in(state: Mapping[str, Any]) -> Saved:
+    """Returns the resources of a whole state, such as a backup's."""
+    return state.get("deployment", {}).get("resources") or []
+
+
 def from_file(file: Path) -> State | None:
     """Returns the state in a local backend's file; None if only Pulumi may be able to read it."""
     wrong_json = (ValueError, KeyError, TypeError, AttributeError, RecursionError)
@@ -92,13 +99,11 @@ def from_file(file: Path) -> State | None:
 
 class _FirstReads:
     def __init__(self) -> None:
-        self.results: dict[tuple[str, bool], list[SavedResource] | UnreadableStateError] = {}
+        self.results: dict[tuple[str, bool], Saved | UnreadableStateError] = {}
         self.mutex = Lock()
 
 
-def resources(
-    stack: str, organization: str = "", *, decrypt: bool = False
-) -> Sequence[SavedResource]:
+def resources(stack: str, organization: str = "", *, decrypt: bool = False) -> Saved:
     """Returns the resources of the Pulumi stack whose run this is, as of the first call. So all
     resources decide on the same facts, while the run changes the state.
 
@@ -116,7 +121,7 @@ def resources(
     return result
 
 
-def _read_in_run(stack: str, *, decrypt: bool) -> list[SavedResource] | UnreadableStateError:
+def _read_in_run(stack: str, *, decrypt: bool) -> Saved | UnreadableStateError:
     file = Path(run_options.current().state_file)
     # A program may start Pulumi for a second stack.
     is_usable = file.name.rpartition(".json")[0] == stack and not decrypt
@@ -130,8 +135,7 @@ def _read_in_run(stack: str, *, decrypt: bool) -> list[SavedResource] | Unreadab
     for _ in range(_ATTEMPTS_IN_RUN):
         try:
             if state := read(stack, file if is_usable else None, export):
-                saved = state["deployment"].get("resources") or ()
-                return [resource for resource in saved if not resource.get("delete")]
+                return current(resources_in(state))
         except UnreadableStateError as error:
             failure = error
     return failure

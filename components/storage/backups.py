@@ -14,7 +14,7 @@ from components.phones import copy_places
 from components.phones.copy_places import Peer
 from components.project.hook_threads import in_thread
 from components.state import identities
-from components.state.identities import Saved
+from components.state.records import Saved
 from components.state.saved_state import of_type
 from components.volumes.copies import Copies, CopiesArgs
 from components.volumes.copy_passwords import BackupPasswords

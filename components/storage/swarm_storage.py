@@ -22,7 +22,7 @@ from components.placement.groups import VolumeGroup, folder_groups, volume_group
 from components.pulumi_compat import without_source_positions
 from components.services.stack_order import StackOrder
 from components.state import identities
-from components.state.identities import Saved
+from components.state.records import Saved
 from components.volumes.copies import CopiesArgs
 from components.volumes.folder_labels import FolderLabels
 from components.volumes.volume_homes import Volumes

@@ -17,7 +17,7 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 from components.services import marks
 from components.state import identities
-from components.state.identities import Saved
+from components.state.records import Saved
 from components.state.saved_state import of_type
 from components.storage.declared_stacks import DeclaredStacks
 from components.storage.in_program import logger

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Self, TypedDict
 
 from components.services import marks
-from components.state.identities import Saved
+from components.state.records import Saved
 from components.state.saved_state import of_type
 
 from .objects import Found, Recorded, Wanted

@@ -10,7 +10,7 @@ from components.compose.identifiers import NAMESPACE_LABEL
 from components.services import marks
 from components.services.adoption import is_same_network, network_spec
 from components.services.fingerprints import content_name
-from components.state.identities import Saved
+from components.state.records import Saved
 from components.state.saved_state import SavedResource, of_type
 
 # As in the paths of Docker's API. Services come first, because they use the others.

@@ -14,7 +14,7 @@ from typing import Self, cast
 from components.remote.swarm_objects import ServiceSpec
 from components.services.early_start import EARLY_LABEL
 from components.services.sending import wants_tasks
-from components.state.identities import Saved
+from components.state.records import Saved
 from components.state.saved_state import of_type
 
 from .ledger import Ledger

@@ -9,7 +9,8 @@ from components.handover import network_plan, service_plan
 from components.handover.claims import Claims
 from components.handover.network_plan import SavedNetwork
 from components.handover.service_plan import CLAIMS
-from components.state.identities import Saved, docker_stacks
+from components.state.identities import docker_stacks
+from components.state.records import Saved
 from components.state.saved_state import of_type
 
 

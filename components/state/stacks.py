@@ -1,0 +1,181 @@
+"""The records of a stack's resources. Does no I/O."""
+
+from typing import Any, Final
+
+from components.compose.identifiers import NAMESPACE_LABEL
+
+from .raw import Always, Maybe, at, dynamic
+from .records import Props, Record
+
+# The types of pulumi-docker, with their kinds as in the paths of Docker's API.
+_KINDS: Final = {
+    "docker:index/service:Service": "services",
+    "docker:index/network:Network": "networks",
+    "docker:index/secret:Secret": "secrets",
+    "docker:index/serviceConfig:ServiceConfig": "configs",
+}
+
+
+class DeployedStack(Record):
+    """A Docker stack: its ``Compatibility``, which is saved before the stack changes. Its
+    ``parent`` is that of all the stack's resources."""
+
+    TYPES = (dynamic("Compatibility"),)
+
+    name = Always[str]("inputs.stack")
+    noted = Maybe[str]("inputs.noted")
+    ledger = Maybe[Props]("inputs.ledger")
+    endangered_networks = Maybe[list[str]]("inputs.endangered_networks")
+    _services = Maybe[dict[str, Props]]("inputs.services")
+
+    @property
+    def services(self) -> dict[str, Props]:
+        """What is known of each service's image, by the service's name in Swarm."""
+        return {f"{self.name}_{key}": image for key, image in (self._services or {}).items()}
+
+
+class StackComponent(Record):
+    """A ``Stack``. Only one that has keyword arguments records its ``source``."""
+
+    TYPES = ("cloudlet:index:Stack",)
+
+    source = Maybe[Props]("outputs.source")
+    paths = Maybe[Any]("outputs.source.paths")
+
+
+class ServiceRecord(Record):
+    """A service's rollout or its ``Drain``. A job has no ``service_id``."""
+
+    TYPES = (dynamic("Drain"), dynamic("Rollout"))
+
+    name = Always[str]("inputs.service")
+    service_id = Maybe[str]("inputs.service_id")
+    # A job has one after its first rollout.
+    docker_id = Maybe[str]("outputs.docker_id")
+    claims = Maybe[Props]("inputs.claims")
+
+
+class DeployedDrain(ServiceRecord):
+    """A service whose rollout has begun."""
+
+    TYPES = (dynamic("Drain"),)
+
+    predecessors = Maybe[dict[str, str]]("inputs.predecessors")
+
+
+class DeployedService(ServiceRecord):
+    """A service as of its last successful rollout. A global one has -1 ``replicas``."""
+
+    TYPES = (dynamic("Rollout"),)
+
+    replicas = Maybe[float]("inputs.replicas")
+    spec = Maybe[Any]("inputs.spec")
+    labels = Maybe[Props]("inputs.spec.Labels")
+    container = Maybe[Props]("inputs.spec.TaskTemplate.ContainerSpec")
+    image = Maybe[str]("inputs.spec.TaskTemplate.ContainerSpec.Image")
+    environment = Maybe[list[str]]("inputs.spec.TaskTemplate.ContainerSpec.Env")
+    networks = Maybe[list[str]]("inputs.legend.networks")
+    subnets = Maybe[dict[str, list[str]]]("inputs.subnets")
+    file_digest = Maybe[str]("inputs.file_digest")
+    # Only a service under `compose:` has it.
+    storage = Maybe[Props]("inputs.storage")
+    folders = Maybe[dict[str, Props]]("inputs.storage.folders")
+    attempt = Maybe[str]("outputs.attempt")
+    _compose_volumes = Maybe[Props]("inputs.storage.image")
+    _file_volumes = Maybe[Props]("inputs.image_volumes")
+
+    @property
+    def has_spec(self) -> bool:
+        return "Name" in (self.spec or ())
+
+    @property
+    def image_volumes(self) -> Props | None:
+        return self._compose_volumes or self._file_volumes
+
+
+class DockerObject(Record):
+    """A service, network, secret or config that has a resource of its own."""
+
+    TYPES = (*_KINDS, dynamic("TakenOver"), dynamic("TemplatedContent"))
+
+    name = Maybe[str]("inputs.name")
+    mark = Maybe[str]("inputs.mark")
+    data = Maybe[str]("inputs.data")
+    driver = Maybe[str]("inputs.driver")
+    # The resources of a preview have none.
+    docker_id = Maybe[str]("id")
+    _kind = Always[str]("inputs.kind")
+    _subnets = Maybe[list[Any]]("inputs.subnets")
+    _pools = Maybe[list[Props]]("inputs.ipamConfigs")
+
+    @property
+    def kind(self) -> str:
+        return _KINDS.get(self.type_name) or self._kind
+
+    @property
+    def is_adopted(self) -> bool:
+        return self.noun == "TakenOver"
+
+    @property
+    def has_data(self) -> bool:
+        return at(self.resource, "inputs.data") is not None
+
+    @property
+    def is_cloudlets(self) -> bool:
+        """False for an object that the user's program has made the child of a ``Stack``."""
+        labels = at(self.resource, "inputs.labels")
+        is_encrypted = isinstance(labels, dict)
+        return self.type_name not in _KINDS or is_encrypted or NAMESPACE_LABEL in f"{labels}"
+
+    @property
+    def subnets(self) -> tuple[str, ...]:
+        """An overlay network's subnets, unless Swarm has chosen them."""
+        if self.driver not in (None, "overlay"):
+            return ()
+        subnets = [*(self._subnets or ()), *(pool.get("subnet") for pool in self._pools or ())]
+        return tuple(subnet for subnet in subnets if isinstance(subnet, str) and "/" in subnet)
+
+
+class DeployedExternal(Record):
+    """An object that a stack uses, but does not create."""
+
+    TYPES = (dynamic("External"),)
+
+    kind = Always[str]("inputs.kind")
+    name = Always[str]("inputs.object")
+    docker_id = Maybe[str]("outputs.docker_id")
+
+
+class DeployedSharedObject(Record):
+    """Deletes the object with its id, once no stack uses that."""
+
+    TYPES = (dynamic("SharedObject"),)
+
+
+class DeployedFixedNames(Record):
+    """A stack's secrets and configs whose names have no hash, as KIND/NAME."""
+
+    TYPES = (dynamic("FixedNames"),)
+
+    contents = Maybe[Props]("inputs.contents")
+
+
+class DeployedImage(Record):
+    """An image that `up` has looked up. ``key`` is its place: ``stacks.S: services.N.image``."""
+
+    TYPES = (dynamic("Image"),)
+
+    key = Maybe[str]("inputs.key")
+    # Pulumi saves the outputs only with a change.
+    looked_up_for = Maybe[str]("outputs.key")
+    reference = Maybe[str]("outputs.reference")
+
+
+class DeployedBuild(Record):
+    """An image that `up` has built. A rebuild needs all ``settings`` of that build."""
+
+    TYPES = (dynamic("BuiltImage"),)
+
+    stack = Always[str]("outputs.stack")
+    service = Always[str]("outputs.service")
+    settings = Always[Any]("outputs")
