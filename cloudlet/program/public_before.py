@@ -1,7 +1,7 @@
 """Reads from the Pulumi state which routes the proxy has already."""
 
 from components.dynamic import program_state
-from components.state import saved_state
+from components.state.swarms import DeployedSite
 
 
 def routes() -> set[tuple[str, str]]:
@@ -10,9 +10,5 @@ def routes() -> set[tuple[str, str]]:
     A resource's ``check`` method sees them only after other resources have changed,
     and not for a newly added manager phone.
     """
-    saved = program_state.if_readable() or ()
-    return {
-        (place, target)
-        for resource in saved_state.of_type(saved, "ProxySite")
-        for place, target in resource.get("inputs", {}).get("routes", {}).items()
-    }
+    sites = DeployedSite.all(program_state.if_readable() or ())
+    return {route for site in sites if site.routes for route in site.routes.items()}

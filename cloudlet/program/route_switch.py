@@ -10,7 +10,8 @@ import pulumi
 from components.compose import StackSpec
 from components.compose.model import services_by_name
 from components.state.records import Saved
-from components.state.saved_state import of_type
+from components.state.stacks import DeployedService
+from components.state.swarms import DeployedSite
 
 if TYPE_CHECKING:
     from components.swarm import Swarm
@@ -46,11 +47,9 @@ def awaited(
 def successors(site: str, targets: Mapping[str, Target], saved: Saved) -> set[str]:
     """Returns the services that get a hostname which leads somewhere now, if they have never run,
     or if it leads to a different port of theirs."""
-    deployed = {rollout["inputs"]["service"] for rollout in of_type(saved, "Rollout")}
-    old_routes: dict[str, str] = {}
-    for old in of_type(saved, "ProxySite"):
-        if old["urn"].endswith(f"::{site}"):
-            old_routes = old["inputs"]["routes"]
+    deployed = {service.name for service in DeployedService.all(saved)}
+    sites = {old.resource_name: old.routes for old in DeployedSite.all(saved)}
+    old_routes = sites.get(site) or {}
     names: set[str] = set()
     for url, new in targets.items():
         old_route = old_routes.get(url, new.in_words)

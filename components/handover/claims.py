@@ -8,6 +8,7 @@ from components.compose import Service, StackSpec
 from components.compose.identifiers import GUARD_PORTS
 from components.compose.storage import home_constraint
 from components.compose.translation.run_time import is_on_host
+from components.state.stacks import DeployedService
 
 # For a service in its phone's own network that declares no ports, or whose ports are secret.
 ANY_PORT = "any"
@@ -62,18 +63,17 @@ class Claims:
         )
 
     @classmethod
-    def from_spec(cls, rollout: Mapping[str, Any]) -> Self:
-        """Reads the inputs of a rollout that lacks the input ``claims``. Any of its values may be
-        encrypted."""
-        spec = _part(rollout, "spec")
+    def from_spec(cls, rollout: DeployedService) -> Self:
+        """Reads a rollout that lacks the input ``claims``. Any of its values may be encrypted."""
+        spec: Mapping[str, Any] = rollout.spec or {}
         task = _part(spec, "TaskTemplate")
         ports = {*_published_ports(spec)}
-        if "host" in _part(rollout, "legend").get("networks", ()):
+        if "host" in (rollout.networks or ()):
             ports.add(ANY_PORT)
         constraints = _part(task, "Placement").get("Constraints", ())
         sources = (mount.get("Source") for mount in _part(task, "ContainerSpec").get("Mounts", ()))
         reservations = _part(_part(task, "Resources"), "Reservations")
-        replicas = max(_number(rollout.get("replicas")), 1)
+        replicas = max(_number(rollout.replicas), 1)
         return cls(
             ports=frozenset(ports),
             volumes=frozenset(name for name in sources if home_constraint(name) in constraints),

@@ -9,11 +9,10 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import reduce
 from itertools import product
-from typing import Any
 
 from components.state.identities import docker_stacks
 from components.state.records import Saved
-from components.state.saved_state import SavedResource, of_type
+from components.state.stacks import DeployedDrain, DeployedService
 
 from . import claims
 from .claims import ANY_PORT, Claims
@@ -74,52 +73,54 @@ class _Record:
     """One service in the state. Its rollout and its ``Drain`` may be missing. A job that becomes a
     service has two of the latter, until a run has succeeded."""
 
-    rollout: SavedResource | None = None
-    drains: Sequence[SavedResource] = ()
+    rollout: DeployedService | None = None
+    drains: Sequence[DeployedDrain] = ()
 
     @property
     def deployed(self) -> Claims:
-        inputs: Mapping[str, Any] = self.rollout["inputs"] if self.rollout else {}
-        return Claims.from_input(inputs[CLAIMS]) if CLAIMS in inputs else Claims.from_spec(inputs)
+        if self.rollout is None:
+            return Claims()
+        stored = self.rollout.claims
+        return Claims.from_spec(self.rollout) if stored is None else Claims.from_input(stored)
 
     @property
     def attempted(self) -> Claims:
-        each = (Claims.from_input(drain["inputs"].get(CLAIMS, {})) for drain in self.drains)
+        each = (Claims.from_input(drain.claims) for drain in self.drains if drain.claims)
         return reduce(Claims.__or__, each, Claims())
 
     @property
     def stopped(self) -> Mapping[str, str]:
         return {
             name: attempt
-            for drain in sorted(self.drains, key=lambda drain: drain.get("created", ""))
-            for name, attempt in drain["inputs"].get(STOPPED, {}).items()
+            for drain in sorted(self.drains, key=lambda drain: drain.created or "")
+            for name, attempt in (drain.predecessors or {}).items()
         }
 
     @property
     def attempt(self) -> str:
         """Changes whenever a rollout that had to run has succeeded."""
-        return self.rollout.get("outputs", {}).get("attempt", "") if self.rollout else "none"
+        return (self.rollout.attempt or "") if self.rollout else "none"
 
     @property
     def has_claims(self) -> bool:
-        return self.rollout is not None and CLAIMS in self.rollout["inputs"]
+        return self.rollout is not None and self.rollout.claims is not None
 
     @property
     def has_attempted_claims(self) -> bool:
-        return any(CLAIMS in drain["inputs"] for drain in self.drains)
+        return any(drain.claims is not None for drain in self.drains)
 
     @property
     def is_unknown(self) -> bool:
         """Whether an older release has recorded no spec, as after a failed first rollout, or has
         encrypted all of it."""
-        has_spec = self.rollout is not None and "Name" in self.rollout["inputs"].get("spec", ())
+        has_spec = self.rollout is not None and self.rollout.has_spec
         return not has_spec and not self.has_attempted_claims
 
     @property
     def is_kept(self) -> bool:
         """Whether the user's options keep the service running after it has left the program."""
         resources = filter(None, (self.rollout, *self.drains))
-        return any(saved.get("retainOnDelete") or saved.get("protect") for saved in resources)
+        return any(saved.is_retained or saved.is_protected for saved in resources)
 
 
 def plan(
@@ -153,7 +154,7 @@ def converted(saved: Saved, is_compose: Mapping[str, bool]) -> set[str]:
     for name, record in _records(saved).items():
         # Older releases did not give each service under `compose:` the input `storage`.
         if record.rollout and record.has_attempted_claims and name in is_compose:
-            was_compose = "storage" in record.rollout["inputs"]
+            was_compose = record.rollout.storage is not None
             if was_compose != is_compose[name]:
                 names.add(name)
     return names
@@ -162,15 +163,15 @@ def converted(saved: Saved, is_compose: Mapping[str, bool]) -> set[str]:
 def stacks_of(saved: Saved) -> dict[str, str]:
     """Returns the stack of each service in the state; empty if the state does not tell it."""
     stacks = docker_stacks(saved)
-    resources = (*of_type(saved, "Drain"), *of_type(saved, "Rollout"))
-    return {old["inputs"]["service"]: stacks.get(old["parent"], "") for old in resources}
+    records = (*DeployedDrain.all(saved), *DeployedService.all(saved))
+    return {old.name: stacks.get(old.parent, "") for old in records}
 
 
 def _records(saved: Saved) -> dict[str, _Record]:
-    rollouts = {rollout["inputs"]["service"]: rollout for rollout in of_type(saved, "Rollout")}
-    drains: dict[str, list[SavedResource]] = {}
-    for drain in of_type(saved, "Drain"):
-        drains.setdefault(drain["inputs"]["service"], []).append(drain)
+    rollouts = {rollout.name: rollout for rollout in DeployedService.all(saved)}
+    drains: dict[str, list[DeployedDrain]] = {}
+    for drain in DeployedDrain.all(saved):
+        drains.setdefault(drain.name, []).append(drain)
     return {
         name: _Record(rollout=rollouts.get(name), drains=drains.get(name, ()))
         for name in sorted({*rollouts, *drains})

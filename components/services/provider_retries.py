@@ -20,8 +20,8 @@ from components.project.hook_threads import in_thread
 from components.remote.engine_api import NAME_TAKEN, NO_LEADER, NOT_FOUND, NOT_MANAGER
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
-from components.state import saved_state
-from components.state.records import Saved
+from components.state.records import Record, Saved
+from components.state.stacks import DeployedService
 
 from . import leftovers
 
@@ -117,11 +117,11 @@ def refuse_reset(urn: str, saved: Saved) -> None:
     after a successful retry: https://github.com/pulumi/pulumi/issues/24683. The next `up` would
     send the idle spec again, which stops the service. A refresh removes the error.
     """
-    failed = [one["id"] for one in saved if one["urn"] == urn and one.get("initErrors")]
-    for rollout in saved_state.of_type(saved, "Rollout"):
-        if rollout["inputs"].get("service_id") in failed:
+    failed = [one.id for one in Record.all(saved) if one.creation_errors and one.urn == urn]
+    for rollout in DeployedService.all(saved):
+        if rollout.service_id in failed:
             raise CloudletError(
-                f"{rollout['id']} runs, but Pulumi's state still has an error from its creation. "
+                f"{rollout.id} runs, but Pulumi's state still has an error from its creation. "
                 f"Run `{hint('refresh')}`, and then `{hint('up')}`"
             )
 

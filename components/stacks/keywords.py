@@ -25,7 +25,7 @@ from components.project.argument_errors import ArgumentTypeError, ArgumentValueE
 from components.project.arguments import check_keywords, check_plain, check_type, is_output
 from components.project.own_program import record_in_code
 from components.project.program_terms import reading_keywords
-from components.state.saved_state import of_type
+from components.state.stacks import DeployedService
 from components.storage import planning
 from components.storage.swarm_storage import StorageArgs
 from components.swarm import Swarm
@@ -182,10 +182,7 @@ def _check_pulls(spec: StackSpec, swarm: Swarm, registry: Registry) -> None:
         f"registry={registry.place} for each Phone"
     )
     built = [f"{spec.name}_{key}" for key, service in spec.services.items() if service.build]
-    if all(
-        rollout["inputs"]["service"] not in built
-        for rollout in of_type(program_state.reader()(), "Rollout")
-    ):
+    if all(old.name not in built for old in DeployedService.all(program_state.reader()())):
         raise pulumi.RunError(message)
     pulumi.warn(message)
 

@@ -11,7 +11,7 @@ from components.compose import StackSpec
 from components.compose.translation.filler import mark_of
 from components.dynamic import program_state
 from components.services.fingerprints import content_name, hashed_fields
-from components.state.saved_state import of_type
+from components.state.stacks import DeployedStack
 
 from .placeholders import Placeholders
 
@@ -23,8 +23,7 @@ def print_if_new(spec: StackSpec, placeholders: Placeholders) -> pulumi.Input[st
     contents = [*map(content_name, (*spec.configs.values(), *spec.secrets.values()))]
     text = json.dumps([spec.notes, spec.services, contents], sort_keys=True, default=_plain)
     digest = mark_of(spec.name, text.encode())
-    saved = of_type(program_state.if_readable() or (), "Compatibility")
-    if all(resource.get("inputs", {}).get("noted") != digest for resource in saved):
+    if all(old.noted != digest for old in DeployedStack.all(program_state.if_readable() or ())):
         for line in spec.notes:
             pulumi.info(placeholders.in_words(line))
     # A saved plan may come from a computer with other notes.

@@ -14,7 +14,7 @@ from pulumi.output import Unknown
 from components.compose import Service, StackSpec
 from components.dynamic import program_state
 from components.project.plan_data import ServicePlan
-from components.state.saved_state import of_type, plain
+from components.state.stacks import DeployedService
 
 Props = Mapping[str, Any]
 # The input with the ``file_digest`` of each dependency, by its name in Swarm.
@@ -43,10 +43,8 @@ def inputs(digests: Mapping[str, pulumi.Input[str]]) -> dict[str, Any]:
 
 
 def _deployed(services: Iterable[str]) -> dict[str, str]:
-    rollouts = of_type(program_state.reader()(), "Rollout")
-    saved = (rollout.get("inputs", {}) for rollout in rollouts)
-    digests = {props.get("service"): plain(props.get("file_digest")) for props in saved}
-    return {name: digest for name in services if isinstance(digest := digests.get(name), str)}
+    digests = {old.name: old.file_digest for old in DeployedService.all(program_state.reader()())}
+    return {name: digest for name in services if (digest := digests.get(name))}
 
 
 def causes(olds: Props, news: Props) -> list[str]:

@@ -18,7 +18,7 @@ from components.remote.swarm_api import Access, manager_of
 from components.services import marks
 from components.state import identities
 from components.state.records import Saved
-from components.state.saved_state import of_type
+from components.state.stacks import DeployedService
 from components.storage.declared_stacks import DeclaredStacks
 from components.storage.in_program import logger
 
@@ -171,8 +171,7 @@ def _is_settled(saved: Saved, wanted: Sequence[Wanted]) -> bool:
     """Returns whether the state alone shows that the swarm needs no repair."""
     recorded = recorded_in(saved)
     services = {old.id for old in recorded if old.kind == "services" and not old.is_job}
-    rollouts = (one for one in of_type(saved, "Rollout") if not one.get("pendingReplacement"))
-    rolled_out = {rollout["inputs"].get("service_id") for rollout in rollouts}
+    rolled_out = {one.service_id for one in DeployedService.all(saved) if not one.awaits_successor}
     return (
         Ledger.read(saved).agrees_with(recorded, wanted)
         # A rollout is a service's last resource to be created, and its first to be deleted.

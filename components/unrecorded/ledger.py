@@ -12,7 +12,7 @@ from typing import Self, TypedDict
 
 from components.services import marks
 from components.state.records import Saved
-from components.state.saved_state import of_type
+from components.state.stacks import DeployedFixedNames, DeployedStack
 
 from .objects import Found, Recorded, Wanted
 
@@ -44,16 +44,14 @@ class Ledger:
     def read(cls, saved: Saved) -> Self:
         """Reads one swarm's ``saved`` resources. A stack that its user retains has no entries,
         because its objects must stay after Pulumi has forgotten them."""
-        checks = [one for one in of_type(saved, "Compatibility") if not one.get("retainOnDelete")]
-        entries: list[LedgerProps] = [
-            check["inputs"][LEDGER] for check in checks if LEDGER in check["inputs"]
-        ]
-        older = {check["parent"] for check in checks if LEDGER not in check["inputs"]}
-        fixed = [names for names in of_type(saved, "FixedNames") if names["parent"] in older]
+        stacks = [stack for stack in DeployedStack.all(saved) if not stack.is_retained]
+        entries = [stack.ledger for stack in stacks if stack.ledger]
+        older = [stack.parent for stack in stacks if not stack.ledger]
+        fixed = [names for names in DeployedFixedNames.all(saved) if names.parent in older]
         return cls(
             marks=frozenset(mark for entry in entries for mark in entry["marks"]),
             ids=frozenset(docker_id for entry in entries for docker_id in entry["ids"]),
-            fixed=frozenset(name for names in fixed for name in names["inputs"]["contents"]),
+            fixed=frozenset(name for names in fixed for name in names.contents or ()),
         )
 
     def owns(self, found: Found) -> bool:

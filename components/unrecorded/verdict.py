@@ -15,7 +15,7 @@ from components.remote.swarm_objects import ServiceSpec
 from components.services.early_start import EARLY_LABEL
 from components.services.sending import wants_tasks
 from components.state.records import Saved
-from components.state.saved_state import of_type
+from components.state.stacks import ServiceRecord
 
 from .ledger import Ledger
 from .objects import Found, Wanted, recorded_in, undeletable_ids
@@ -96,8 +96,7 @@ def _unrecorded(swarm: Sequence[Found], saved: Saved, ledger: Ledger) -> list[Fo
 
 
 def _unfinished(objects: Iterable[Found], saved: Saved) -> list[Found]:
-    resources = (*of_type(saved, "Drain"), *of_type(saved, "Rollout"))
-    begun = {resource["inputs"].get("service_id", "") for resource in resources}
+    begun = {record.service_id for record in ServiceRecord.all(saved)}
     early = (old for old in objects if EARLY_LABEL in old.labels)
     return [old for old in early if old.id not in begun and _is_started(old)]
 

@@ -1,18 +1,17 @@
 """Describes what `up --renew` empties in whole stacks, for its confirmation prompt. Does no I/O."""
 
-from collections.abc import Iterable, Sequence
-from typing import Any, cast
+from collections.abc import Sequence
 
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.project.hints import option_hint
-from components.state.saved_state import SavedResource, of_type, plain
+from components.state.records import Saved
+from components.state.stacks import DeployedService
 from components.volumes.renewal import anonymous_volumes
 
 
-def describe(stacks: Sequence[str], decrypted: Iterable[SavedResource]) -> str:
+def describe(stacks: Sequence[str], decrypted: Saved) -> str:
     """Returns the question, with each anonymous volume of the stacks' deployed services."""
-    inputs = (rollout["inputs"] for rollout in of_type(decrypted, "Rollout"))
-    specs = (_unwrapped(given["spec"]) for given in inputs if "spec" in given)
+    specs = (service.spec for service in DeployedService.all(decrypted) if service.spec)
     volumes = sorted(
         f"- {volume}, which is {path} of {spec['Name']}"
         for spec in specs
@@ -27,13 +26,3 @@ def describe(stacks: Sequence[str], decrypted: Iterable[SavedResource]) -> str:
         f"{option_hint('renew', f'{stacks[0]}_<service>')}."
     )
     return "\n".join([headline + (":" if volumes else "."), *volumes, advice])
-
-
-def _unwrapped(value: Any) -> Any:
-    """Removes Pulumi's wrappers of secrets, which any part of a spec may have."""
-    value = plain(value)
-    if isinstance(value, dict):
-        return {key: _unwrapped(item) for key, item in cast("dict[str, Any]", value).items()}
-    if isinstance(value, list):
-        return [_unwrapped(item) for item in cast("list[Any]", value)]
-    return value

@@ -13,7 +13,7 @@ from components.compose.secret_marks import marked_values
 from components.images import built_image, lab_images, registry_login
 from components.images.image_lock import Locked
 from components.project.hints import hint
-from components.state.saved_state import of_type
+from components.state.stacks import DeployedBuild
 
 from . import versions
 from .running_lab import RunningLab
@@ -28,8 +28,8 @@ def rebuild(
     if not builds:
         return {}
     contexts = lab_images.lab_contexts(lab, {app.stack: app.spec}, ROOT, {})[app.stack]
-    outputs = (resource["outputs"] for resource in of_type(app.lab.stack.resources(), "BuiltImage"))
-    deployed = {output["service"]: output for output in outputs if output["stack"] == app.stack}
+    built = DeployedBuild.all(app.lab.stack.resources())
+    deployed = {image.service: image.settings for image in built if image.stack == app.stack}
     new_images: dict[str, Locked] = {}
     for key, users in builds.items():
         names, build = [f"{app.stack}_{user.name}" for user in users], users[0].build
