@@ -12,13 +12,8 @@ from components.compose import StackSpec
 from components.services.fingerprints import fingerprint
 from components.state.identities import docker_stacks
 from components.state.records import Saved
+from components.state.stacks import DockerObject
 
-_KINDS = {
-    "docker:index/service:Service": "services",
-    "docker:index/secret:Secret": "secrets",
-    "docker:index/serviceConfig:ServiceConfig": "configs",
-}
-_DYNAMIC = ("cloudlet:TemplatedContent", "cloudlet:TakenOver")
 _FINGERPRINT = re.compile(r"[- ]([0-9a-f]{8})$")
 
 
@@ -35,15 +30,11 @@ def holders(saved: Saved) -> dict[tuple[str, str], Holder]:
     """Returns the holders among one swarm's ``saved`` resources, by kind and name in Docker."""
     stacks = docker_stacks(saved)
     by_name: dict[tuple[str, str], Holder] = {}
-    for resource in saved:
-        inputs = resource.get("inputs", {})
-        kind = inputs["kind"] if resource["type"].endswith(_DYNAMIC) else None
-        if kind := _KINDS.get(resource["type"], kind):
-            hashed = _FINGERPRINT.search(inputs.get("mark") or resource["urn"])
-            by_name[kind, str(inputs.get("name"))] = Holder(
-                urn=resource["urn"],
-                stack=stacks[resource["parent"]],
-                fingerprint=hashed[1] if hashed else "",
+    for old in DockerObject.all(saved):
+        if old.name and (old.kind != "networks" or old.is_adopted):
+            hashed = _FINGERPRINT.search(old.mark or old.urn)
+            by_name[old.kind, old.name] = Holder(
+                urn=old.urn, stack=stacks[old.parent], fingerprint=hashed[1] if hashed else ""
             )
     return by_name
 

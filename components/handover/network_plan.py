@@ -12,18 +12,15 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from ipaddress import ip_network
 from itertools import count
-from typing import Any, cast
 
 from components.compose import Network, StackSpec
-from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.model import services_by_name
 from components.services import marks
 from components.services.fingerprints import network_suffix
 from components.state.identities import docker_stacks
 from components.state.records import Saved
-from components.state.saved_state import SavedResource, of_type
+from components.state.stacks import DeployedExternal, DeployedService, DeployedStack, DockerObject
 
-NETWORK_TYPE = "docker:index/network:Network"
 # The input of a ``Compatibility`` with the ids of the networks that its `up` may delete early.
 ENDANGERED = "endangered_networks"
 _SUFFIX = re.compile(r"-[0-9a-f]{8}$")
@@ -92,8 +89,9 @@ class NetworkPlan:
 
 def endangered(saved: Saved) -> set[str]:
     """Returns the ids of the state's networks that an earlier `up` may have emptied or deleted."""
-    checks = of_type(saved, "Compatibility")
-    recorded = {docker_id for check in checks for docker_id in check["inputs"].get(ENDANGERED, ())}
+    recorded = {
+        id_ for stack in DeployedStack.all(saved) for id_ in stack.endangered_networks or ()
+    }
     return recorded & {old.docker_id for old in saved_networks(saved)}
 
 
@@ -141,14 +139,13 @@ def users(saved: Saved, networks: Collection[SavedNetwork]) -> set[str]:
     is missing or encrypted, any service of the network's stack may be one."""
     stacks = docker_stacks(saved)
     names: set[str] = set()
-    for rollout in of_type(saved, "Rollout"):
-        spec = rollout["inputs"].get("spec", ())
-        if "Name" in spec:
-            is_user = any(old.docker_id in str(spec) for old in networks)
+    for rollout in DeployedService.all(saved):
+        if rollout.has_spec:
+            is_user = any(old.docker_id in str(rollout.spec) for old in networks)
         else:
-            is_user = any(old.stack == stacks[rollout["parent"]] for old in networks)
+            is_user = any(old.stack == stacks[rollout.parent] for old in networks)
         if is_user:
-            names.add(rollout["inputs"]["service"])
+            names.add(rollout.name)
     return names
 
 
@@ -157,14 +154,11 @@ def reattached(saved: Saved, stacks: Mapping[str, StackSpec]) -> set[str]:
     digest has only those keys."""
     services = services_by_name(stacks)
     names: set[str] = set()
-    for inputs in (rollout["inputs"] for rollout in of_type(saved, "Rollout")):
-        before = inputs.get("legend", {}).get("networks")
-        if before is not None and inputs["service"] in services:
-            stack, service = services[inputs["service"]]
-            if {*before} != {
-                stack.networks[attachment.network].name for attachment in service.attachments
-            }:
-                names.add(inputs["service"])
+    for old in DeployedService.all(saved):
+        if old.networks is not None and old.name in services:
+            stack, service = services[old.name]
+            if {*old.networks} != {stack.networks[one.network].name for one in service.attachments}:
+                names.add(old.name)
     return names
 
 
@@ -204,40 +198,21 @@ def _is_same(old: SavedNetwork, stack: str, key: str, network: Network) -> bool:
 def saved_networks(saved: Saved) -> Iterator[SavedNetwork]:
     """Yields the networks that stacks have created or adopted."""
     stacks = docker_stacks(saved)
-    adopted = [old for old in of_type(saved, "TakenOver") if old["inputs"]["kind"] == "networks"]
-    for resource in (*(old for old in saved if old["type"] == NETWORK_TYPE), *adopted):
-        if resource.get("parent") in stacks and _is_cloudlets(resource):
+    for old in sorted(DockerObject.all(saved), key=lambda old: old.is_adopted):
+        if old.kind == "networks" and old.is_child_of(*stacks) and old.is_cloudlets:
             yield SavedNetwork(
-                name=str(resource["inputs"].get("name")),
-                docker_id=resource.get("id", ""),
-                urn=resource["urn"],
-                stack=stacks[resource["parent"]],
-                subnets=_subnets(resource["inputs"]),
-                created=resource.get("created", ""),
-                is_adopted=resource["type"] != NETWORK_TYPE,
-                mark=resource["inputs"].get("mark", ""),
+                name=str(old.name),
+                docker_id=old.id,
+                urn=old.urn,
+                stack=stacks[old.parent],
+                subnets=old.subnets,
+                created=old.created or "",
+                is_adopted=old.is_adopted,
+                mark=old.mark or "",
             )
 
 
-def _is_cloudlets(resource: SavedResource) -> bool:
-    """Returns false for a network that the user's program has made the child of a ``Stack``."""
-    labels = resource["inputs"].get("labels")
-    is_encrypted = isinstance(labels, Mapping)
-    return resource["type"] != NETWORK_TYPE or is_encrypted or NAMESPACE_LABEL in f"{labels}"
-
-
 def _external_networks(saved: Saved) -> Iterator[SavedNetwork]:
-    for resource in of_type(saved, "External"):
-        docker_id = resource.get("outputs", {}).get("docker_id")
-        if resource["inputs"]["kind"] == "networks" and isinstance(docker_id, str):
-            name = resource["inputs"]["object"]
-            yield SavedNetwork(name=name, docker_id=docker_id, urn=resource["urn"], stack="")
-
-
-def _subnets(inputs: Mapping[str, Any]) -> tuple[str, ...]:
-    if inputs.get("driver", "overlay") != "overlay":
-        return ()
-    pools = inputs.get("ipamConfigs")
-    pools = cast("list[Mapping[str, Any]]", pools) if isinstance(pools, list) else []
-    subnets = [*inputs.get("subnets", ()), *(pool.get("subnet") for pool in pools)]
-    return tuple(subnet for subnet in subnets if isinstance(subnet, str) and "/" in subnet)
+    for old in DeployedExternal.all(saved):
+        if old.kind == "networks" and old.docker_id is not None:
+            yield SavedNetwork(name=old.name, docker_id=old.docker_id, urn=old.urn, stack="")

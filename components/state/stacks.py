@@ -102,8 +102,6 @@ class DockerObject(Record):
     mark = Maybe[str]("inputs.mark")
     data = Maybe[str]("inputs.data")
     driver = Maybe[str]("inputs.driver")
-    # The resources of a preview have none.
-    docker_id = Maybe[str]("id")
     _kind = Always[str]("inputs.kind")
     _subnets = Maybe[list[Any]]("inputs.subnets")
     _pools = Maybe[list[Props]]("inputs.ipamConfigs")

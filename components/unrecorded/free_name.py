@@ -18,6 +18,7 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 from components.services import leftovers
 from components.state import identities
+from components.state.stacks import DockerObject
 
 from .objects import Found, recorded_in
 
@@ -42,10 +43,10 @@ def free_name(
         if known is None:
             return
         saved = await in_thread(read_state)
-        old = next((resource for resource in saved if resource["urn"] == args.urn), None)
+        old = next((one for one in DockerObject.all(saved) if one.urn == args.urn), None)
         # A new `name:` alone replaces a secret or config under its old URN.
-        if old and kind != "services" and old["inputs"].get("name") == name:
-            await in_thread(_refuse_replacement, kind, name, old["id"], known)
+        if old and kind != "services" and old.name == name:
+            await in_thread(_refuse_replacement, kind, name, old.id, known)
         if not is_preview:
             if first is not None:
                 await first()

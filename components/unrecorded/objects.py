@@ -11,16 +11,16 @@ from components.services import marks
 from components.services.adoption import is_same_network, network_spec
 from components.services.fingerprints import content_name
 from components.state.records import Saved
-from components.state.saved_state import SavedResource, of_type
+from components.state.stacks import (
+    DeployedDrain,
+    DeployedExternal,
+    DeployedSharedObject,
+    DockerObject,
+    ServiceRecord,
+)
 
 # As in the paths of Docker's API. Services come first, because they use the others.
 KINDS = ("services", "networks", "secrets", "configs")
-_PROVIDED = {
-    "docker:index/service:Service": "services",
-    "docker:index/network:Network": "networks",
-    "docker:index/secret:Secret": "secrets",
-    "docker:index/serviceConfig:ServiceConfig": "configs",
-}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -163,42 +163,40 @@ class Recorded:
 
 def recorded_in(saved: Saved) -> list[Recorded]:
     """Returns the objects that the ``saved`` resources create and delete."""
-    return [found for resource in saved if (found := _recorded(resource))]
+    objects = [
+        Recorded(
+            kind=old.kind,
+            name=str(old.name),
+            id=old.id,
+            is_adopted=old.is_adopted,
+            is_retained=bool(old.is_retained),
+        )
+        for old in DockerObject.all(saved)
+    ]
+    # A job has no resource of its own.
+    jobs = [
+        Recorded(
+            kind="services",
+            name=old.name,
+            id=old.docker_id or "",
+            is_job=True,
+            is_retained=bool(old.is_retained),
+        )
+        for old in ServiceRecord.all(saved)
+        if not old.service_id
+    ]
+    return objects + jobs
 
 
 def undeletable_ids(saved: Saved) -> set[str]:
     """Returns the objects that Pulumi would only forget. A run has recorded them, but has ended
     before their ``Drain`` or ``SharedObject``."""
-    deletable = {drain["inputs"]["service_id"] for drain in of_type(saved, "Drain")}
-    deletable |= {shared["id"] for shared in of_type(saved, "SharedObject")}
+    deletable = {drain.service_id for drain in DeployedDrain.all(saved) if drain.service_id}
+    deletable |= {shared.id for shared in DeployedSharedObject.all(saved)}
     return {old.id for old in recorded_in(saved) if old.is_retained and not old.is_job} - deletable
 
 
 def unshared_ids(saved: Saved) -> set[str]:
     """Returns the objects that a ``SharedObject`` deletes, and that no other stack uses."""
-    deleters = (one for one in of_type(saved, "SharedObject") if not one.get("retainOnDelete"))
-    used = {one.get("outputs", {}).get("docker_id") for one in of_type(saved, "External")}
-    return {deleter["id"] for deleter in deleters} - used
-
-
-def _recorded(resource: SavedResource) -> Recorded | None:
-    inputs: Mapping[str, Any] = resource.get("inputs", {})
-    noun, docker_id = resource["type"].partition("/cloudlet:")[2], resource.get("id", "")
-    if resource["type"] in _PROVIDED:
-        kind, name = _PROVIDED[resource["type"]], str(inputs.get("name"))
-    elif noun in ("TakenOver", "TemplatedContent"):
-        kind, name = inputs["kind"], inputs["name"]
-    elif noun in ("Drain", "Rollout") and not inputs.get("service_id"):
-        # A job has no resource of its own.
-        kind, name = "services", inputs["service"]
-        docker_id = resource.get("outputs", {}).get("docker_id", "")
-    else:
-        return None
-    return Recorded(
-        kind=kind,
-        name=name,
-        id=docker_id,
-        is_job=noun in ("Drain", "Rollout"),
-        is_adopted=noun == "TakenOver",
-        is_retained=bool(resource.get("retainOnDelete")),
-    )
+    deleted = {shared.id for shared in DeployedSharedObject.all(saved) if not shared.is_retained}
+    return deleted - {external.docker_id for external in DeployedExternal.all(saved)}

@@ -8,10 +8,9 @@ from components.compose import Network
 from components.handover import network_plan, service_plan
 from components.handover.claims import Claims
 from components.handover.network_plan import SavedNetwork
-from components.handover.service_plan import CLAIMS
 from components.state.identities import docker_stacks
-from components.state.records import Saved
-from components.state.saved_state import of_type
+from components.state.records import Saved, planned
+from components.state.stacks import DeployedService, DockerObject
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -25,15 +24,13 @@ class Handovers:
 def as_saved(steps: Mapping[str, EngineStep], inputs: Mapping[str, Props]) -> Saved:
     """Returns the resources of a new lab's preview as a state would have them."""
     return [
-        {"urn": urn, "type": step.type, "parent": step.parent, "inputs": inputs.get(urn, {})}
-        for urn, step in steps.items()
+        planned(urn, step.type, step.parent, inputs.get(urn, {})) for urn, step in steps.items()
     ]
 
 
 def between(base: Saved, head: Saved) -> Handovers:
     """Returns the handovers of an `up` from ``base`` to ``head``."""
-    rollouts = (rollout["inputs"] for rollout in of_type(head, "Rollout"))
-    wanted = {inputs["service"]: Claims.from_input(inputs.get(CLAIMS, {})) for inputs in rollouts}
+    wanted = {new.name: Claims.from_input(new.claims or {}) for new in DeployedService.all(head)}
     services = service_plan.plan(base, wanted)
     notes = [handover.in_words() for handover in services.handovers]
     paused = {name for name in wanted if services.stops_first(name)}
@@ -47,9 +44,9 @@ def between(base: Saved, head: Saved) -> Handovers:
         network = Network(name=new.name, subnets=new.subnets)
         notes += plan.in_words(network)
         deleted.update(old.name for old in plan.predecessors(network))
-    for rollout in of_type(base, "Rollout"):
-        if deleted.intersection(rollout["inputs"].get("legend", {}).get("networks", ())):
-            paused.add(rollout["inputs"]["service"])
+    for service in DeployedService.all(base):
+        if deleted.intersection(service.networks or ()):
+            paused.add(service.name)
     return Handovers(notes=notes, paused=paused)
 
 
@@ -68,19 +65,18 @@ def _networks(saved: Saved) -> list[SavedNetwork]:
     unknown, but the rollouts of its services have the subnets."""
     stacks = docker_stacks(saved)
     used: dict[str, Sequence[str]] = {}
-    for inputs in (rollout["inputs"] for rollout in of_type(saved, "Rollout")):
-        for name in inputs.get("legend", {}).get("networks", ()):
+    for service in DeployedService.all(saved):
+        for name in service.networks or ():
             # A service that uses the network as external does not know its subnets.
-            used[name] = used.get(name) or inputs.get("subnets", {}).get(name, ())
+            used[name] = used.get(name) or (service.subnets or {}).get(name, ())
     return [
         SavedNetwork(
-            name=name,
+            name=network.name,
             docker_id="",
-            urn=resource["urn"],
-            stack=stacks[resource["parent"]],
-            subnets=tuple(used[name]) if resource["inputs"].get("driver") == "overlay" else (),
+            urn=network.urn,
+            stack=stacks[network.parent],
+            subnets=tuple(used[network.name]) if network.driver == "overlay" else (),
         )
-        for resource in saved
-        if resource["type"] == network_plan.NETWORK_TYPE and resource["parent"] in stacks
-        if (name := resource["inputs"].get("name")) in used
+        for network in DockerObject.all(saved)
+        if network.noun == "Network" and network.parent in stacks and network.name in used
     ]
