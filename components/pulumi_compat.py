@@ -30,6 +30,8 @@ from components.project import run_log, stack_settings
 from components.project.folder import PROJECT_FILE
 from components.run import begin_run, shared
 
+from .state import migration
+
 # More than the engine's concurrent requests, which `--parallel` limits.
 THREADS = 128
 # pyright cannot check the SDK's private names.
@@ -283,7 +285,7 @@ def recorded_inputs() -> dict[str, Any]:
     if (request := current_call()[1]) is None:
         raise RuntimeError("cloudlet cannot use this version of the package pulumi; reinstall both")
     inputs = request.inputs if hasattr(request, "inputs") else request.old_inputs
-    return rpc.deserialize_properties(inputs)
+    return migration.properties(rpc.deserialize_properties(inputs))
 
 
 def engine_address() -> str:

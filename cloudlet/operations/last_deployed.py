@@ -4,7 +4,8 @@ from functools import partial
 
 from components.config import LabConfig
 from components.mounted_folders import last_deployment
-from components.state.saved_state import SavedResource, UnreadableStateError
+from components.state.records import Saved
+from components.state.saved_state import UnreadableStateError
 
 from .pulumi_cli import PulumiStack
 
@@ -20,7 +21,7 @@ def of_stack(stack: PulumiStack, lab: LabConfig) -> last_deployment.LastDeployme
     return last_deployment.parse(saved, partial(_decrypted, stack))
 
 
-def _decrypted(stack: PulumiStack) -> list[SavedResource] | None:
+def _decrypted(stack: PulumiStack) -> Saved | None:
     try:
         return stack.decrypted_resources()
     except UnreadableStateError:

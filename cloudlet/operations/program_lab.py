@@ -1,10 +1,9 @@
 """Reads from Pulumi's state the phones and stacks that a program declares in code. Does no I/O."""
 
-import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, cast
+from typing import Any
 
 from pydantic import SecretStr
 
@@ -18,38 +17,37 @@ from components.config.resolving import resolve
 from components.mounted_folders.stack_paths import StackPaths
 from components.placement.constraints import Node
 from components.remote.ssh import Host
-from components.state.saved_state import SavedResource, of_type, plain
+from components.state import identities
+from components.state.phones import DeployedCondition, DeployedPhone, PhoneComponent
+from components.state.records import Saved, current
+from components.state.stacks import DeployedService
+from components.state.storage import DeployedCopies
+from components.state.swarms import DeployedMember, DeployedRegistry, DeployedSwarm, SwarmComponent
 
 from .errors import OperationError
 from .plain_file import HIDDEN
 
-Saved = Sequence[SavedResource]
-
 
 def has_members(saved: Saved) -> bool:
     """Returns whether the state has the managers of a swarm. After `restore`, it has not."""
-    names = {contact["parent"].rpartition("::")[2] for contact in of_type(saved, "Contact")}
-    swarms = _inputs(saved, "SwarmInit")
-    return bool(swarms) and all(names.issuperset(swarm["leaders"]) for swarm in swarms)
+    names = {phone.parent_name for phone in DeployedPhone.all(saved)}
+    swarms = DeployedSwarm.all(current(saved))
+    return bool(swarms) and all(names.issuperset(swarm.leaders) for swarm in swarms)
 
 
 def is_encrypted(saved: Saved) -> bool:
     """Returns whether a phone's address is a secret, so that Pulumi must decrypt the state."""
-    all_inputs = [*_inputs(saved, "Contact"), *_inputs(saved, "Membership")]
-    return '"ciphertext"' in json.dumps(
-        [[inputs["phone"], inputs.get("address")] for inputs in all_inputs]
-    )
+    saved = current(saved)
+    return any(one.is_encrypted for one in (*DeployedPhone.all(saved), *DeployedMember.all(saved)))
 
 
 def hosts(saved: Saved, root: Path) -> dict[str, Host]:
     """Returns each phone's SSH host, with its recorded host key."""
     hosts_by_name: dict[str, Host] = {}
-    for contact in of_type(_living(saved), "Contact"):
-        host = Host.from_inputs(_plain(contact["inputs"]["phone"]))
+    for phone in DeployedPhone.all(current(saved)):
+        host = Host.from_inputs(phone.login)
         key_file = str(from_root(root, host.key_file))
-        hosts_by_name[host.name] = replace(
-            host, key_file=key_file, host_key=contact["outputs"]["host_key"]
-        )
+        hosts_by_name[host.name] = replace(host, key_file=key_file, host_key=phone.host_key)
     return hosts_by_name
 
 
@@ -59,63 +57,48 @@ def settings(name: str, saved: Saved, root: Path) -> LabConfig:
     Raises:
         OperationError: the state has several swarms, or no manager.
     """
-    swarms, logins = _inputs(saved, "SwarmInit"), hosts(saved, root)
+    saved = current(saved)
+    swarms, logins = DeployedSwarm.all(saved), hosts(saved, root)
     if len(swarms) > 1:
         raise OperationError(
             f"the Pulumi stack {name} has {len(swarms)} swarms, but a command works on one; give "
             "each Swarm a Pulumi stack of its own"
         )
-    members = {member["phone"]["name"]: member for member in _inputs(saved, "Membership")}
+    members = {member.name: member for member in DeployedMember.all(saved)}
     # A first `up` may have failed before the swarm had members, and `shell` helps to find out why.
-    managers = [
-        key for key in logins if not members or members.get(key, {}).get("role") == "manager"
-    ]
+    roles = {key: member.role for key, member in members.items()}
+    managers = [key for key in logins if not members or roles.get(key) == "manager"]
     if not managers:
         raise OperationError(
             f"the state of the Pulumi stack {name} has no manager; run `pulumi up`. If the state "
             "is in a different backend, run `pulumi login`, or set PULUMI_BACKEND_URL"
         )
     first = logins[managers[0]]
-    phones = {
-        key: WrittenPhone.model_construct(
-            address=members.get(key, {}).get("address", host.host),
-            role="manager" if key in managers else "worker",
-            labels=_own_labels(members.get(key, {}).get("labels", {})),
-            availability=members.get(key, {}).get("availability", "active"),
-            ssh=PhoneSsh.model_construct(host=host.host, port=host.port, user=host.user),
-        )
-        for key, host in logins.items()
-    }
-    passwords = {
-        contact["phone"]["name"]: contact["password"] for contact in _inputs(saved, "Contact")
-    }
     written = Configuration.model_construct(
-        phones=phones,
+        phones={
+            key: _phone(host, members.get(key), is_manager=key in managers)
+            for key, host in logins.items()
+        },
         ssh=WrittenSsh.model_construct(user=first.user, private_key_file=first.key_file),
         phone_passwords={
-            key: SecretStr(password) for key, password in passwords.items() if type(password) is str
+            phone.login["name"]: SecretStr(phone.password)
+            for phone in DeployedPhone.all(saved)
+            if phone.password is not None
         },
         battery=_battery(saved),
         routing=_routing(saved),
-        swarm=_swarm(swarms[0]["settings"] if swarms else {}),
+        swarm=_swarm(swarms[0].settings if swarms else {}),
     )
     registries = (
-        RegistryConfig(
-            phone=registry["name"], port=int(registry["port"]), cache_mb=int(registry["cache_mb"])
-        )
-        for registry in _inputs(saved, "Registry")
+        RegistryConfig(phone=one.phone, port=int(one.port), cache_mb=int(one.cache_mb))
+        for one in DeployedRegistry.all(saved)
     )
     lab = resolve(written, root, plain={})
-    wants_backup = any(
-        _outputs(resource).get("backup")
-        for resource in _living(saved)
-        if resource["type"] == "cloudlet:index:Swarm"
-    )
     return replace(
         lab,
         name=name,
-        backup=lab.backup if of_type(saved, "Copies") else None,
-        declines_backup=not wants_backup,
+        backup=lab.backup if DeployedCopies.all(saved) else None,
+        declines_backup=not any(swarm.wants_backup for swarm in SwarmComponent.all(saved)),
         registry=next(registries, None),
         program_stacks=stacks(saved, root, every=True),
     )
@@ -124,20 +107,18 @@ def settings(name: str, saved: Saved, root: Path) -> LabConfig:
 def stacks(saved: Saved, root: Path, *, every: bool) -> dict[str, StackConfig]:
     """Returns the stacks that have keyword arguments. With ``every``, it also returns all other
     stacks, without their files."""
-    rollouts = of_type(saved, "Rollout")
-    composed = {
-        rollout.get("parent")
-        for rollout in rollouts
-        if "image" in rollout["inputs"].get("storage", ())
-    }
+    composed = {one.parent for one in DeployedService.all(saved) if "image" in (one.storage or ())}
     configs: dict[str, StackConfig] = {}
-    for name, urn, source in _sources(saved):
+    for name, stack in identities.components(current(saved)).items():
+        source, variables = stack.source or {}, stack.variables or {}
         if source or every:
             configs[name] = StackConfig(
                 name=name,
                 files=tuple(from_root(root, file) for file in source.get("files", ())),
-                compose=source.get("compose", urn in composed),
-                variables=_older_variables(source),
+                compose=source.get("compose", stack.urn in composed),
+                variables={
+                    key: HIDDEN if text is None else text for key, text in variables.items()
+                },
                 lab_secrets=(),
             )
     return configs
@@ -145,25 +126,8 @@ def stacks(saved: Saved, root: Path, *, every: bool) -> dict[str, StackConfig]:
 
 def stack_paths(decrypted: Saved) -> dict[str, StackPaths]:
     """Returns the paths from which the last `up` loaded each stack that has recorded them."""
-    return {
-        name: StackPaths.from_json(plain(source["paths"]))
-        for name, _, source in _sources(decrypted)
-        if "paths" in source
-    }
-
-
-def _sources(saved: Saved) -> Iterator[tuple[str, str, Mapping[str, Any]]]:
-    """Yields each Stack's name in Docker, its URN, and its output ``source``."""
-    outputs = {resource.get("urn"): _outputs(resource) for resource in _living(saved)}
-    for check in of_type(_living(saved), "Compatibility"):
-        urn = check.get("parent", "")
-        yield check["inputs"]["stack"], urn, outputs.get(urn, {}).get("source", {})
-
-
-def _older_variables(source: Mapping[str, Any]) -> dict[str, str]:
-    """Returns the variables that an older release stored in the place of ``paths``. Of most, it
-    stored only the name."""
-    return source.get("variables", {}) | dict.fromkeys(source.get("secrets", ()), HIDDEN)
+    stacks = identities.components(current(decrypted))
+    return {name: StackPaths.from_json(one.paths) for name, one in stacks.items() if one.paths}
 
 
 def with_members(lab: LabConfig, nodes: Sequence[Node]) -> LabConfig:
@@ -179,26 +143,23 @@ def with_members(lab: LabConfig, nodes: Sequence[Node]) -> LabConfig:
     return changed if changed.managers else lab
 
 
+def _phone(host: Host, member: DeployedMember | None, *, is_manager: bool) -> WrittenPhone:
+    role = "manager" if is_manager else "worker"
+    ssh = PhoneSsh.model_construct(host=host.host, port=host.port, user=host.user)
+    if member is None:
+        return WrittenPhone.model_construct(address=host.host, role=role, ssh=ssh)
+    return WrittenPhone.model_construct(
+        address=member.address or host.host,
+        role=role,
+        labels=_own_labels(member.labels or {}),
+        availability=member.availability or "active",
+        ssh=ssh,
+    )
+
+
 def _routing(saved: Saved) -> Routing:
     """Returns ``host`` if any phone has it, as the Swarm does."""
-    phones = (resource for resource in _living(saved) if resource["type"] == "cloudlet:index:Phone")
-    stored = [_outputs(phone).get("routing") or _older_routing(phone, saved) for phone in phones]
-    return "host" if "host" in stored else "mesh"
-
-
-def _older_routing(phone: SavedResource, saved: Saved) -> Routing:
-    """Returns the routing of a Phone from an older release, which has no such output. Its state
-    has the routing only as the argument of the preflight script."""
-    for resource in saved:
-        if resource["type"] == "command:remote:Command" and resource["parent"] == phone["urn"]:
-            command = str(resource["inputs"]["create"])
-            if "/preflight-" in command and command.endswith(" host"):
-                return "host"
-    return "mesh"
-
-
-def _outputs(resource: SavedResource) -> dict[str, Any]:
-    return resource.get("outputs") or {}
+    return "host" if any(phone.routing == "host" for phone in PhoneComponent.all(saved)) else "mesh"
 
 
 def _swarm(stored: Mapping[str, Any]) -> WrittenSwarm:
@@ -208,7 +169,7 @@ def _swarm(stored: Mapping[str, Any]) -> WrittenSwarm:
 
 def _battery(saved: Saved) -> Battery:
     """Returns the highest ceiling, so that `status` blames no phone for having its own."""
-    programs = [condition.get("programs", {}) for condition in _inputs(saved, "Condition")]
+    programs = [one.programs for one in DeployedCondition.all(saved) if one.programs]
     return Battery.model_construct(
         ceiling=max((program.get("battery.ceiling", 100) for program in programs), default=100),
         untried_switches=any("battery.untriedSwitches" in program for program in programs),
@@ -219,17 +180,3 @@ def _own_labels(labels: Mapping[str, str]) -> dict[str, str]:
     return {
         key: text for key, text in labels.items() if key not in (PHONE_LABEL, ARCHITECTURE_LABEL)
     }
-
-
-def _living(saved: Saved) -> Saved:
-    return [resource for resource in saved if not resource.get("delete")]
-
-
-def _inputs(saved: Saved, noun: str) -> list[dict[str, Any]]:
-    return [_plain(resource["inputs"]) for resource in of_type(_living(saved), noun)]
-
-
-def _plain(value: Any) -> Any:
-    if isinstance(value := plain(value), dict):
-        return {key: _plain(member) for key, member in cast("dict[str, Any]", value).items()}
-    return value

@@ -23,6 +23,7 @@ from components.project import run_log
 from components.project.folder import lab_folder
 from components.project.run_options import RunOptions
 from components.state import saved_state
+from components.state.records import Saved
 
 from .errors import OperationError
 
@@ -122,9 +123,9 @@ class PulumiStack:
         """Removes the Pulumi stack, but not the lab config. Fails if it still has resources."""
         self._call("stack", "rm", "--yes", "--preserve-config")
 
-    def resources(self) -> list[saved_state.SavedResource]:
+    def resources(self) -> Saved:
         """Returns the resources of :meth:`read_state`."""
-        return self.read_state()["deployment"].get("resources") or []
+        return saved_state.resources_in(self.read_state())
 
     def read_state(self) -> saved_state.State:
         """Returns a copy of the Pulumi state, with encrypted secrets. A lab that has none gets an
@@ -157,11 +158,10 @@ class PulumiStack:
         finally:
             exports.forget()
 
-    def decrypted_resources(self) -> list[saved_state.SavedResource]:
+    def decrypted_resources(self) -> Saved:
         """Like :meth:`resources`, but secrets are plain text here: never print one."""
         export = partial(self._capture, "stack", "export", "--show-secrets")
-        state = saved_state.read(self.name, None, export)
-        return (state["deployment"].get("resources") or []) if state else []
+        return saved_state.resources_in(saved_state.read(self.name, None, export) or {})
 
     def preview_into(self, variable: str) -> str:
         """Previews the program, and returns what it writes into the file that the environment

@@ -9,6 +9,8 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import Any, Final, cast
 
+from components.state import migration
+
 Props = Mapping[str, Any]
 
 _COLOUR: Final = re.compile(r"<\{%.*?%\}>|\x1b\[[0-9;]*m")
@@ -100,7 +102,7 @@ def parse(event: Props) -> Event:
             urn=step["urn"],
             op=step["op"],
             type=step["type"],
-            old=step.get("old") or {},
+            old=migration.resource(step.get("old") or {}),
             new=step.get("new") or {},
             changed_inputs=frozenset[str]().union(
                 step.get("diffs") or (), step.get("detailedDiff") or ()

@@ -10,7 +10,7 @@ from cloudlet.toolchain.layout import current_layout
 from components.project import lab_key, public_passphrase
 from components.project.hints import hint
 from components.project.selection import is_simulated
-from components.state.saved_state import UnreadableStateError
+from components.state.saved_state import UnreadableStateError, resources_in
 
 from . import exports
 from .short_commands import PulumiCli
@@ -64,7 +64,7 @@ def warn_of_local_state(cli: PulumiCli) -> None:
     local_cli = cli.with_variables(PULUMI_BACKEND_URL=current_layout().state.as_uri())
     with suppress(UnreadableStateError):
         state = not is_simulated(cli.stack) and local_cli.read_state()
-        if state and state["deployment"].get("resources"):
+        if state and resources_in(state):
             print(
                 f"warning: PULUMI_BACKEND_URL has no state of the lab {cli.stack}, so `up` builds "
                 'one from the running lab. To move yours there instead, see "Share the state" in '

@@ -12,7 +12,7 @@ from components.project import user_files
 from components.project.folder import PROJECT_FILE, project_folder
 from components.project.hints import DEFAULT_STACK, hint
 from components.project.selection import selected_lab
-from components.state.saved_state import UnreadableStateError, from_file
+from components.state.saved_state import UnreadableStateError, from_file, resources_in
 
 from .errors import ToolchainError
 
@@ -183,11 +183,7 @@ def state_files(state: Path) -> list[Path]:
 def used_state_files(state: Path) -> list[Path]:
     """Returns those :func:`state_files` that may have resources."""
     exports = {file: from_file(file) for file in state_files(state)}
-    return [
-        file
-        for file, export in exports.items()
-        if not export or export["deployment"].get("resources")
-    ]
+    return [file for file, export in exports.items() if not export or resources_in(export)]
 
 
 def _positional_arguments(arguments: Sequence[str]) -> list[str]:

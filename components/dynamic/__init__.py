@@ -24,11 +24,11 @@ from components.project.hints import hint
 from components.remote import pace, scripts
 from components.remote.ssh import PhoneError
 from components.run import shared
-from components.state import saved_state
+from components.state import migration, saved_state
 from components.state.records import Saved
 
 from . import lab_lock, outdated_state, plan_words, targeting
-from .props import PREVIEW, with_present_names
+from .props import PREVIEW
 
 # A cache lifetime that is longer than any run.
 RUN_SECONDS = 24 * 3600.0
@@ -96,7 +96,6 @@ class Provider(ResourceProvider):
         return CheckResult(news, [])
 
     def diff(self, _id: str, _olds: Any, _news: Any) -> DiffResult:
-        _olds = with_present_names(_olds)
         changed = changed_keys(_olds, _news, [*self.updates, *self.replaces])
         replaces = [key for key in changed if key in self.replaces]
         if changed:
@@ -133,7 +132,7 @@ def before_failure(wait: Callable[[], None]) -> None:
 
 
 def _wrap_method(method: Callable[..., Any]) -> Callable[..., Any]:
-    """Wraps a provider method to log the call, rename older releases' property names, and report
+    """Wraps a provider method to log the call, convert older releases' properties, and report
     errors without a traceback. Before a create, update or delete, the wrapper records on the
     managers that this run changes the lab. From then on, the run waits for a phone that stalls.
     """
@@ -151,7 +150,7 @@ def _wrap_method(method: Callable[..., Any]) -> Callable[..., Any]:
                     pace.allow_stalls()
                     if arguments[0].changes_lab:
                         lab_lock.stamp()
-                return method(*map(with_present_names, arguments), **named)
+                return method(*map(migration.properties, arguments), **named)
         except Exception as error:
             for wait in [*shared(_BeforeFailure)]:
                 wait()

@@ -4,7 +4,7 @@ Each provider has a TypedDict for its inputs, and one for its outputs if these h
 that an older release did not store is ``NotRequired``. Pulumi returns every number as a float.
 """
 
-from typing import Any, Final, TypedDict, cast
+from typing import Final, TypedDict
 
 # A phone's name may come to refer to a different machine, as after a replacement. No input shows
 # that, so cloudlet adds outputs to the resources that have the input `phone` or `phones`. UNSETTLED
@@ -16,15 +16,6 @@ REPLACED: Final = "replaced"
 DRIFT: Final = "drift"
 # An input that Pulumi does not display: whether this run is a preview.
 PREVIEW: Final = "__preview"
-# The current name of each key that an older release stored under a different name.
-_RENAMED: Final = {"amiss": DRIFT}
-
-
-def with_present_names(stored: Any) -> Any:
-    """Renames an older release's keys in a resource's properties from Pulumi's state, if a dict."""
-    if not isinstance(stored, dict) or _RENAMED.keys().isdisjoint(cast("dict[str, Any]", stored)):
-        return cast("Any", stored)
-    return {_RENAMED.get(key, key): value for key, value in cast("dict[str, Any]", stored).items()}
 
 
 class HostProps(TypedDict):

@@ -4,21 +4,22 @@ A plan reaches no phone, so it reads these facts from Pulumi's state. A volume's
 overrules them during `up`.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from functools import cache
-from typing import Any, cast
+from typing import Any
 
 from components.compose import StackSpec
 from components.compose.data_folders import (
-    FILES_LABEL,
     RELEASE_LABEL,
     FolderRole,
     KnownFolder,
     is_release,
 )
 from components.compose.model import ImageVolumes
-from components.state.saved_state import SavedResource, of_type, plain
+from components.state.records import Saved
+from components.state.stacks import DeployedService, DockerObject
+from components.state.storage import DeployedVolumes
 
 IMAGE_VOLUMES = "image_volumes"
 
@@ -76,112 +77,74 @@ def image_record(volumes: ImageVolumes) -> dict[str, Any]:
 def image_record_in(inputs: Mapping[str, Any]) -> Mapping[str, Any]:
     """Returns a rollout's :func:`image_record`; empty if it has none. Under ``file:``, it is an
     input of its own, because the input ``storage`` marks a service under ``compose:``."""
-    return _mapping(inputs, "storage", "image") or _mapping(inputs, IMAGE_VOLUMES)
+    return inputs.get("storage", {}).get("image") or inputs.get(IMAGE_VOLUMES) or {}
 
 
-def parse(
-    resources: Iterable[SavedResource],
-    decrypted: Callable[[], Sequence[SavedResource] | None] = tuple,
-) -> LastDeployment:
+def parse(saved: Saved, decrypted: Callable[[], Saved | None] = tuple) -> LastDeployment:
     """Reads the resources of Pulumi's state, whose secrets may be encrypted. ``decrypted`` returns
     them with plain secrets, or None if it cannot."""
-    resources = [*resources]
-    inferred: dict[str, KnownFolder] = {}
-    folders: dict[str, KnownFolder] = {}
-    services: dict[str, ImageVolumes] = {}
-    rollouts = [_mapping(rollout, "inputs") for rollout in of_type(resources, "Rollout")]
-    for inputs in rollouts:
-        image = image_record_in(inputs)
-        services[str(inputs.get("service"))] = ImageVolumes(
-            paths=tuple(image.get("paths", ())),
-            image=image.get("image", ""),
-            definition=image.get("definition", ""),
-        )
-        for volume, folder in _mapping(inputs, "storage", "folders").items():
-            role = FolderRole(folder["role"]) if folder["role"] else None
-            earlier = folders.get(volume, KnownFolder())
-            users = earlier.services
-            if RELEASE_LABEL not in _mapping(inputs, "spec", "Labels"):
-                users = frozenset([*users, str(inputs.get("service"))])
-            folders[volume] = KnownFolder(
-                role=role,
-                mark=folder["mark"],
-                is_written="written" in folder,
-                services=users,
-                shared_files=earlier.shared_files.union(folder.get("files", ())),
-            )
-        if "storage" not in inputs:
-            for volume, known in _inferred(inputs):
-                if known.mark or volume not in inferred:
-                    inferred[volume] = known
-    homes = (_mapping(resource, "outputs", "homes") for resource in of_type(resources, "Volumes"))
-    volumes = frozenset(name for phones_by_volume in homes for name in phones_by_volume)
-    configs = _file_configs(resources)
-    folders = {
-        volume: replace(known, file_configs=configs)
-        for volume, known in (inferred | folders).items()
-    }
-    everywhere = (str(inputs["service"]) for inputs in rollouts if inputs.get("replicas") == -1)
+    services, configs = DeployedService.all(saved), _file_configs(saved)
+    folders = _inferred_folders(services) | _recorded_folders(services)
     return LastDeployment(
-        folders=folders,
-        services=services,
-        volumes=volumes,
-        global_services=frozenset(everywhere),
+        folders={volume: replace(known, file_configs=configs) for volume, known in folders.items()},
+        services={service.name: _image_volumes(service) for service in services},
+        volumes=frozenset(name for one in DeployedVolumes.all(saved) for name in one.homes or ()),
+        global_services=frozenset(service.name for service in services if service.replicas == -1),
         environments=cache(lambda: _environments(decrypted() or ())),
     )
 
 
-def _environments(resources: Sequence[SavedResource]) -> dict[str, list[str]]:
-    found: dict[str, list[str]] = {}
-    for inputs in (_mapping(rollout, "inputs") for rollout in of_type(resources, "Rollout")):
-        container = _mapping(inputs, "spec", "TaskTemplate", "ContainerSpec")
-        found[str(inputs.get("service"))] = [*map(plain, plain(container.get("Env")) or ())]
-    return found
+def _image_volumes(service: DeployedService) -> ImageVolumes:
+    image = service.image_volumes or {}
+    return ImageVolumes(
+        paths=tuple(image.get("paths", ())),
+        image=image.get("image", ""),
+        definition=image.get("definition", ""),
+    )
 
 
-def _file_configs(resources: Sequence[SavedResource]) -> frozenset[str]:
-    contents = (_mapping(resource, "inputs") for resource in resources)
-    names = (str(plain(inputs.get("name"))) for inputs in contents if "data" in inputs)
-    return frozenset(name.rpartition("-")[0] for name in names if "_file" in name)
-
-
-def archive_parts(resources: Sequence[SavedResource], volume: str, version: str) -> list[str]:
-    """Returns the configs of a folder's version in Base64, from a decrypted state."""
-    inputs = [_mapping(resource, "inputs") for resource in resources]
-    for spec in (_mapping(props, "spec") for props in inputs):
-        container = _mapping(spec, "TaskTemplate", "ContainerSpec")
-        is_version = plain(_mapping(spec, "Labels").get(RELEASE_LABEL)) == version
-        if is_version and plain(plain(container["Mounts"])[0]["Source"]) == volume:
-            names = sorted(
-                plain(config["ConfigName"]) for config in plain(container.get("Configs", ()))
+def _recorded_folders(services: Iterable[DeployedService]) -> dict[str, KnownFolder]:
+    folders: dict[str, KnownFolder] = {}
+    for service in services:
+        is_helper = RELEASE_LABEL in (service.labels or ())
+        for volume, folder in (service.folders or {}).items():
+            earlier = folders.get(volume, KnownFolder())
+            folders[volume] = KnownFolder(
+                role=FolderRole(folder["role"]) if folder["role"] else None,
+                mark=folder["mark"],
+                is_written="written" in folder,
+                services=earlier.services if is_helper else earlier.services | {service.name},
+                shared_files=earlier.shared_files.union(folder.get("files", ())),
             )
-            data = {
-                plain(props.get("name")): plain(props["data"])
-                for props in inputs
-                if "data" in props
-            }
+    return folders
+
+
+def _inferred_folders(services: Iterable[DeployedService]) -> dict[str, KnownFolder]:
+    folders: dict[str, KnownFolder] = {}
+    for service in services:
+        for volume, mark in (service.inferred_marks or {}).items():
+            if not is_release(volume) and (mark or volume not in folders):
+                role = FolderRole.MIRROR if mark else None
+                folders[volume] = KnownFolder(role=role, mark=mark, is_inferred=True)
+    return folders
+
+
+def _environments(decrypted: Saved) -> dict[str, list[str]]:
+    return {service.name: service.environment or [] for service in DeployedService.all(decrypted)}
+
+
+def _file_configs(saved: Saved) -> frozenset[str]:
+    names = (content.name for content in DockerObject.all(saved) if content.has_data)
+    return frozenset(name.rpartition("-")[0] for name in names if name and "_file" in name)
+
+
+def archive_parts(decrypted: Saved, volume: str, version: str) -> list[str]:
+    """Returns the configs of a folder's version in Base64."""
+    for service in DeployedService.all(decrypted):
+        container = service.container or {}
+        is_version = (service.labels or {}).get(RELEASE_LABEL) == version
+        if is_version and container["Mounts"][0]["Source"] == volume:
+            names = sorted(config["ConfigName"] for config in container.get("Configs", ()))
+            data = {one.name: one.data for one in DockerObject.all(decrypted) if one.data}
             return [data[name] for name in names] if data.keys() >= {*names} else []
     return []
-
-
-def _inferred(inputs: Mapping[str, Any]) -> Iterator[tuple[str, KnownFolder]]:
-    """Reads a service of an older release, in which each mirrored folder has a label."""
-    container = _mapping(inputs, "spec", "TaskTemplate", "ContainerSpec")
-    marks = {
-        "_" + label.removeprefix(FILES_LABEL): mark
-        for label, mark in _mapping(container, "Labels").items()
-        if label.startswith(FILES_LABEL) and isinstance(mark, str)
-    }
-    for mount in container.get("Mounts") or ():
-        if isinstance(volume := _mapping(mount).get("Source"), str) and not is_release(volume):
-            mark = next(
-                (label_mark for end, label_mark in marks.items() if volume.endswith(end)), ""
-            )
-            role = FolderRole.MIRROR if mark else None
-            yield volume, KnownFolder(role=role, mark=mark, is_inferred=True)
-
-
-def _mapping(value: object, *keys: str) -> Mapping[str, Any]:
-    value = plain(value)
-    mapping = cast("Mapping[str, Any]", value if isinstance(value, dict) else {})
-    return _mapping(mapping.get(keys[0]), *keys[1:]) if keys else mapping

@@ -17,7 +17,7 @@ from components.project.hints import copy_hint, hint
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id
 from components.remote.swarm_objects import NodeObject
-from components.state.saved_state import SavedResource
+from components.state.records import Saved
 from components.volumes import in_swarm
 
 from .deployed_folders import had_here, refusals
@@ -28,7 +28,7 @@ from .receipts import Receipts
 
 # https://github.com/moby/moby/pull/47711
 _FIRST_WITH_SUBPATH = (26, 1)
-State = Callable[[], Sequence[SavedResource] | None]
+State = Callable[[], Saved | None]
 
 
 def with_history(last: LastDeployment, receipts: Receipts, decrypted: State) -> LastDeployment:

@@ -9,6 +9,7 @@ from typing import Any
 
 from .records import Saved
 from .saved_state import SavedResource, of_type
+from .stacks import StackComponent
 
 
 def phone_name(contact: SavedResource) -> str:
@@ -110,6 +111,12 @@ def of_stacks(saved: Saved, swarm_id: object) -> list[SavedResource]:
 def docker_stacks(saved: Saved) -> dict[str, str]:
     """Returns the name in Docker of each ``Stack``, by its URN."""
     return {check["parent"]: check["inputs"]["stack"] for check in of_type(saved, "Compatibility")}
+
+
+def components(saved: Saved) -> dict[str, StackComponent]:
+    """Returns each ``Stack`` by its name in Docker."""
+    names = docker_stacks(saved)
+    return {names[stack.urn]: stack for stack in StackComponent.all(saved) if stack.urn in names}
 
 
 def missing_alias(old: str, new: str) -> str:

@@ -24,6 +24,7 @@ from components.project.errors import CloudletError
 from components.project.processes import capture
 from components.run import shared
 
+from . import migration
 from .raw import SavedResource
 from .records import Saved, current
 
@@ -82,8 +83,8 @@ def read(
 
 
 def resources_in(state: Mapping[str, Any]) -> Saved:
-    """Returns the resources of a whole state, such as a backup's."""
-    return state.get("deployment", {}).get("resources") or []
+    """Returns the resources of a whole state, such as a backup's, in today's form."""
+    return migration.resources(state.get("deployment", {}).get("resources") or ())
 
 
 def from_file(file: Path) -> State | None:

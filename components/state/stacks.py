@@ -40,7 +40,9 @@ class StackComponent(Record):
     TYPES = ("cloudlet:index:Stack",)
 
     source = Maybe[Props]("outputs.source")
-    paths = Maybe[Any]("outputs.source.paths")
+    paths = Maybe[str]("outputs.source.paths")
+    # Only without ``paths``. A value is None if the state has only the variable's name.
+    variables = Maybe[dict[str, str | None]]("outputs.source.variables")
 
 
 class ServiceRecord(Record):
@@ -80,6 +82,8 @@ class DeployedService(ServiceRecord):
     # Only a service under `compose:` has it.
     storage = Maybe[Props]("inputs.storage")
     folders = Maybe[dict[str, Props]]("inputs.storage.folders")
+    # By volume, for a service without ``storage``. The mark is empty unless the volume is a mirror.
+    inferred_marks = Maybe[dict[str, str]]("inputs.inferred_marks")
     attempt = Maybe[str]("outputs.attempt")
     _compose_volumes = Maybe[Props]("inputs.storage.image")
     _file_volumes = Maybe[Props]("inputs.image_volumes")

@@ -14,6 +14,7 @@ from components.mounted_folders import last_deployment, releases
 from components.mounted_folders.image_mounts import ImageMounts
 from components.mounted_folders.receipts import Receipts
 from components.project.folder import lab_folder
+from components.state.records import Record
 
 
 def image_mounts(
@@ -26,11 +27,9 @@ def image_mounts(
     If two swarms have a service of one name, that of the Stack ``component`` counts."""
     if pulumi_compat.is_mocked() or not settings.get_monitor():
         return ImageMounts()
-    parent_suffix = f":Stack::{component}"
-    saved = sorted(
-        program_state.reader()(),
-        key=lambda resource: resource.get("parent", "").endswith(parent_suffix),
-    )
+    records = Record.all(program_state.reader()())
+    own = [one.urn for one in records if one.urn.endswith(f":Stack::{component}")]
+    saved = [one.resource for one in sorted(records, key=lambda one: one.is_child_of(*own))]
     declared = DeclaredVolumes(root / ".cloudlet" / "image-volumes", mirror, login)
     receipts, decrypted = (
         Receipts(lab_folder(), pulumi.get_stack()),

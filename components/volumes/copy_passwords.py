@@ -14,7 +14,6 @@ from typing import NotRequired, TypedDict
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
-from components import pulumi_compat
 from components.dynamic import Provider, echo_once, repair_hint, targeting
 from components.dynamic.props import DRIFT, UNSETTLED, HostProps
 from components.phones import installed
@@ -24,7 +23,7 @@ from components.project.program_terms import lab_source
 from components.remote.errors import NoAnswerError
 from components.remote.parallel import map_all, query_all, query_reachable
 from components.remote.ssh import Host, PhoneError, UnreachableError
-from components.state import saved_state
+from components.state.storage import DeployedVolumes
 
 from . import old_passwords
 from .old_passwords import Leftover
@@ -169,12 +168,8 @@ def _apply(olds: _Props, news: _Props) -> _Props:
 
 def _recorded_volumes() -> Iterable[str]:
     """Yields each repository that a volume in Pulumi's state may have, even of a removed stack."""
-    urn: str = getattr(pulumi_compat.current_call()[1], "urn", "")
-    if not urn:
-        return
-    for record in saved_state.of_type(targeting.state_of(urn), "Volumes"):
-        homes: Mapping[str, list[str]] = record["outputs"].get("homes") or {}
-        for volume, phones in homes.items():
+    for record in DeployedVolumes.all(targeting.state()):
+        for volume, phones in (record.homes or {}).items():
             yield from (volume, *(f"{volume}@{phone}" for phone in phones))
 
 

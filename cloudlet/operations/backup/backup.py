@@ -23,6 +23,7 @@ from components.project.sizes import format_size
 from components.remote.engine_api import engine
 from components.remote.ssh import Host
 from components.remote.swarm_api import cluster_id, swarm_state
+from components.state.saved_state import resources_in
 from components.volumes import image_records
 
 from . import archive, left_out, project_files
@@ -61,7 +62,7 @@ def back_up(
             swarm = swarm_folder.download(host)
             echo(f"saved the swarm's data of {host.name}")
             state = stored_keys.without_keys(lab.stack.read_state())
-            last = last_deployment.parse(state.get("deployment", {}).get("resources") or ())
+            last = last_deployment.parse(resources_in(state))
             keys = {Path(phone.key_file) for phone in lab.hosts.values()}
             paths = _recorded_paths(lab, echo)
             project = project_files.collect(lab.configured, ROOT, last, paths, keys)

@@ -24,6 +24,7 @@ from components.remote.ssh import (
     connect,
 )
 from components.remote.swarm_api import cluster_id, swarm_state
+from components.state.saved_state import resources_in
 
 from .archive import Backup
 
@@ -75,7 +76,7 @@ def inspect_lab(lab: DeployedLab, backup: Backup) -> LabBeforeRestore:
     state = lab.stack.read_state()
     # After `down` and `up`, the lab runs with a different swarm.
     alive = bool({backup.swarm_id, state_edits.swarm_id(state)} - {""} & {*swarms.values()})
-    known = len(state["deployment"].get("resources") or ())
+    known = len(resources_in(state))
     blank = [name for name, swarm in swarms.items() if isinstance(swarm, AuthenticationError)]
     # If the swarm runs elsewhere, a manager without a leader is only partitioned from it.
     if not alive:

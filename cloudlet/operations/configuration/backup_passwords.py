@@ -2,15 +2,16 @@
 phones and Pulumi's state."""
 
 import sys
-from collections.abc import Iterable, Sequence
-from itertools import chain
+from collections.abc import Iterable
 
 from cloudlet.operations import plain_file
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.toolchain.terminal import say
 from components.project.hints import hint
 from components.project.own_program import is_own_program
-from components.state.saved_state import SavedResource, UnreadableStateError, of_type, plain
+from components.state.records import Saved
+from components.state.saved_state import UnreadableStateError
+from components.state.storage import DeployedCopies, DeployedGeneratedPassword, DeployedPasswords
 
 SETTING = "backupPassword"
 
@@ -38,7 +39,7 @@ def keep(stack: PulumiStack, passwords: Iterable[str]) -> list[str]:
 def keep_deployed(stack: PulumiStack) -> None:
     """Keeps each password in Pulumi's state that a repository may have. After `pulumi config set`
     or `git revert`, the file lacks it."""
-    if not of_type(stack.resources(), "Copies") or not _is_set(stack, SETTING):
+    if not DeployedCopies.all(stack.resources()) or not _is_set(stack, SETTING):
         return
     try:
         saved = stack.decrypted_resources()
@@ -68,7 +69,9 @@ def before_up(stack: PulumiStack) -> None:
 
 def after_up(stack: PulumiStack) -> None:
     """Keeps the passwords if `up` has not reached all repositories."""
-    if _is_set(stack, SETTING) and _has_leftovers(stack.resources()):
+    if _is_set(stack, SETTING) and any(
+        one.left for one in DeployedPasswords.all(stack.resources())
+    ):
         keep_deployed(stack)
 
 
@@ -82,10 +85,9 @@ def _is_set(stack: PulumiStack, key: str) -> bool:
 
 def generated(stack: PulumiStack) -> str | None:
     """Returns the password that `up` has generated, if the lab has one."""
-    if not of_type(stack.resources(), "GeneratedPassword"):
+    if not DeployedGeneratedPassword.all(stack.resources()):
         return None
-    record, *_ = of_type(stack.decrypted_resources(), "GeneratedPassword")
-    return plain(record["outputs"]["password"])
+    return DeployedGeneratedPassword.all(stack.decrypted_resources())[0].password
 
 
 def _is_declined(stack: PulumiStack) -> bool:
@@ -96,13 +98,8 @@ def _is_declined(stack: PulumiStack) -> bool:
     return own_values(stack).get("backup", {}).get("value") == "false"
 
 
-def _has_leftovers(saved: Sequence[SavedResource]) -> bool:
-    return any(record["outputs"].get("left") for record in of_type(saved, "BackupPasswords"))
-
-
-def _recorded(saved: Sequence[SavedResource]) -> list[str]:
-    records = (*of_type(saved, "BackupPasswords"), *of_type(saved, "Copies"))
-    outputs = [record["outputs"] for record in records]
+def _recorded(saved: Saved) -> list[str]:
+    records = (*DeployedPasswords.all(saved), *DeployedCopies.all(saved))
     # Even a complete change misses a destination that is not listed, or a bucket's unknown volumes.
-    earlier = (plain(output.get("previous_passwords")) or () for output in outputs)
-    return [*chain.from_iterable(earlier), *(plain(output["password"]) for output in outputs)]
+    earlier = (password for record in records for password in record.previous_passwords or ())
+    return [*earlier, *(record.password for record in records)]

@@ -18,6 +18,7 @@ from components.phones.roll_call import if_a_phone_is_off
 from components.project import atomic_file, ownership
 from components.remote.parallel import query_all
 from components.remote.ssh import AuthenticationError, Host, OtherLabError, connect
+from components.state.saved_state import resources_in
 
 from . import state_edits
 
@@ -29,7 +30,7 @@ def refuse_old(state: Mapping[str, Any]) -> None:
     """Locks the lab against other cloudlet runs. Raises PhoneError if one of them has the lock, or
     if the lab has a change that this Pulumi state lacks."""
     backend = pulumi_environment(current_layout())["PULUMI_BACKEND_URL"]
-    outdated_state.refuse(state["deployment"].get("resources") or (), backend)
+    outdated_state.refuse(resources_in(state), backend)
 
 
 def allow_other_labs_phones(lab: DeployedLab, echo: Callable[[str], None], *, yes: bool) -> None:
@@ -66,7 +67,7 @@ def forget_state(lab: DeployedLab, echo: Callable[[str], None], *, yes: bool) ->
         OperationError: a phone is off or shows a different host key, or the user declined.
     """
     state = lab.stack.read_state()
-    has_state = bool(state["deployment"].get("resources"))
+    has_state = bool(resources_in(state))
     if has_state:
         _check_phones(lab)
     question = (

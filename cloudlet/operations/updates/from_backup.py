@@ -20,6 +20,7 @@ from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.project.own_program import is_in_code
 from components.remote.ssh import connect
+from components.state.saved_state import resources_in
 from components.updates import data, steps
 from components.volumes import replacing
 
@@ -30,7 +31,7 @@ from .versions import Offer
 
 def versions_in(backup: Backup, stack: str) -> Versions:
     """Returns the image versions that the stack had when the backup was made."""
-    state = recorded.parse(backup.state.get("deployment", {}).get("resources") or ())
+    state = recorded.parse(resources_in(backup.state))
     return {
         name: version for name, version in state.versions.items() if state.stacks.get(name) == stack
     }

@@ -18,7 +18,8 @@ from components.remote.logins import connect
 from components.remote.parallel import query_reachable
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
-from components.state.saved_state import SavedResource, of_type
+from components.state.records import Saved
+from components.state.storage import DeployedPasswords
 from components.volumes import backup_lineage, old_passwords
 from components.volumes.decision import CLOCK_SKEW
 from components.volumes.on_phones import FILES_SECONDS
@@ -199,18 +200,18 @@ def _failure(one: LastCopy) -> str:
     return f"is missing on {one.failed}" if one.places else f"failed: {one.failed}"
 
 
-def with_old_password(saved: Sequence[SavedResource]) -> Iterator[Problem]:
+def with_old_password(saved: Saved) -> Iterator[Problem]:
     """Yields a problem for each repository whose password the last `up` could not change."""
-    for record in of_type(saved, "BackupPasswords"):
-        for leftover in record["outputs"].get("left", ()):
+    for record in DeployedPasswords.all(saved):
+        for leftover in record.left or ():
             message = old_passwords.left_text(leftover)
             yield Problem(kind="copy-old-password", subject=leftover["volume"], message=message)
 
 
-def with_unknown_password(saved: Sequence[SavedResource]) -> Iterator[str]:
+def with_unknown_password(saved: Saved) -> Iterator[str]:
     """Yields a warning for each repository that `up` could not open. It may be another lab's."""
-    for record in of_type(saved, "BackupPasswords"):
-        for leftover in record["outputs"].get("foreign", ()):
+    for record in DeployedPasswords.all(saved):
+        for leftover in record.foreign or ():
             yield f"{old_passwords.foreign_text(leftover)}. `{hint('refresh')}` ends this warning"
 
 

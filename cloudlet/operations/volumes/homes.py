@@ -21,6 +21,8 @@ from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import Host
 from components.remote.swarm_api import any_manager
+from components.state.saved_state import resources_in
+from components.state.storage import stored_volumes
 from components.volumes import choosing, inventory
 from components.volumes.decision import DataState
 from components.volumes.scan_model import VolumeScan
@@ -149,9 +151,5 @@ def _find(
 
 
 def stored_outputs(state: Mapping[str, Any]) -> inventory.StoredProps:
-    """Returns the outputs of the Pulumi resource ``Volumes``, or of the older ``LostVolumes``."""
-    nouns = ("Volumes", "LostVolumes")
-    resources = [
-        resource for noun in nouns for resource in state_edits.resources_of_type(state, noun)
-    ]
-    return conflicts.readable(resources[0].get("outputs", {}) if resources else {})
+    """Returns what the last `up` knew of the volumes, without the encrypted parts."""
+    return conflicts.readable(stored_volumes(resources_in(state)))
