@@ -33,8 +33,9 @@ from .remote.swarm_api import Access
 from .services import privileges
 from .services.provider_retries import retry_hooks
 from .state import identities
+from .state.phones import endpoint
 from .state.records import Saved
-from .state.saved_state import of_type
+from .state.swarms import DeployedMember, DeployedSwarm
 from .storage.cluster import Cluster
 from .storage.declaration import DECLARATION, Declaration
 from .storage.declared_stacks import DeclaredStacks
@@ -271,9 +272,7 @@ class Swarm(pulumi.ComponentResource):
             ],
             managers=self._managers,
             endpoints=[
-                pulumi.Output.all(**self.phones[key].args.host.to_inputs()).apply(
-                    identities.endpoint
-                )
+                pulumi.Output.all(**self.phones[key].args.host.to_inputs()).apply(endpoint)
                 for key in names
             ],
             opts=pulumi.ResourceOptions(parent=self),
@@ -330,7 +329,7 @@ class Swarm(pulumi.ComponentResource):
             }
         )
 
-        async def before_rename(saved: Saved) -> Saved:
+        async def before_rename(saved: Saved) -> Sequence[DeployedMember]:
             contact, swarm_id = await member.phone.contact.saved(), await self.init.id.future()
             return identities.membership(saved, swarm_id, contact) if contact else ()
 
@@ -349,7 +348,7 @@ class Swarm(pulumi.ComponentResource):
                 parent=self,
                 depends_on=[member.phone, *after, *self.args.after],
                 deleted_with=self.end,
-            ).merge(aliases.from_state("Membership", name, self, before_rename)),
+            ).merge(aliases.from_state(DeployedMember, name, self, before_rename)),
         )
         self.node_ids[phone_name] = made.id
         self._memberships.append(made)
@@ -421,7 +420,7 @@ def _check_firewalls(args: SwarmArgs) -> None:
         f"Swarm: its data_path_port is {port}, but the firewall of {', '.join(others)} opens a "
         f"different one; write data_path_port={port} for each Phone"
     )
-    if not of_type(program_state.reader()(), "SwarmInit"):
+    if not DeployedSwarm.all(program_state.reader()()):
         raise pulumi.RunError(message)
     pulumi.warn(message)
 

@@ -25,6 +25,7 @@ from components.project import ownership, run_log
 from components.project.folder import PROJECT_FILE, SOURCE, is_checkout, lab_folder, project_folder
 from components.project.hints import hint
 from components.project.own_program import is_own_program
+from components.state.swarms import lineages
 
 from . import own_program
 
@@ -94,7 +95,8 @@ def stack(
 
 def _refuse_other_labs(chosen: PulumiStack) -> None:
     about = parse_invocation(("up", "--stack", chosen.name), lab_folder())
-    ownership.work_for(about.project, chosen.name.rpartition("/")[2], chosen.resources)
+    lab = chosen.name.rpartition("/")[2]
+    ownership.work_for(about.project, lab, lambda: lineages(chosen.resources()))
 
 
 def authority(stack: PulumiStack) -> None:

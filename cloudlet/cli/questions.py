@@ -5,19 +5,20 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from cloudlet.display.steps import PHONE, STACK
 from cloudlet.operations import plain_file
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lifecycle import real_phones
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.pulumi_run.events import name_of
 from cloudlet.toolchain.terminal import say
 from components.compose.identifiers import PROXY_STACKS
 from components.project import run_options
 from components.project.folder import lab_folder
 from components.project.hints import hint, option_hint
-from components.state.saved_state import SavedResource
+from components.state.phones import PhoneComponent
+from components.state.records import Saved
+from components.state.saved_state import resources_in
+from components.state.stacks import StackComponent
 
 
 def before_up(stack: PulumiStack, *, yes: bool) -> None:
@@ -52,24 +53,20 @@ def _removals(stack: PulumiStack) -> tuple[str, Sequence[str]]:
     from cloudlet.operations.plan import preview
 
     plan, _ = preview.run(stack.name)
-    return removals.removed_by_up({"deployment": {"resources": saved}}, plan), plan.errors
+    return removals.removed_by_up(saved, plan), plan.errors
 
 
-def _may_remove(saved: Sequence[SavedResource], settings: Mapping[str, Any]) -> bool:
+def _may_remove(saved: Saved, settings: Mapping[str, Any]) -> bool:
     """Returns whether Pulumi's state has phones or stacks that the lab config lacks. Only a preview
     can tell whether `up` removes them, because a custom Pulumi program may declare them in code."""
 
     def names(key: str) -> list[str]:
         return [*settings[key]] if isinstance(settings.get(key), dict) else []
 
-    kept = {PHONE: names("phones"), STACK: names("stacks")}
-    if "names" in settings:
-        kept[STACK] += PROXY_STACKS
-    return any(
-        name_of(resource["urn"]) not in kept[resource["type"]]
-        for resource in saved
-        if resource["type"] in kept
-    )
+    phones = {phone.resource_name for phone in PhoneComponent.all(saved)}
+    stacks = {stack.resource_name for stack in StackComponent.all(saved)}
+    kept = {*names("stacks"), *(PROXY_STACKS if "names" in settings else ())}
+    return bool(phones - {*names("phones")} or stacks - kept)
 
 
 def _decrypted_settings(stack: PulumiStack) -> dict[str, Any]:
@@ -172,7 +169,7 @@ def before_down(stack: PulumiStack, *, yes: bool) -> None:
 
     state = stack.read_state()
     take_over.refuse_old(state)
-    question = removals.removed_by_down(stack.name, state)
+    question = removals.removed_by_down(stack.name, resources_in(state))
     if not question:
         return
     foreign = removals.foreign_stacks(foreign_lookup.stacks(stack))

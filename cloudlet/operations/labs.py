@@ -14,7 +14,11 @@ from components.config.lab import LabConfig as Configured
 from components.placement.groups import VolumeGroup
 from components.project.own_program import is_own_program, record_in_code
 from components.remote.ssh import Host
-from components.state.saved_state import SavedResource, of_type
+from components.state import swarms
+from components.state.records import Saved
+from components.state.saved_state import resources_in
+from components.state.storage import DeployedCopies
+from components.state.swarms import DeployedSwarm
 from components.storage.declaration import DECLARATION, Declaration
 
 from . import passphrase, plain_file, program_lab, recorded
@@ -73,7 +77,7 @@ def open_lab(stack: PulumiStack) -> DeployedLab:
         return _of_program(stack, stack.resources())
     lab = configured(stack)
     check_simulator_runs(stack, lab.ssh.private_key_file)
-    return _lab(stack, lab, recorded.outputs_of(stack.resources()))
+    return _lab(stack, lab, swarms.exports(stack.resources()))
 
 
 def open_without_secrets(stack: PulumiStack, known: RecordedState | None = None) -> RecordedLab:
@@ -95,7 +99,7 @@ def of_lost_program(stack: PulumiStack, backup: Mapping[str, Any]) -> DeployedLa
     """Returns an own program's lab from the state ``backup``, if the present one lacks it."""
     if not is_own_program() or program_lab.has_members(stack.resources()):
         return None
-    saved = backup["deployment"].get("resources") or ()
+    saved = resources_in(backup)
     return (
         _decrypted(stack, backup) if program_lab.is_encrypted(saved) else _of_program(stack, saved)
     )
@@ -135,10 +139,10 @@ def _decrypted(stack: PulumiStack, backup: Mapping[str, Any]) -> DeployedLab:
     lab = ("--stack", stack.name)
     with Launch(("stack", *lab), ROOT).cli.on_state(stack.file, backup) as trial:
         state = json.loads(trial.call("stack", "export", "--show-secrets", *lab))
-    return _of_program(stack, state["deployment"]["resources"])
+    return _of_program(stack, resources_in(state))
 
 
-def _of_program(stack: PulumiStack, saved: Sequence[SavedResource]) -> DeployedLab:
+def _of_program(stack: PulumiStack, saved: Saved) -> DeployedLab:
     if program_lab.is_encrypted(saved):
         passphrase.provide(stack)
         saved = stack.decrypted_resources()
@@ -146,15 +150,15 @@ def _of_program(stack: PulumiStack, saved: Sequence[SavedResource]) -> DeployedL
         stack=stack,
         configured=program_lab.settings(stack.name, saved, ROOT),
         hosts=program_lab.hosts(saved, ROOT),
-        swarm_id=recorded.outputs_of(saved).get("swarmId", ""),
+        swarm_id=swarms.exports(saved).get("swarmId", ""),
     )
 
 
-def _with_recorded(lab: Configured, saved: Sequence[SavedResource]) -> Configured:
+def _with_recorded(lab: Configured, saved: Saved) -> Configured:
     """Adds what the file does not say: the stacks in code, and if default backups have begun."""
     # If the state is lost, `restore` must still look for backups on the phones.
-    may_be_lost = len(lab.phones) > 1 and not of_type(saved, "SwarmInit")
-    if lab.backup and lab.backup.is_default and not (may_be_lost or of_type(saved, "Copies")):
+    may_be_lost = len(lab.phones) > 1 and not DeployedSwarm.all(saved)
+    if lab.backup and lab.backup.is_default and not (may_be_lost or DeployedCopies.all(saved)):
         lab = replace(lab, backup=None)
     stacks = program_lab.stacks(saved, ROOT, every=False)
     record_in_code(stacks.keys() - lab.stacks.keys())

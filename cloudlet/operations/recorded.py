@@ -8,13 +8,13 @@ from typing import Any, cast
 from cloudlet.toolchain.layout import current_layout
 from components.images.image_lock import Locked
 from components.project.hints import DEFAULT_STACK, hint
-from components.project.own_program import is_own_program
-from components.state.saved_state import of_type
+from components.state import swarms
+from components.state.records import Saved
+from components.state.stacks import DeployedImage, DeployedService, DeployedStack, DockerService
+from components.state.storage import DeployedVolumes
 
 from .errors import SimulatorStoppedError
 from .pulumi_cli import PulumiStack
-
-_DYNAMIC = "pulumi-python:dynamic/cloudlet:"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -35,7 +35,7 @@ class RecordedState:
     versions: Mapping[str, Locked] = field(default_factory=dict[str, Locked])
     looked_up: Mapping[str, str] = field(default_factory=dict[str, str])
     services: frozenset[str] = frozenset()
-    resources: Sequence[Mapping[str, Any]] = field(default=(), compare=False, repr=False)
+    resources: Saved = field(default=(), compare=False, repr=False)
 
 
 def not_up(lab: str) -> str:
@@ -61,87 +61,43 @@ def read(stack: PulumiStack) -> RecordedState:
     return parse(stack.resources())
 
 
-def parse(resources: Sequence[Mapping[str, Any]]) -> RecordedState:
+def parse(saved: Saved) -> RecordedState:
     """Parses the resources in Pulumi's state. A Swarm stack's services are read from its
     ``Compatibility`` resource, which also lists those that a Pulumi refresh removed from the state,
     or that a failed `up` never deployed."""
-
-    def of(kind: str, part: str) -> list[Mapping[str, Any]]:
-        return [
-            resource[part]
-            for resource in resources
-            if resource["type"] == kind and part in resource
-        ]
-
-    names = [
-        *(inputs.get("service") for inputs in of(f"{_DYNAMIC}Rollout", "inputs")),
-        *(outputs.get("name") for outputs in of("docker:index/service:Service", "outputs")),
-    ]
+    services, stacks = DeployedService.all(saved), DeployedStack.all(saved)
+    names = [service.name for service in services]
+    names += [one.name for one in DockerService.all(saved) if one.name]
     return RecordedState(
-        resources=resources,
-        services=frozenset(name for name in names if isinstance(name, str)),
-        outputs=outputs_of(resources),
-        volumes=next(iter(of(f"{_DYNAMIC}Volumes", "outputs")), dict[str, Any]()),
-        stacks={
-            f"{inputs['stack']}_{service}": inputs["stack"]
-            for inputs in of(f"{_DYNAMIC}Compatibility", "inputs")
-            for service, known in inputs["services"].items()
-            # If the whole map is a secret, its values are strings.
-            if isinstance(known, dict)
-        },
-        versions=_versions(
-            of(f"{_DYNAMIC}Rollout", "inputs"), of(f"{_DYNAMIC}Compatibility", "inputs")
-        ),
+        resources=saved,
+        services=frozenset(names),
+        outputs=swarms.exports(saved),
+        volumes=next((one.stored for one in DeployedVolumes.all(saved) if one.stored), {}),
+        stacks={service: stack.name for stack in stacks for service in stack.services},
+        versions=_versions(services, stacks),
         looked_up={
-            outputs["key"]: outputs["reference"]
-            for outputs in of(f"{_DYNAMIC}Image", "outputs")
-            if all(isinstance(outputs.get(key), str) for key in ("key", "reference"))
+            image.looked_up_for: image.reference
+            for image in DeployedImage.all(saved)
+            if image.looked_up_for and image.reference
         },
         replicas={
-            inputs["service"]: int(count)
-            for inputs in of(f"{_DYNAMIC}Rollout", "inputs")
-            if isinstance(count := inputs.get("replicas"), int | float) and count >= 0
+            service.name: int(service.replicas)
+            for service in services
+            if service.replicas is not None and service.replicas >= 0
         },
-    )
-
-
-def outputs_of(resources: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
-    """Returns the outputs of ``deploy()``. An own program exports what it likes, so its phones and
-    its swarm's id come from their resources."""
-    roots = (resource for resource in resources if resource["type"] == "pulumi:pulumi:Stack")
-    exported = next((root["outputs"] for root in roots if "outputs" in root), dict[str, Any]())
-    lacks_deploy = of_type(resources, "SwarmInit") and not of_type(resources, "RollCall")
-    if not is_own_program() and ("phones" in exported or not lacks_deploy):
-        return exported
-    phones = {
-        contact["parent"].rpartition("::")[2]: {"hostKey": contact["outputs"]["host_key"]}
-        for contact in of_type(resources, "Contact")
-    }
-    return next(
-        ({"swarmId": swarm["id"], "phones": phones} for swarm in of_type(resources, "SwarmInit")),
-        dict[str, Any](),
     )
 
 
 def _versions(
-    rollouts: Sequence[Mapping[str, Any]], checks: Sequence[Mapping[str, Any]]
+    services: Sequence[DeployedService], stacks: Sequence[DeployedStack]
 ) -> dict[str, Locked]:
-    builds = {
-        f"{inputs['stack']}_{key}": cast("dict[str, Any]", known)
-        for inputs in checks
-        for key, known in inputs["services"].items()
-        if isinstance(known, dict)
-    }
+    images = {name: known for stack in stacks for name, known in stack.services.items()}
     versions: dict[str, Locked] = {}
-    for inputs in rollouts:
-        known = builds.get(inputs["service"], {})
-        match inputs.get("spec"):
-            case {"TaskTemplate": {"ContainerSpec": {"Image": str(reference)}}}:
-                image, _, digest = reference.partition("@")
-            case _:
-                continue
+    for service in services:
+        known = images.get(service.name, {})
+        image, _, digest = (service.image or "").partition("@")
         if digest and not known.get("built"):
             platforms: Any = known.get("platforms")
             names = cast("list[str]", platforms) if isinstance(platforms, list) else []
-            versions[inputs["service"]] = Locked(image=image, digest=digest, platforms=tuple(names))
+            versions[service.name] = Locked(image=image, digest=digest, platforms=tuple(names))
     return versions

@@ -5,9 +5,10 @@ All other variables stay, because the image builder and the user's own providers
 
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
-from components.project.dial_file import DIAL
+from components.state.records import Saved
+from components.state.swarms import DockerProvider
 
 _CERT_PATH: Final = "DOCKER_CERT_PATH"
 _REDIRECTING: Final = (
@@ -16,20 +17,14 @@ _REDIRECTING: Final = (
 )
 
 
-def filter_environment(given: Mapping[str, str], recorded: list[dict[str, Any]]) -> dict[str, str]:
+def filter_environment(given: Mapping[str, str], recorded: Saved) -> dict[str, str]:
     """Returns the environment `given` without the `DOCKER_*` variables that would override the
     inputs of Pulumi's Docker provider. `recorded` lists the resources in Pulumi's state. It matters
     because commands such as `refresh` and `destroy` take the provider's inputs from that state."""
-    hidden = set(_REDIRECTING if any(map(_follows_variables, recorded)) else ())
+    follows = any(provider.follows_variables for provider in DockerProvider.all(recorded))
+    hidden = set(_REDIRECTING if follows else ())
     # The provider loads these files for every host, and fails if one is missing.
     folder = Path(given.get(_CERT_PATH, ""))
     if not all((folder / name).is_file() for name in ("ca.pem", "cert.pem", "key.pem")):
         hidden.add(_CERT_PATH)
     return {name: value for name, value in given.items() if name not in hidden}
-
-
-def _follows_variables(resource: Mapping[str, Any]) -> bool:
-    """Returns whether the resource is a Docker provider from an old release of cloudlet, which did
-    not set the provider's input `context`."""
-    inputs: dict[str, Any] = resource.get("inputs") or {}
-    return DIAL in str(inputs.get("sshOpts")) and "context" not in inputs

@@ -16,7 +16,7 @@ from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import CHANGING, names_a_stack, parse_invocation
 from components.project import run_log
 from components.project.hints import DEFAULT_STACK, LAB, hint
-from components.state.saved_state import UnreadableStateError
+from components.state.saved_state import UnreadableStateError, resources_in
 
 from . import docker_variables, locks, new_stack, orphans, read_only, recovery
 from .short_commands import PulumiCli
@@ -121,7 +121,7 @@ class Launch:
                 recovery.run_marker(self.cli).touch()
         words = (word.split("=")[0] for word in self.arguments)
         if refresh_reasons or _FROM_STATE.intersection(words):
-            recorded = recovery.latest(self.cli).get("resources") or []
+            recorded = resources_in(self.cli.read_state() or {})
             environment = docker_variables.filter_environment(self.cli.environment, recorded)
             self.cli = replace(self.cli, environment=environment)
         if refresh_reasons and about.command == "up":

@@ -7,16 +7,17 @@ import subprocess
 import sys
 from collections.abc import Collection, Sequence
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import (
     plain_state_file,
 )
+from components.state.records import Record
+from components.state.saved_state import State, pending, resources_in
 
 from . import checkpoint, exports, locks
-from .events import name_of
 from .short_commands import PulumiCli
 
 _CREATING: Final = ("creating",)
@@ -46,18 +47,18 @@ def prepare(cli: PulumiCli) -> list[str]:
     if cli.backend.startswith("http"):
         # Pulumi Cloud does not tell whether the run with the pending operations has ended.
         return []
-    deployment = latest(cli)
+    state = cli.read_state() or {}
     unlock(cli)
     # `destroy` also retries unfinished updates and deletions.
     done_again = (*_CREATING, *_CHANGING) if cli.about.command == "destroy" else _CREATING
-    _clear_pending(cli, cli.stack, _unfinished(deployment, done_again))
+    _clear_pending(cli, cli.stack, _unfinished(state, done_again))
     unread = [
-        name_of(resource["urn"])
-        for resource in deployment.get("resources") or []
-        if resource.get("initErrors") and resource["type"].startswith("docker:")
+        record.resource_name
+        for record in Record.all(resources_in(state))
+        if record.creation_errors and record.type_name.startswith("docker:")
     ]
     reasons = {
-        "The last run was interrupted in": _unfinished(deployment, _CHANGING),
+        "The last run was interrupted in": _unfinished(state, _CHANGING),
         "Pulumi's state still has an error from the creation of": unread,
     }
     return [f"{reason} {', '.join(names)}" for reason, names in reasons.items() if names]
@@ -74,7 +75,7 @@ def unlock(cli: PulumiCli) -> None:
     held_locks: list[locks.Lock] = []
     if cli.state_folder:
         held_locks = locks.read(cli.state_folder, cli.about.project, cli.stack)
-    elif run_marker(cli).exists() or latest(cli).get("pending_operations"):
+    elif run_marker(cli).exists() or pending(cli.read_state() or {}):
         # Only a command that wants the lock lists its holders. This one refreshes nothing.
         nothing = f"--target=urn:pulumi:{cli.stack}::{cli.about.project}::cloudlet:index:None::none"
         held_locks = locks.parse(cli.run(*_refresh_arguments(cli), nothing).stderr)
@@ -112,18 +113,8 @@ def _clear_pending(cli: PulumiCli, stack: str, unfinished: Sequence[str]) -> Non
     cli.call("stack", "import", "--stack", stack, given=json.dumps(cli.read_state()))
 
 
-def latest(cli: PulumiCli) -> dict[str, Any]:
-    """Returns the latest deployment of the command's Pulumi stack; empty if it has none."""
-    state = cli.read_state()
-    return state["deployment"] if state else {}
-
-
-def _unfinished(deployment: dict[str, Any], kinds: Collection[str]) -> list[str]:
-    return [
-        name_of(operation["resource"]["urn"])
-        for operation in deployment.get("pending_operations") or []
-        if operation.get("type") in kinds
-    ]
+def _unfinished(state: State, kinds: Collection[str]) -> list[str]:
+    return [record.resource_name for kind, record in pending(state) if kind in kinds]
 
 
 def _refresh_arguments(cli: PulumiCli) -> list[str]:

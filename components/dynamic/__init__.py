@@ -25,7 +25,8 @@ from components.remote import pace, scripts
 from components.remote.ssh import PhoneError
 from components.run import shared
 from components.state import migration, saved_state
-from components.state.records import Saved
+from components.state.records import Record, Saved
+from components.state.swarms import lineages
 
 from . import lab_lock, outdated_state, plan_words, targeting
 from .props import PREVIEW
@@ -89,7 +90,7 @@ class Provider(ResourceProvider):
             shared(targeting.Organization).name = organization
         if urn := getattr(pulumi_compat.current_call()[1], "urn", ""):
             project, lab = targeting.lab_of(urn)
-            ownership.work_for(project, lab, functools.partial(targeting.state_of, urn))
+            ownership.work_for(project, lab, lambda: lineages(targeting.state_of(urn)))
             run_log.start_in_pulumi(lab, pulumi_compat.whole_configuration(req))
 
     def check(self, _olds: Any, news: Any) -> CheckResult:
@@ -103,7 +104,9 @@ class Provider(ResourceProvider):
                 echo_once(line)
         return DiffResult(bool(changed), replaces, delete_before_replace=self.deletes_first)
 
-    def predecessors(self, _olds: Any, _news: Any, _state: Callable[[], Saved], /) -> Saved:
+    def predecessors(
+        self, _olds: Any, _news: Any, _state: Callable[[], Saved], /
+    ) -> Sequence[Record]:
         """Returns the state's resources for the object that this one is about to take. If there is
         one, ``check`` asks for an alias. A component's first children implement this."""
         return ()

@@ -1,14 +1,15 @@
 """Refuses an outdated Pulumi state where no ``RollCall`` runs: in a command, or in a destroy."""
 
-from collections.abc import Callable, Container, Iterable, Mapping
+from collections.abc import Callable, Container, Mapping
 from typing import Any
 
 from components.remote.ssh import Host, PhoneError
 from components.run import RunLock, shared
-from components.state.saved_state import SavedResource, of_type
+from components.state.records import Saved
+from components.state.swarms import DeployedRollCall
 
 from . import lab_lock
-from .revisions import REVISION, Revision
+from .revisions import Revision
 
 
 class _Verdict(RunLock):
@@ -21,16 +22,16 @@ def lock_hosts(props: Mapping[str, Any], *, among: Container[str]) -> list[Host]
     return [Host.from_inputs(props["phones"][name]) for name in props["keepers"] if name in among]
 
 
-def refuse(saved: Iterable[SavedResource], backend: str = "") -> None:
+def refuse(saved: Saved, backend: str = "") -> None:
     """Locks the lab against other runs. Raises PhoneError if one of them has the lock, or if the
     lab has a change that these resources lack."""
-    for inputs in (roll_call["inputs"] for roll_call in of_type(saved, "RollCall")):
-        if isinstance(inputs.get(REVISION), dict):
-            stamps = lab_lock.acquire(lock_hosts(inputs, among=inputs["phones"]), backend)
-            lab_lock.refuse_old_state(Revision.from_inputs(inputs[REVISION]).unknown(stamps))
+    for roll_call in DeployedRollCall.all(saved):
+        if isinstance(roll_call.revision, dict):
+            stamps = lab_lock.acquire([*map(Host.from_inputs, roll_call.keepers)], backend)
+            lab_lock.refuse_old_state(Revision.from_inputs(roll_call.revision).unknown(stamps))
 
 
-def before_delete(read_state: Callable[[], Iterable[SavedResource]]) -> None:
+def before_delete(read_state: Callable[[], Saved]) -> None:
     """Calls :func:`refuse` once in a run without a roll call. All deletions wait for the result."""
     verdict = shared(_Verdict)
     with verdict:

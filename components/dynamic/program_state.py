@@ -1,7 +1,7 @@
 """Gives the Pulumi program the saved state of its own Pulumi stack."""
 
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from functools import partial
 
 import pulumi
@@ -9,14 +9,15 @@ import pulumi
 from components.pulumi_compat import is_inline, is_mocked
 from components.run import shared
 from components.state import saved_state
-from components.state.saved_state import SavedResource, UnreadableStateError
+from components.state.records import Saved
+from components.state.saved_state import UnreadableStateError
 
 
 class _Warned(set[str]):
     """The Pulumi stacks whose inline program has warned that it lacks the state."""
 
 
-def reader() -> Callable[[], Sequence[SavedResource]]:
+def reader() -> Callable[[], Saved]:
     """Returns :func:`saved_state.resources` for this program, which any thread may then call. It
     raises pulumi.RunError if the state cannot be read."""
     if is_mocked():
@@ -34,14 +35,14 @@ def reader() -> Callable[[], Sequence[SavedResource]]:
     return partial(_read, stack, pulumi.get_organization())
 
 
-def _read(stack: str, organization: str) -> Sequence[SavedResource]:
+def _read(stack: str, organization: str) -> Saved:
     try:
         return saved_state.resources(stack, organization)
     except UnreadableStateError as error:
         raise pulumi.RunError(str(error)) from None
 
 
-def if_readable(*, decrypt: bool = False) -> Sequence[SavedResource] | None:
+def if_readable(*, decrypt: bool = False) -> Saved | None:
     """Returns the state's resources; None if they are unknown. Decryption fails, for example, if
     the user typed the passphrase at Pulumi's own prompt."""
     if is_mocked():

@@ -11,7 +11,7 @@ Pulumi tells a provider about none of them, so this module follows the calls of 
 """
 
 import functools
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from pulumi.output import Unknown
@@ -21,6 +21,9 @@ from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.run import shared
 from components.state import identities, saved_state
+from components.state.phones import endpoint
+from components.state.records import Record, Saved
+from components.state.swarms import DeployedSwarm
 
 
 class _Registered(dict[str, str | None]):
@@ -57,12 +60,12 @@ def lab_of(urn: str) -> tuple[str, str]:
     return project, stack
 
 
-def state_of(urn: str) -> Sequence[saved_state.SavedResource]:
+def state_of(urn: str) -> Saved:
     """Returns the saved state of a resource's Pulumi stack."""
     return saved_state.resources(lab_of(urn)[1], shared(Organization).name)
 
 
-def state() -> Sequence[saved_state.SavedResource]:
+def state() -> Saved:
     """Returns the saved state within a method of a provider; empty outside of a Pulumi run."""
     urn = getattr(pulumi_compat.current_call()[1], "urn", "")
     return state_of(urn) if urn else ()
@@ -73,8 +76,8 @@ def is_swarm_lost(swarm_id: str) -> bool:
     A refresh does not drop the resources that cannot be read."""
     saved = state()
     return bool(saved) and not any(
-        init["id"] == swarm_id == shared(_Registered).get(init["urn"], swarm_id)
-        for init in saved_state.of_type(saved, "SwarmInit")
+        swarm.id == swarm_id == shared(_Registered).get(swarm.urn, swarm_id)
+        for swarm in DeployedSwarm.all(saved)
     )
 
 
@@ -82,7 +85,7 @@ def _check(run: Callable[[], Any], urn: str, provider: Any, olds: Any, news: Any
     if (
         provider.irreplaceable
         and not olds
-        and any(resource["urn"] == urn for resource in state_of(urn))
+        and any(record.urn == urn for record in Record.all(state_of(urn)))
     ):
         lab = lab_of(urn)[1]
         raise CloudletError(
@@ -93,10 +96,8 @@ def _check(run: Callable[[], Any], urn: str, provider: Any, olds: Any, news: Any
     # A replacement has a second `check`, without the old inputs.
     if urn not in shared(_Registered):
         for predecessor in provider.predecessors(olds, news, functools.partial(state_of, urn)):
-            if predecessor["urn"] != urn:
-                old, new = (
-                    _component(one, news.get("service")) for one in (predecessor["urn"], urn)
-                )
+            if predecessor.urn != urn:
+                old, new = (_component(one, news.get("service")) for one in (predecessor.urn, urn))
                 raise CloudletError(identities.missing_alias(old, new))
     shared(_Registered)[urn] = None
     return run()
@@ -157,7 +158,7 @@ def _identities(provider: Any, id_: str, props: Any) -> list[tuple[object, ...]]
     phone = props["phone"]
     key = props.get("host_key") or phone.get("host_key")
     # Phones that were flashed from one copy may share a host key.
-    return [(kind, key, phone["name"]), (kind, key, identities.endpoint(phone))]
+    return [(kind, key, phone["name"]), (kind, key, endpoint(phone))]
 
 
 _GUARDS: Mapping[str, Callable[..., Any]] = {

@@ -199,7 +199,7 @@ def saved_networks(saved: Saved) -> Iterator[SavedNetwork]:
     """Yields the networks that stacks have created or adopted."""
     stacks = docker_stacks(saved)
     for old in sorted(DockerObject.all(saved), key=lambda old: old.is_adopted):
-        if old.kind == "networks" and old.is_child_of(*stacks) and old.is_cloudlets:
+        if old.kind == "networks" and old.is_child_of(stacks) and old.is_cloudlets:
             yield SavedNetwork(
                 name=str(old.name),
                 docker_id=old.id,

@@ -6,7 +6,7 @@ restart every task.
 
 import json
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any, NotRequired
 
 import pulumi
@@ -22,7 +22,8 @@ from components.remote.engine_api import Engine, EngineError, auth_headers
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 from components.state.identities import in_swarm
-from components.state.records import Saved
+from components.state.records import Record, Saved
+from components.state.stacks import DeployedImage
 
 from . import pull_errors
 from .architecture import is_described, platform_name
@@ -57,10 +58,12 @@ class ImageProvider(Provider):
 
     updates = ("image", RESTORED)
 
-    def predecessors(self, olds: object, news: _Inputs, state: Callable[[], Saved], /) -> Saved:
+    def predecessors(
+        self, olds: object, news: _Inputs, state: Callable[[], Saved], /
+    ) -> Sequence[Record]:
         # Otherwise a refused rename would leave a newer digest for the next `up`.
-        images = in_swarm(() if olds else state(), "Image", news["swarm_id"])
-        return [image for image in images if image["inputs"].get("key") == news["key"]]
+        images = in_swarm(() if olds else state(), DeployedImage, news["swarm_id"])
+        return [image for image in images if image.key == news["key"]]
 
     def create(self, props: _Inputs) -> CreateResult:
         return CreateResult(props["image"], _running_version(props) or _resolve(props))

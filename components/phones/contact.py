@@ -37,8 +37,9 @@ from components.remote.logins import connect
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, OtherLabError, PhoneError
 from components.state import identities
-from components.state.records import Saved
-from components.state.saved_state import SavedResource, of_type
+from components.state.phones import DeployedPhone, endpoint
+from components.state.records import Record, Saved
+from components.state.swarms import lineages
 
 from . import access, claiming, stock_pin
 from . import cleanup as cleanup_setting
@@ -76,15 +77,13 @@ class ContactProvider(Provider):
     updates = ("phone", "cleanup")
     identified_by = "phone"
 
-    def predecessors(self, olds: object, news: _Inputs, state: Callable[[], Saved], /) -> Saved:
+    def predecessors(
+        self, olds: object, news: _Inputs, state: Callable[[], Saved], /
+    ) -> Sequence[Record]:
         # A new name needs no alias, because a lab's config file cannot have one.
-        return [
-            contact
-            for contact in of_type(() if olds else state(), "Contact")
-            if identities.phone_name(contact) == news["phone"]["name"]
-            and identities.endpoint(contact["inputs"]["phone"])
-            == identities.endpoint(news["phone"])
-        ]
+        place = news["phone"]["name"], endpoint(news["phone"])
+        phones = DeployedPhone.all(() if olds else state())
+        return [phone for phone in phones if (phone.name, phone.endpoint) == place]
 
     def hand_over(self, successor: _Outputs, /) -> None:
         # After a failed rename that was reverted, the phone still has this resource's name.
@@ -176,7 +175,8 @@ class Contact(Resource, module="cloudlet", name="Contact"):
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         # The program's hooks and data checks log in to phones, too.
-        ownership.work_for(pulumi.get_project(), pulumi.get_stack(), program_state.reader())
+        read_state = program_state.reader()
+        ownership.work_for(pulumi.get_project(), pulumi.get_stack(), lambda: lineages(read_state()))
         public_secrets.warn()
         inputs = {
             "phone": host.to_inputs(),
@@ -190,7 +190,7 @@ class Contact(Resource, module="cloudlet", name="Contact"):
         self._phone = host
         self.known_key = cast("pulumi.Output[str]", pulumi.Output.from_input(self._known_key()))
 
-    async def saved(self) -> SavedResource | None:
+    async def saved(self) -> DeployedPhone | None:
         """Returns this resource's entry in the state, which may be from before a rename."""
         id_ = await self.id.future()
         phone = await pulumi.Output.from_input(self._phone.to_inputs()).future()
@@ -203,8 +203,8 @@ class Contact(Resource, module="cloudlet", name="Contact"):
         """Returns ``host_key``, even in the preview of a rename, which Pulumi hides it from."""
         if pulumi.runtime.is_dry_run() and not await self.host_key.is_known():
             saved = await self.saved()
-            if saved and identities.phone_name(saved) != self._phone.name:
-                return self.id.apply(lambda _: saved["outputs"]["host_key"])
+            if saved and saved.name != self._phone.name:
+                return self.id.apply(lambda _: saved.host_key)
         return self.host_key
 
 

@@ -11,6 +11,7 @@ import pulumi
 from components.dynamic import program_state
 from components.project.hints import hint
 from components.remote.ssh import Host, HostKeyError, UnreachableError, read_host_key
+from components.state.phones import DeployedCommand
 
 # Not `stdin`, which has the wifi's password: a phone that misses a new one would be lost.
 _INPUTS_OF_SCRIPT: Final = ["connection", "create", "update"]
@@ -54,7 +55,7 @@ def _may_be_older(name: str, script_path: str) -> bool:
     """Returns whether the state has the command, but does not show it with today's script."""
     return any(
         # The line is encrypted if the phone's address is secret.
-        script_path not in str(resource["inputs"].get("update"))
-        for resource in program_state.if_readable() or ()
-        if resource["type"] == "command:remote:Command" and resource["urn"].endswith(f"::{name}")
+        script_path not in (command.update_line or "")
+        for command in DeployedCommand.all(program_state.if_readable() or ())
+        if command.resource_name == name
     )

@@ -12,8 +12,8 @@ from components.pulumi_compat import is_mocked
 from components.remote import key_links
 from components.remote.ssh import Host
 from components.run import shared
-from components.state.identities import phone_name
-from components.state.saved_state import of_type
+from components.state import swarms
+from components.state.phones import DeployedPhone
 
 
 class _Linked(set[str]):
@@ -25,16 +25,12 @@ def keep(host: Host) -> Host:
     if is_mocked() or run_options.current().copy_root:
         return host
     saved = program_state.if_readable() or ()
-    paths = (
-        contact["inputs"]["phone"].get("key_file")
-        for contact in of_type(saved, "Contact")
-        if phone_name(contact) == host.name
-    )
-    stored: str = next((path for path in paths if isinstance(path, str)), host.key_file)
+    paths = (phone.key_file for phone in DeployedPhone.all(saved) if phone.name == host.name)
+    stored = next((path for path in paths if path is not None), host.key_file)
     if stored not in shared(_Linked):
         shared(_Linked).add(stored)
         # For the phones that this run removes, or that get a new address.
-        phones = key_links.stored_phones(saved)
+        phones = swarms.logins(saved)
         key_links.use_for_all(host.key_file, (one for one in phones if one["key_file"] == stored))
     kept = replace(host, stored_key_file=stored)
     if isinstance(host.host, str):  # pyright: ignore[reportUnnecessaryIsInstance]  or an Output

@@ -7,12 +7,11 @@ one check covers all resources and all commands.
 import os
 import re
 import shlex
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Self
 
 from components.run import shared
-from components.state.saved_state import SavedResource, of_type
 
 from .hints import hint, name_lab
 from .program_terms import setting_name
@@ -47,15 +46,15 @@ class Owner:
 class _OwnLab:
     def __init__(self) -> None:
         self.project = self.lab = ""
-        self.read_state: Callable[[], Iterable[SavedResource]] = tuple
+        self.read_lineages: Callable[[], Iterable[str]] = tuple
         self.lineages: set[str] = set()
 
 
-def work_for(project: str, lab: str, read_state: Callable[[], Iterable[SavedResource]]) -> None:
-    """Makes this process refuse the phones of other labs. It calls ``read_state`` only for a phone
-    whose owner has a different name."""
+def work_for(project: str, lab: str, read_lineages: Callable[[], Iterable[str]]) -> None:
+    """Makes this process refuse the phones of other labs. It calls ``read_lineages``, which reads
+    the state, only for a phone whose owner has a different name."""
     this_lab = shared(_OwnLab)
-    this_lab.project, this_lab.lab, this_lab.read_state = project, lab, read_state
+    this_lab.project, this_lab.lab, this_lab.read_lineages = project, lab, read_lineages
     name_lab(lab)
 
 
@@ -95,7 +94,7 @@ def other_owner(line: str) -> str:
     if owner is None or (owner.project, owner.lab) == (this_lab.project, this_lab.lab):
         return ""
     if owner.lineage not in this_lab.lineages:
-        this_lab.lineages.update(_lineages(this_lab.read_state()))
+        this_lab.lineages.update(this_lab.read_lineages())
     if owner.lineage in this_lab.lineages:
         return ""
     return owner.lab if owner.project == this_lab.project else f"{owner.project}/{owner.lab}"
@@ -110,16 +109,3 @@ def refusal(phone: str, address: str, owner: str) -> str:
         f"from {owner}, run `{hint('take-over', stack=lab)}`, or repeat this command with "
         f"{TAKE_OVER}=1"
     )
-
-
-def _lineages(state: Iterable[SavedResource]) -> Iterator[str]:
-    saved = [*state]
-    # A user's own program may have no RollCall.
-    for resource in (*of_type(saved, "RollCall"), *of_type(saved, "Contact")):
-        match resource:
-            case {"inputs": {"revision": {"lineage": str(lineage)}}}:
-                yield lineage
-            case {"outputs": {"lineage": str(lineage)}}:
-                yield lineage
-            case _:
-                pass

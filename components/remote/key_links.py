@@ -6,16 +6,15 @@ refresh or destroy, which runs no program.
 """
 
 import os
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, cast
+from typing import Any
 
 from components.dial import key_link
 from components.project import ignored_folders
 from components.project.atomic_file import replace_link
 from components.project.folder import lab_folder
-from components.state.saved_state import SavedResource, of_type
 
 
 def own_key(phone: Mapping[str, Any]) -> str:
@@ -43,17 +42,6 @@ def use_for_all(key_file: str, phones: Iterable[Mapping[str, Any]]) -> None:
     with suppress(OSError):
         for phone in phones:
             use(key_file, phone)
-
-
-def stored_phones(saved: Iterable[SavedResource]) -> Iterator[Mapping[str, Any]]:
-    """Yields the properties of each phone that a run may log in to, unless they are encrypted."""
-    resources = [*saved]
-    phones = [contact["inputs"]["phone"] for contact in of_type(resources, "Contact")]
-    # This list may still have a phone that has left the lab.
-    for managers in of_type(resources, "KnownManagers"):
-        if isinstance(hosts := managers.get("outputs", {}).get("hosts"), list):
-            phones += cast("list[Any]", hosts)
-    return (phone for phone in phones if isinstance(phone.get("host"), str))
 
 
 def _link(phone: Mapping[str, Any]) -> Path:

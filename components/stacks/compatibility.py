@@ -21,8 +21,8 @@ from components.project import repeats
 from components.project.errors import CloudletError
 from components.services import orphans, privileges
 from components.state import identities
-from components.state.records import Saved
-from components.state.saved_state import of_type
+from components.state.records import Record, Saved
+from components.state.stacks import DeployedStack
 from components.unrecorded import sweep
 from components.unrecorded.ledger import LedgerProps
 
@@ -49,10 +49,10 @@ class _Props(TypedDict):
 class CompatibilityProvider(Provider):
     """Checks images against the phones' processors in ``check``, which also runs in a preview."""
 
-    def predecessors(self, olds: Any, news: Any, state: Callable[[], Saved], /) -> Saved:
+    def predecessors(self, olds: Any, news: Any, state: Callable[[], Saved], /) -> Sequence[Record]:
         if olds.get("stack") == news["stack"]:
             return ()
-        return of_type(identities.stack(state(), news["swarm_id"], news["stack"]), "Compatibility")
+        return DeployedStack.all(identities.stack(state(), news["swarm_id"], news["stack"]))
 
     def check(self, _olds: dict[str, Any], news: _Props) -> CheckResult:
         orphans.set_defined(news["stack"], news.get("contents", ()))

@@ -58,6 +58,7 @@ from components.services.spec_changes import (
 from components.services.waiting import (
     progress_of,
 )
+from components.state.stacks import DeployedDrain, DeployedService
 from components.updates.swarm_lab import Site
 from components.updates.trial import Trial, taking_part
 from components.volumes import anonymous_volumes, image_records, renewal
@@ -333,7 +334,7 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
             spec=inputs["spec"],
             claims=args.claims,
             predecessors=args.predecessors,
-            opts=pulumi.ResourceOptions.merge(opts, args.moved("Drain", drain_name)),
+            opts=pulumi.ResourceOptions.merge(opts, args.moved(DeployedDrain, drain_name)),
         )
         rollout_opts = pulumi.ResourceOptions(
             depends_on=[self.drain],
@@ -343,7 +344,9 @@ class Rollout(Resource, module="cloudlet", name="Rollout"):
             # the changes instead.
             hide_diffs=["spec", *secret_inputs, *([TRIAL] if TRIAL in inputs else [])],
         )
-        opts = pulumi.ResourceOptions.merge(opts, rollout_opts.merge(args.moved("Rollout", name)))
+        opts = pulumi.ResourceOptions.merge(
+            opts, rollout_opts.merge(args.moved(DeployedService, name))
+        )
         super().__init__(RolloutProvider(), name, inputs, opts)
         self.running_id = self.docker_id if args.job else self.service_id
 

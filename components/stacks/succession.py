@@ -23,7 +23,7 @@ from components.remote.swarm_api import manager_of, update_spec
 from components.run import shared
 from components.state import identities
 from components.state.records import Saved
-from components.state.saved_state import of_type
+from components.state.stacks import ServiceRecord
 from components.swarm import Swarm
 from components.unrecorded.ledger import Ledger
 from components.unrecorded.objects import Found, Wanted, recorded_in
@@ -105,23 +105,20 @@ class Succession:
         return [holder.urn] if holder and not holder.urn.endswith(f"::{resource}") else []
 
     def moved(
-        self, service: str, parent: pulumi.Resource, noun: str, name: str
+        self, service: str, parent: pulumi.Resource, kind: type[ServiceRecord], name: str
     ) -> pulumi.ResourceOptions | None:
         """Returns the alias of a service's dynamic resource. The service ``b_c`` of the stack ``a``
         has the same name in Docker as ``c`` of ``a_b``."""
         if service.count("_") == 1:
             return None
 
-        async def find(_state: Saved) -> Saved:
+        async def find(_state: Saved) -> list[ServiceRecord]:
             saved = (await self._future).saved
             stacks = identities.docker_stacks(saved)
-            return [
-                old
-                for old in of_type(saved, noun)
-                if old["inputs"]["service"] == service and stacks[old["parent"]] != self._spec.name
-            ]
+            records = (old for old in kind.all(saved) if old.name == service)
+            return [old for old in records if stacks[old.parent] != self._spec.name]
 
-        return aliases.from_state(noun, name, parent, find)
+        return aliases.from_state(kind, name, parent, find)
 
     async def relabel(self, kind: str, docker_name: str, docker_id: str) -> str:
         """Gives a secret or config of a different stack this stack's label. Returns its id."""

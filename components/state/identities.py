@@ -4,113 +4,80 @@ A secret address encrypts each input that has a phone. Ids, dependencies and the
 ``Contact`` are always readable.
 """
 
-from collections.abc import Collection, Iterable, Mapping
-from typing import Any
+from collections.abc import Collection
+from typing import TypeVar
 
-from .records import Saved
-from .saved_state import SavedResource, of_type
-from .stacks import StackComponent
+from .phones import DeployedPhone, endpoint
+from .records import Props, Record, Saved
+from .stacks import DeployedStack, StackComponent
+from .storage import DeployedVolumes
+from .swarms import DeployedManagers, DeployedMember, DeployedSwarm
 
-
-def phone_name(contact: SavedResource) -> str:
-    """Returns the name of a ``Contact``'s phone. Its id is the name that the phone had first."""
-    return contact["urn"].rpartition("::")[2].removesuffix("-contact")
-
-
-def endpoint(phone: Mapping[str, Any]) -> str:
-    """Returns the SSH host and port among a phone's properties; empty if the host is hidden."""
-    return f"{phone['host']}:{phone['port']:.0f}" if isinstance(phone.get("host"), str) else ""
+R = TypeVar("R", bound=Record)
 
 
-def contact(saved: Saved, id_: str | None, phone: Mapping[str, Any]) -> SavedResource | None:
+def contact(saved: Saved, id_: str | None, login: Props) -> DeployedPhone | None:
     """Returns the ``Contact`` that Pulumi has matched with a phone, given the resource's id."""
-    contacts = [resource for resource in of_type(saved, "Contact") if resource["id"] == id_]
+    phones = [phone for phone in DeployedPhone.all(saved) if phone.id == id_]
     # A new phone may have taken the first name of a renamed one.
-    contacts = [
-        resource
-        for resource in contacts
-        if phone["host_key"] in ("", resource["outputs"]["host_key"])
-    ]
-    reached = [
-        resource
-        for resource in contacts
-        if endpoint(resource["inputs"]["phone"]) == endpoint(phone)
-    ]
-    return next((matches[0] for matches in (contacts, reached) if len(matches) == 1), None)
+    phones = [phone for phone in phones if login["host_key"] in ("", phone.host_key)]
+    reached = [phone for phone in phones if phone.endpoint == endpoint(login)]
+    return next((matches[0] for matches in (phones, reached) if len(matches) == 1), None)
 
 
-def membership(saved: Saved, swarm_id: str | None, phone: SavedResource) -> list[SavedResource]:
-    """Returns the ``Membership`` in a swarm of the phone with this ``Contact``, if it has one."""
-    members = in_swarm(saved, "Membership", swarm_id)
-    return [member for member in members if phone["urn"] in _sources(member, "phone")]
+def membership(saved: Saved, swarm_id: str | None, phone: DeployedPhone) -> list[DeployedMember]:
+    """Returns a phone's ``Membership`` in a swarm, if it has one."""
+    members = in_swarm(saved, DeployedMember, swarm_id)
+    return [member for member in members if member.comes_from("phone", [phone])]
 
 
 def has_swarm(saved: Saved, swarm_id: object) -> bool:
     """Returns whether the state is that of this swarm."""
-    return any(resource.get("id") == swarm_id for resource in of_type(saved, "SwarmInit"))
+    return any(swarm.id == swarm_id for swarm in DeployedSwarm.all(saved))
 
 
-def in_swarm(saved: Saved, noun: str, swarm_id: str | None) -> list[SavedResource]:
-    """Returns one swarm's dynamic resources of a type."""
-    resources = of_type(saved, noun)
-    if noun != "Volumes":
-        return [
-            resource
-            for resource in resources
-            if swarm_id and resource["inputs"].get("swarm_id") == swarm_id
-        ]
+def in_swarm(saved: Saved, kind: type[R], swarm_id: str | None) -> list[R]:
+    """Returns one swarm's records of a class."""
+    records = kind.all(saved)
+    if kind.TYPES != DeployedVolumes.TYPES:
+        return [record for record in records if swarm_id and record.swarm_id == swarm_id]
     # It is created before the swarm has an id.
-    phones = {
-        phone["urn"] for phone in of_type(saved, "Contact") if membership(saved, swarm_id, phone)
-    }
-    return [resource for resource in resources if phones & _sources(resource, "phones")]
+    phones = [phone for phone in DeployedPhone.all(saved) if membership(saved, swarm_id, phone)]
+    return [record for record in records if record.comes_from("phones", phones)]
 
 
-def made_from(
-    saved: Saved, noun: str, key: str, sources: Iterable[SavedResource]
-) -> list[SavedResource]:
-    """Returns the dynamic resources of a type whose input ``key`` comes from one of ``sources``."""
-    urns = {source["urn"] for source in sources}
-    return [resource for resource in of_type(saved, noun) if urns & _sources(resource, key)]
-
-
-def swarms_on(saved: Saved, marks: Collection[str]) -> list[SavedResource]:
+def swarms_on(saved: Saved, marks: Collection[str]) -> list[DeployedManagers]:
     """Returns the ``KnownManagers`` that list a phone with one of these host keys or endpoints."""
-    phones = {
-        phone["urn"]
-        for phone in of_type(saved, "Contact")
-        if phone["outputs"]["host_key"] in marks or endpoint(phone["inputs"]["phone"]) in marks
-    }
+    phones = [
+        phone
+        for phone in DeployedPhone.all(saved)
+        if phone.host_key in marks or phone.endpoint in marks
+    ]
     return [
         managers
-        for managers in of_type(saved, "KnownManagers")
+        for managers in DeployedManagers.all(saved)
         # After `restore`, the state has no ``Contact``.
-        if phones & _sources(managers, "hosts")
-        or any(f"'{one}'" in str(managers["inputs"]) for one in marks)
+        if managers.comes_from("hosts", phones) or any(map(managers.lists, marks))
     ]
 
 
-def stack(saved: Saved, swarm_id: object, name: str) -> list[SavedResource]:
+def stack(saved: Saved, swarm_id: object, name: str) -> Saved:
     """Returns the children of the ``Stack`` that deploys the Docker stack ``name`` to a swarm."""
-    stacks = docker_stacks(saved)
-    return [child for child in of_stacks(saved, swarm_id) if stacks[child["parent"]] == name]
+    stacks, children = docker_stacks(saved), Record.all(of_stacks(saved, swarm_id))
+    return [child.resource for child in children if stacks[child.parent] == name]
 
 
-def of_stacks(saved: Saved, swarm_id: object) -> list[SavedResource]:
+def of_stacks(saved: Saved, swarm_id: object) -> Saved:
     """Returns the children of each ``Stack`` of a swarm."""
     stacks = docker_stacks(saved)
-    children = [child for child in saved if child.get("parent") in stacks]
-    stack_urns = {
-        child["parent"]
-        for child in children
-        if child.get("inputs", {}).get("swarm_id", "") == swarm_id
-    }
-    return [child for child in children if child["parent"] in stack_urns]
+    children = [child for child in Record.all(saved) if child.is_child_of(stacks)]
+    in_the_swarm = {child.parent for child in children if (child.swarm_id or "") == swarm_id}
+    return [child.resource for child in children if child.parent in in_the_swarm]
 
 
 def docker_stacks(saved: Saved) -> dict[str, str]:
     """Returns the name in Docker of each ``Stack``, by its URN."""
-    return {check["parent"]: check["inputs"]["stack"] for check in of_type(saved, "Compatibility")}
+    return {stack.parent: stack.name for stack in DeployedStack.all(saved)}
 
 
 def components(saved: Saved) -> dict[str, StackComponent]:
@@ -131,8 +98,3 @@ def missing_alias(old: str, new: str) -> str:
         f'{kind}("{name}") has a new name or parent, so Pulumi would remove the running '
         f"{kind.lower()}. To keep it, write aliases=[{alias}] in its pulumi.ResourceOptions"
     )
-
-
-def _sources(resource: SavedResource, key: str) -> set[str]:
-    by_input: Mapping[str, list[str] | None] = resource.get("propertyDependencies") or {}
-    return {*(by_input.get(key) or ())}

@@ -6,7 +6,7 @@ A record declares where the state has each of its values::
         print(service.name, service.replicas)
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, ClassVar, Self
 
@@ -56,13 +56,13 @@ class Record:
     def parent_name(self) -> str:
         return self.parent.rpartition("::")[2]
 
-    def is_child_of(self, *urns: str) -> bool:
+    def is_child_of(self, urns: Container[str]) -> bool:
         return at(self.resource, "parent") in urns
 
-    def comes_from(self, key: str, sources: Iterable["Record"]) -> bool:
+    def comes_from(self, key: str, sources: Iterable["Record | None"]) -> bool:
         """Returns whether the input ``key`` depends on one of the ``sources``."""
         urns: Sequence[str] = at(self.resource, f"propertyDependencies.{key}") or ()
-        return any(source.urn in urns for source in sources)
+        return any(source.urn in urns for source in sources if source)
 
 
 def current(saved: Saved) -> Saved:

@@ -12,7 +12,7 @@ import json
 import os
 import subprocess
 import zlib
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -26,7 +26,7 @@ from components.run import shared
 
 from . import migration
 from .raw import SavedResource
-from .records import Saved, current
+from .records import Record, Saved, current
 
 # What `pulumi stack export` prints. Its key `deployment` always has a dictionary.
 State = dict[str, Any]
@@ -85,6 +85,12 @@ def read(
 def resources_in(state: Mapping[str, Any]) -> Saved:
     """Returns the resources of a whole state, such as a backup's, in today's form."""
     return migration.resources(state.get("deployment", {}).get("resources") or ())
+
+
+def pending(state: Mapping[str, Any]) -> list[tuple[str, Record]]:
+    """Returns what a run has begun and not ended, such as ``creating``, each with its resource."""
+    operations: Sequence[Any] = state.get("deployment", {}).get("pending_operations") or ()
+    return [(operation["type"], Record(operation["resource"])) for operation in operations]
 
 
 def from_file(file: Path) -> State | None:

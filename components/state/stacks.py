@@ -138,6 +138,14 @@ class DockerObject(Record):
         return tuple(subnet for subnet in subnets if isinstance(subnet, str) and "/" in subnet)
 
 
+class DockerService(Record):
+    """A service of pulumi-docker. It may be the user's own, whose name Pulumi has chosen."""
+
+    TYPES = ("docker:index/service:Service",)
+
+    name = Maybe[str]("outputs.name")
+
+
 class DeployedExternal(Record):
     """An object that a stack uses, but does not create."""
 

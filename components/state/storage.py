@@ -17,6 +17,18 @@ class DeployedVolumes(Record):
     stored = Maybe[Props]("outputs")
 
 
+class DeployedVolumeLabels(Record):
+    """The node labels that tie a swarm's services to their volumes."""
+
+    TYPES = (dynamic("VolumeLabels"),)
+
+
+class DeployedFolderLabels(Record):
+    """The same for mounted folders."""
+
+    TYPES = (dynamic("FolderLabels"),)
+
+
 class _LostVolumes(DeployedVolumes):
     """What older releases had in the place of ``Volumes``."""
 

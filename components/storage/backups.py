@@ -1,6 +1,6 @@
 """Creates the Pulumi resources of a swarm's scheduled backups, and decides if it needs them."""
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
@@ -13,9 +13,8 @@ from components.phone import Phone
 from components.phones import copy_places
 from components.phones.copy_places import Peer
 from components.project.hook_threads import in_thread
-from components.state import identities
-from components.state.records import Saved
-from components.state.saved_state import of_type
+from components.state.records import Record, Saved
+from components.state.storage import DeployedCopies, DeployedGeneratedPassword, DeployedPasswords
 from components.volumes.copies import Copies, CopiesArgs
 from components.volumes.copy_passwords import BackupPasswords
 from components.volumes.generated_password import GeneratedPassword
@@ -68,7 +67,7 @@ async def are_needed(swarm: Cluster, stacks: Mapping[str, StackSpec]) -> bool:
     if len(swarm.phones) > 1 and copy_places.declared(stacks.values(), ""):
         return True
     saved = await in_thread(program_state.reader())
-    if not of_type(saved, "Copies"):
+    if not DeployedCopies.all(saved):
         return False
     kept = [await _saved_copies(phone, saved) for phone in swarm.phones.values()]
     return any(kept)
@@ -84,17 +83,17 @@ def make(
     """Creates the resources for each phone's ``settings``. An empty password is generated."""
 
     def options(
-        noun: str, name: str, find: Callable[[Saved], Awaitable[Saved]], *after: pulumi.Resource
+        kind: type[Record], name: str, find: aliases.Find, *after: pulumi.Resource
     ) -> pulumi.ResourceOptions:
         # Siblings of the swarm and the phones do not inherit their aliases.
         own = pulumi.ResourceOptions(parent=parent, depends_on=[*after])
-        return own.merge(aliases.from_state(noun, name, parent, find))
+        return own.merge(aliases.from_state(kind, name, parent, find))
 
     first = next(iter(settings.values()))
     password = first.password
     if is_generated := password == "":
         name, find = f"{prefix}backup-password", partial(_saved_generated, swarm)
-        password = GeneratedPassword(name, options("GeneratedPassword", name, find)).password
+        password = GeneratedPassword(name, options(DeployedGeneratedPassword, name, find)).password
     known_hosts = [
         pulumi.Output.concat(ssh_places[name], " ", phone.host["host_key"])
         for name, phone in swarm.phones.items()
@@ -103,7 +102,7 @@ def make(
         Copies(
             f"{name}-copies",
             replace(settings[name], phone=phone.host, known_hosts=known_hosts, password=password),
-            options("Copies", f"{name}-copies", partial(_saved_copies, phone), phone),
+            options(DeployedCopies, f"{name}-copies", partial(_saved_copies, phone), phone),
         )
         for name, phone in swarm.phones.items()
     ]
@@ -117,27 +116,27 @@ def make(
         password=password,
         previous_passwords=first.previous_passwords,
         is_generated=is_generated,
-        opts=options("BackupPasswords", name, partial(_saved_passwords, swarm), *copies),
+        opts=options(DeployedPasswords, name, partial(_saved_passwords, swarm), *copies),
     )
     # With a generated password, all destinations are phones, whose addresses may be unknown yet.
     are_external = False if is_generated else places.apply(copy_places.are_external)
     return Backups(copies=copies, passwords=[passwords], are_external=are_external)
 
 
-async def _saved_copies(phone: Phone, saved: Saved) -> Saved:
+async def _saved_copies(phone: Phone, saved: Saved) -> list[DeployedCopies]:
     contact = await phone.contact.saved()
-    return identities.made_from(saved, "Copies", "phone", [contact] if contact else [])
+    return [one for one in DeployedCopies.all(saved) if one.comes_from("phone", [contact])]
 
 
-async def _saved_passwords(swarm: Cluster, saved: Saved) -> Saved:
+async def _saved_passwords(swarm: Cluster, saved: Saved) -> list[DeployedPasswords]:
     contacts = [await phone.contact.saved() for phone in swarm.phones.values()]
-    return identities.made_from(saved, "BackupPasswords", "phones", filter(None, contacts))
+    return [one for one in DeployedPasswords.all(saved) if one.comes_from("phones", contacts)]
 
 
-async def _saved_generated(swarm: Cluster, saved: Saved) -> Saved:
+async def _saved_generated(swarm: Cluster, saved: Saved) -> list[DeployedGeneratedPassword]:
     users = await _saved_passwords(swarm, saved)
     return [
         generated
-        for generated in of_type(saved, "GeneratedPassword")
-        if identities.made_from(users, "BackupPasswords", "password", [generated])
+        for generated in DeployedGeneratedPassword.all(saved)
+        if any(user.comes_from("password", [generated]) for user in users)
     ]

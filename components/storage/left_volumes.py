@@ -4,8 +4,7 @@ The provider of ``Volumes`` cannot do this. It does not know all mounts, and whe
 last volume, Pulumi plans the resource's deletion without calling the provider.
 """
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
-from typing import Any
+from collections.abc import Collection, Iterable, Iterator
 
 import pulumi
 
@@ -14,7 +13,7 @@ from components.dynamic import program_state
 from components.project import run_options
 from components.project.hook_threads import in_thread
 from components.state import identities
-from components.state.saved_state import SavedResource
+from components.state.storage import DeployedVolumes
 
 
 def warn(
@@ -34,22 +33,20 @@ def warn(
 
     async def compare(urn: str) -> None:
         state = await in_thread(read_state)
-        records = [resource for resource in state if resource["urn"] == urn]
+        records = [one for one in DeployedVolumes.all(state) if one.urn == urn]
         if not records:
             # The swarm may have a new name or parent.
             known_id = await pulumi.Output.from_input(swarm_id).future()
-            records = identities.in_swarm(state, "Volumes", known_id)
+            records = identities.in_swarm(state, DeployedVolumes, known_id)
         for record in records:
             for warning in _warnings(record, mounted):
                 pulumi.warn(warning)
 
-    pulumi.create_urn(name, "pulumi-python:dynamic/cloudlet:Volumes", parent).apply(compare)
+    pulumi.create_urn(name, DeployedVolumes.TYPES[0], parent).apply(compare)
 
 
-def _warnings(record: SavedResource, mounted: Collection[str]) -> Iterator[str]:
-    # ``homes`` also has the volumes that earlier changes left behind.
-    homes: Mapping[str, list[str]] = record["outputs"].get("homes") or {}
-    groups: list[dict[str, Any]] = record["inputs"].get("groups", [])
+def _warnings(record: DeployedVolumes, mounted: Collection[str]) -> Iterator[str]:
+    homes, groups = record.homes or {}, record.groups or ()
     for volume in sorted(volume for group in groups for volume in group["volumes"]):
         if volume not in mounted:
             phones = ", ".join(homes.get(volume, ())) or "its phone"

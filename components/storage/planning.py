@@ -29,7 +29,7 @@ def image_mounts(
         return ImageMounts()
     records = Record.all(program_state.reader()())
     own = [one.urn for one in records if one.urn.endswith(f":Stack::{component}")]
-    saved = [one.resource for one in sorted(records, key=lambda one: one.is_child_of(*own))]
+    saved = [one.resource for one in sorted(records, key=lambda one: one.is_child_of(own))]
     declared = DeclaredVolumes(root / ".cloudlet" / "image-volumes", mirror, login)
     receipts, decrypted = (
         Receipts(lab_folder(), pulumi.get_stack()),

@@ -22,7 +22,8 @@ from components.placement.groups import VolumeGroup, folder_groups, volume_group
 from components.pulumi_compat import without_source_positions
 from components.services.stack_order import StackOrder
 from components.state import identities
-from components.state.records import Saved
+from components.state.records import Record, Saved
+from components.state.storage import DeployedFolderLabels, DeployedVolumeLabels, DeployedVolumes
 from components.volumes.copies import CopiesArgs
 from components.volumes.folder_labels import FolderLabels
 from components.volumes.volume_homes import Volumes
@@ -103,14 +104,14 @@ class Storage:
     def _after(self, *resources: pulumi.Resource) -> pulumi.ResourceOptions:
         return pulumi.ResourceOptions(parent=self._parent, depends_on=[*resources])
 
-    def _following_swarm(self, noun: str, name: str) -> pulumi.ResourceOptions:
+    def _following_swarm(self, kind: type[Record], name: str) -> pulumi.ResourceOptions:
         """Returns an alias for a sibling of the swarm, which does not inherit the swarm's."""
 
-        async def find(saved: Saved) -> Saved:
+        async def find(saved: Saved) -> Sequence[Record]:
             swarm_id = await pulumi.Output.from_input(self._swarm.access.swarm_id).future()
-            return identities.in_swarm(saved, noun, swarm_id)
+            return identities.in_swarm(saved, kind, swarm_id)
 
-        return aliases.from_state(noun, name, self._parent, find)
+        return aliases.from_state(kind, name, self._parent, find)
 
     def _phone_props(self) -> list[dict[str, Any]]:
         phones = self._swarm.phones
@@ -143,7 +144,7 @@ class Storage:
                 secrets=secrets,
                 access=swarm.access,
                 opts=self._after(swarm.component).merge(
-                    self._following_swarm("FolderLabels", name)
+                    self._following_swarm(DeployedFolderLabels, name)
                 ),
             )
         ]
@@ -159,7 +160,7 @@ class Storage:
             # After `down`, or with a lost state, the last phone may keep a dead phone's backups.
             may_have_copies=self._args.backup_is_default and not scheduled.copies,
             opts=self._after(*phones.values(), *scheduled.copies, *scheduled.passwords).merge(
-                self._following_swarm("Volumes", resource_name)
+                self._following_swarm(DeployedVolumes, resource_name)
             ),
         )
 
@@ -178,7 +179,7 @@ class Storage:
             access=swarm.access,
             protected=sorted(name for group in groups if group.failover for name in group.volumes),
             opts=self._after(swarm.component, *standbys, *self._folder_labels).merge(
-                self._following_swarm("VolumeLabels", resource_name)
+                self._following_swarm(DeployedVolumeLabels, resource_name)
             ),
         )
 

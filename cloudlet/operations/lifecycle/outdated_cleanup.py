@@ -11,7 +11,7 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 from components.project import run_options
 from components.project.hints import hint
 from components.project.own_program import is_own_program
-from components.state.saved_state import of_type
+from components.state.phones import DeployedPhone
 
 
 def confirm(stack: PulumiStack) -> None:
@@ -21,8 +21,7 @@ def confirm(stack: PulumiStack) -> None:
     Raises:
         OperationError: the program fails before it has declared each such Phone of the last `up`.
     """
-    contacts = of_type(stack.resources(), "Contact")
-    recorded = sum("volumes" in contact["outputs"]["cleanup"] for contact in contacts)
+    recorded = sum("volumes" in phone.cleanup for phone in DeployedPhone.all(stack.resources()))
     if not recorded or not is_own_program():
         return
     engine_events, _, status = preview.events_of(stack.name, (), {})

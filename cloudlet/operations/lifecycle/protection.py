@@ -6,19 +6,16 @@ resources.
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.pulumi_run.events import name_of
 from components.project.hints import hint
+from components.state.records import Record
 
 
 def refuse_removal(stack: PulumiStack) -> None:
     """Raises OperationError if the lab's state has a protected resource."""
-    protected = {saved["urn"]: saved for saved in stack.resources() if saved.get("protect")}
-    names: list[str] = []
-    for urn, resource in protected.items():
-        # Children inherit the option, so the user has written it only on the topmost resource.
-        if resource.get("parent") not in protected:
-            kind = resource["type"].rpartition(":")[2]
-            names.append(f'{kind}("{name_of(urn)}")')
+    protected = {one.urn: one for one in Record.all(stack.resources()) if one.is_protected}
+    # Children inherit the option, so the user has written it only on the topmost resource.
+    topmost = (one for one in protected.values() if not one.is_child_of(protected))
+    names = [f'{one.noun}("{one.resource_name}")' for one in topmost]
     if names:
         raise OperationError(
             f"nothing was removed, because the lab {stack.name} has protected resources: "

@@ -8,7 +8,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.project.hints import hint
 from components.project.selection import SIMULATED_NETWORKS, is_simulated
-from components.state.saved_state import of_type
+from components.state.phones import DeployedCondition
 
 
 def is_disposable(stack: PulumiStack) -> bool:
@@ -26,11 +26,6 @@ def refuse_clean(stack: PulumiStack) -> None:
 
 
 def _real_addresses(stack: PulumiStack) -> list[str]:
-    addresses: list[str] = []
-    for condition in of_type(stack.resources(), "Condition"):
-        address = condition["inputs"]["address"]
-        if not isinstance(address, str):
-            addresses.append("an encrypted address")
-        elif not address.startswith(SIMULATED_NETWORKS):
-            addresses.append(address)
-    return addresses
+    conditions = DeployedCondition.all(stack.resources())
+    addresses = (condition.address or "an encrypted address" for condition in conditions)
+    return [address for address in addresses if not address.startswith(SIMULATED_NETWORKS)]

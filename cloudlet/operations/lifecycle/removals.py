@@ -1,31 +1,24 @@
 """Describes what `down` and `up` will remove, for their confirmation prompt."""
 
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Sequence
 
 from cloudlet.operations.plan.model import ItemKind, Plan, PlanAction
 from components.phones import cleanup
 from components.project.hints import hint
-from components.state.identities import phone_name
+from components.state.phones import DeployedPhone, PhoneComponent
+from components.state.records import Saved
+from components.state.stacks import DeployedService, StackComponent
 
-from . import state_edits
-
-State = Mapping[str, Any]
 _VOLUMES_STAY = "Volumes stay on the phones, with their data."
 
 
-def removed_by_down(lab: str, state: State) -> str:
+def removed_by_down(lab: str, saved: Saved) -> str:
     """Describes what `down` removes; empty if the Pulumi state has no phone."""
-    phones = state_edits.component_names(state, "Phone")
+    phones = sorted(phone.resource_name for phone in PhoneComponent.all(saved))
     if not phones:
         return ""
-    return _listed(
-        f"This removes the whole lab {lab}:",
-        lab,
-        state,
-        phones,
-        state_edits.component_names(state, "Stack"),
-    )
+    stacks = sorted(stack.resource_name for stack in StackComponent.all(saved))
+    return _listed(f"This removes the whole lab {lab}:", lab, saved, phones, stacks)
 
 
 def foreign_stacks(listed: Sequence[str] | None) -> list[str]:
@@ -43,7 +36,7 @@ def foreign_stacks(listed: Sequence[str] | None) -> list[str]:
     return [headline, *(f"- {line}" for line in listed)] if listed else []
 
 
-def removed_by_up(state: State, plan: Plan) -> str:
+def removed_by_up(saved: Saved, plan: Plan) -> str:
     """Describes the phones and stacks that `up` would remove; empty if there are none."""
     phones, stacks = (
         [item.name for item in plan.of_kind(kind) if item.action is PlanAction.REMOVE]
@@ -51,27 +44,22 @@ def removed_by_up(state: State, plan: Plan) -> str:
     )
     if not phones and not stacks:
         return ""
-    return _listed(f"This removes from the lab {plan.lab}:", plan.lab, state, phones, stacks)
+    return _listed(f"This removes from the lab {plan.lab}:", plan.lab, saved, phones, stacks)
 
 
 def _listed(
-    headline: str, lab: str, state: State, phones: Sequence[str], stacks: Sequence[str]
+    headline: str, lab: str, saved: Saved, phones: Sequence[str], stacks: Sequence[str]
 ) -> str:
     lines = [headline]
     for stack in stacks:
-        services = sorted(
-            rollout["id"]
-            for rollout in state_edits.resources_of_type(state, "Rollout")
-            if rollout["parent"].endswith(f"::{stack}")
-        )
+        services = sorted(one.id for one in DeployedService.all(saved) if one.parent_name == stack)
         lines.append(f"- the stack {stack}" + (f": {', '.join(services)}" if services else ""))
     if phones:
         lines.append(f"- the phone{'s' if len(phones) > 1 else ''} {', '.join(phones)}")
     cleaned = sorted(
-        phone_name(contact)
-        for contact in state_edits.resources_of_type(state, "Contact")
-        if phone_name(contact) in phones
-        and "volumes" in cleanup.in_force(contact["outputs"]["cleanup"], lab, phone_name(contact))
+        phone.name
+        for phone in DeployedPhone.all(saved)
+        if phone.name in phones and "volumes" in cleanup.in_force(phone.cleanup, lab, phone.name)
     )
     if cleaned:
         lines.append(f"- all volumes on {', '.join(cleaned)}, with their data (cloudlet:cleanup)")

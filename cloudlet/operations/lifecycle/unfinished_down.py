@@ -12,9 +12,10 @@ from pathlib import Path
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.toolchain.layout import current_layout
-from components.dynamic.revisions import REVISION
 from components.project import atomic_file
 from components.project.hints import hint
+from components.state.records import Record
+from components.state.swarms import DeployedRollCall, DeployedSwarm
 
 
 def marker(stack: PulumiStack) -> Path:
@@ -60,13 +61,9 @@ def _marked(stack: PulumiStack) -> tuple[str, int]:
 def _swarm_in_state(stack: PulumiStack) -> tuple[str, int]:
     """Returns a hash that identifies the last `up` or `restore` (empty if Pulumi's state has no
     swarm), and the number of resources that have Pulumi's option ``deleted_with``."""
-    resources = stack.resources()
-    if not any(resource["type"].endswith("cloudlet:SwarmInit") for resource in resources):
+    saved = stack.resources()
+    if not DeployedSwarm.all(saved):
         return "", 0
-    revisions = [
-        resource["inputs"].get(REVISION)
-        for resource in resources
-        if resource["type"].endswith("cloudlet:RollCall")
-    ]
+    revisions = [roll_call.revision for roll_call in DeployedRollCall.all(saved)]
     digest = hashlib.sha256(json.dumps(revisions, sort_keys=True).encode()).hexdigest()
-    return digest, sum("deletedWith" in resource for resource in resources)
+    return digest, sum(record.deleted_with is not None for record in Record.all(saved))

@@ -20,8 +20,7 @@ from cloudlet.operations.volumes import backup_status, conflicts, standbys, unsa
 from components.project.hints import hint
 from components.remote.parallel import in_background
 from components.remote.ssh import PhoneError
-from components.state.identities import phone_name
-from components.state.saved_state import of_type
+from components.state.phones import DeployedPhone
 from components.volumes.backup_lineage import Comparison
 from components.volumes.standby import Protected
 
@@ -161,7 +160,7 @@ def _answered(reports: Mapping[str, TaskReport | PhoneError]) -> dict[str, TaskR
 
 def _phones(seen: HealthReport) -> Iterable[Problem]:
     configured = seen.lab.configured
-    deployed = [*map(phone_name, of_type(seen.recorded.resources, "Contact"))]
+    deployed = [phone.name for phone in DeployedPhone.all(seen.recorded.resources)]
     return phone_problems.problems(
         configured.phones, seen.cluster, configured.registry_phone, deployed
     )

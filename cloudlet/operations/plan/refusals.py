@@ -6,6 +6,7 @@ from cloudlet.pulumi_run.events import EngineStep, Props
 from components.members.swarm_init import immutable_changes
 from components.stacks import fixed_names, rollout_plan
 from components.state import identities
+from components.state.phones import endpoint
 
 from .events import UNKNOWN
 
@@ -32,7 +33,7 @@ def of_successor(removed: EngineStep, added: EngineStep, old: Props, new: Props)
 def _marks(kind: str, inputs: Props) -> set[object]:
     match kind:
         case "Contact":
-            return {(inputs["phone"]["name"], identities.endpoint(inputs["phone"]))}
+            return {(inputs["phone"]["name"], endpoint(inputs["phone"]))}
         case "KnownManagers":
             return {*inputs.get("endpoints", ())} - {UNKNOWN}
         case "Compatibility":
