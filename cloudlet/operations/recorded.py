@@ -68,11 +68,12 @@ def parse(saved: Saved) -> RecordedState:
     services, stacks = DeployedService.all(saved), DeployedStack.all(saved)
     names = [service.name for service in services]
     names += [one.name for one in DockerService.all(saved) if one.name]
+    volumes = (one.stored for one in DeployedVolumes.all(saved) if one.stored)
     return RecordedState(
         resources=saved,
         services=frozenset(names),
         outputs=swarms.exports(saved),
-        volumes=next((one.stored for one in DeployedVolumes.all(saved) if one.stored), {}),
+        volumes=next(volumes, dict[str, Any]()),
         stacks={service: stack.name for stack in stacks for service in stack.services},
         versions=_versions(services, stacks),
         looked_up={

@@ -23,6 +23,7 @@ from components.services import spec_secrets
 from components.services.health_checks import seconds_to_install_check
 from components.services.ports import ServerPorts, server_ports
 from components.services.spec_changes import KNOWN_SECRETS, Legend
+from components.state.stacks import ServiceRecord
 
 from .rollout_props import HANDOVER, LATE_TEXTS, TRIAL
 
@@ -103,7 +104,9 @@ class RolloutArgs:
     handover: pulumi.Output[HandoverProps | None] | None = None
     predecessors: pulumi.Input[Mapping[str, str] | None] = None
     """For the next `up`; see ``handover/service_plan.py``."""
-    moved: Callable[[str, str], pulumi.ResourceOptions | None] = lambda _noun, _name: None
+    moved: Callable[[type[ServiceRecord], str], pulumi.ResourceOptions | None] = (
+        lambda _kind, _name: None
+    )
     """Returns the alias of a resource, if a different stack had a service of this name."""
 
     @classmethod

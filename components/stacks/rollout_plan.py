@@ -19,6 +19,7 @@ from components.run import shared
 from components.services import filled_folders, spec_changes
 from components.services.drift import changed_keys
 from components.services.spec_secrets import texts
+from components.state.stacks import DockerService
 from components.volumes import downgrade_inputs, renewal
 
 from . import data_warnings
@@ -142,12 +143,8 @@ def _plain_texts(service_id: str | None) -> set[str]:
     service's whole definition in that resource."""
     urn = getattr(current_call()[1], "urn", "")
     saved = targeting.state_of(urn) if urn and service_id else ()
-    return {
-        text
-        for resource in saved
-        if resource.get("id") == service_id
-        for _, text in texts(resource)
-    }
+    services = (one for one in DockerService.all(saved) if one.id == service_id)
+    return {text for service in services for _, text in texts(service.resource)}
 
 
 def replaced_inputs(service: str, read: Callable[[], Props]) -> Props:

@@ -1,1 +1,1 @@
-"""Pulumi's state: reading it as typed records, editing it, and its older formats."""
+"""Reads Pulumi's state, and converts what older releases have stored there."""

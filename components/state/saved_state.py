@@ -12,7 +12,7 @@ import json
 import os
 import subprocess
 import zlib
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -25,7 +25,6 @@ from components.project.processes import capture
 from components.run import shared
 
 from . import migration
-from .raw import SavedResource
 from .records import Record, Saved, current
 
 # What `pulumi stack export` prints. Its key `deployment` always has a dictionary.
@@ -146,17 +145,3 @@ def _read_in_run(stack: str, *, decrypt: bool) -> Saved | UnreadableStateError:
         except UnreadableStateError as error:
             failure = error
     return failure
-
-
-def of_type(saved: Iterable[SavedResource], noun: str) -> list[SavedResource]:
-    """Returns cloudlet's dynamic resources of one type, such as ``RollCall``."""
-    return [resource for resource in saved if resource["type"].endswith(f"/cloudlet:{noun}")]
-
-
-def plain(value: Any) -> Any:
-    """Returns a property of a decrypted state without Pulumi's wrapper around a secret."""
-    match value:
-        case {"4dabf18193072939515e22adb298388d": _, "plaintext": str(text)}:
-            return plain(json.loads(text))
-        case _:
-            return value

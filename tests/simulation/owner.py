@@ -9,13 +9,13 @@ from types import SimpleNamespace
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.volumes import failover as failover_command
 from cloudlet.operations.volumes import homes, move
 from components.dynamic import changed_keys
 from components.placement.groups import VolumeGroup
 from components.project import run_options
 from components.remote.ssh import Host, PhoneError
+from components.state import state_edits
 from components.updates.steps import UpdateError
 from components.volumes import image_records
 from components.volumes.failover import FailoverProvider, StandbyProvider

@@ -8,7 +8,6 @@ from pathlib import Path
 from cloudlet.operations import program_lab
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.operations.lifecycle import stored_keys
 from cloudlet.operations.nodes import SwarmNode, list_nodes
 from cloudlet.operations.prompts import confirm, passphrase
 from cloudlet.operations.pulumi_cli import ROOT
@@ -23,6 +22,7 @@ from components.project.sizes import format_size
 from components.remote.engine_api import engine
 from components.remote.ssh import Host
 from components.remote.swarm_api import cluster_id, swarm_state
+from components.state import ssh_keys
 from components.state.saved_state import resources_in
 from components.volumes import image_records
 
@@ -61,7 +61,7 @@ def back_up(
             saved = tuple(_save(lab, phone_volume, writer, echo) for phone_volume in held)
             swarm = swarm_folder.download(host)
             echo(f"saved the swarm's data of {host.name}")
-            state = stored_keys.without_keys(lab.stack.read_state())
+            state = ssh_keys.without_keys(lab.stack.read_state())
             last = last_deployment.parse(resources_in(state))
             keys = {Path(phone.key_file) for phone in lab.hosts.values()}
             paths = _recorded_paths(lab, echo)

@@ -8,7 +8,6 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import (
     DeployedLab,
 )
-from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.nodes import list_nodes_from
 from components.project.hints import hint
 from components.project.program_terms import by_form
@@ -24,6 +23,7 @@ from components.remote.ssh import (
     connect,
 )
 from components.remote.swarm_api import cluster_id, swarm_state
+from components.state import state_edits
 from components.state.saved_state import resources_in
 
 from .archive import Backup

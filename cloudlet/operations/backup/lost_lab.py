@@ -13,7 +13,7 @@ from cloudlet.operations.labs import (
     DeployedLab,
     with_passwords,
 )
-from cloudlet.operations.lifecycle import state_edits, stored_keys
+from cloudlet.operations.lifecycle import stored_keys
 from cloudlet.operations.nodes import parse
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import ROOT
@@ -34,6 +34,7 @@ from components.remote.ssh import (
     connect,
 )
 from components.remote.swarm_api import delete_node, nodes_by_id, swarm_state
+from components.state import ssh_keys, state_edits
 
 from . import newer_data
 from .archive import Backup, OpenedBackup
@@ -149,7 +150,7 @@ def _restore_state(
             lab.stack.set(f'cloudlet:phones["{name}"].hostKey', key)
     # The state has folders' released versions, whose files the next `up` must keep.
     Receipts(ROOT, lab.stack.name).forget()
-    lab.stack.replace_state(stored_keys.without_keys(state))
+    lab.stack.replace_state(ssh_keys.without_keys(state))
     stored_keys.use_own_key(lab.stack)
     echo(f"restored Pulumi's state of {backup.day}")
 

@@ -12,12 +12,12 @@ from cloudlet.operations.labs import (
     of_lost_program,
     open_lab,
 )
-from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.prompts import passphrase
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.operations.updates import from_backup, running_lab
 from cloudlet.operations.volumes import mounted, restore_plan, volume_restore
 from components.project.hints import hint
+from components.state import state_edits
 
 from . import archive, lost_lab, project_restore
 from .archive import OpenedBackup

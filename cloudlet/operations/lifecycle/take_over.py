@@ -18,9 +18,8 @@ from components.phones.roll_call import if_a_phone_is_off
 from components.project import atomic_file, ownership
 from components.remote.parallel import query_all
 from components.remote.ssh import AuthenticationError, Host, OtherLabError, connect
+from components.state import state_edits
 from components.state.saved_state import resources_in
-
-from . import state_edits
 
 # Longer than the connect timeout, so that the error says that the phone is off.
 PROBE_TIMEOUT_SECONDS = 20.0

@@ -13,7 +13,6 @@ from typing import Any
 from cloudlet.operations import passphrase
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import open_lab, own_values
-from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.operations.volumes.homes import stored_outputs, warnings
@@ -26,6 +25,7 @@ from components.project.hints import hint, option_hint
 from components.remote import key_mode
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, PortClosedError, connect
+from components.state import state_edits
 
 from . import cables, contact_settings, stock_image
 from .contact_settings import ContactSettings, KnownPhone
@@ -106,11 +106,7 @@ def advise(
 ) -> str:
     """Returns the next step, given the ``addresses`` that the phones now have in the lab's file."""
     joined = state_edits.manager_addresses(state)
-    moved = [
-        name
-        for name, old in joined.items()
-        if isinstance(old, str) and addresses.get(name) not in (None, old)
-    ]
+    moved = [name for name, old in joined.items() if old and addresses.get(name) not in (None, old)]
     up = f"`{hint('up', stack=stack.name)}`"
     take_over = f"`{hint('take-over', stack=stack.name)}`"
     if not moved:

@@ -12,7 +12,6 @@ from functools import partial
 from cloudlet.operations import passphrase
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import own_values
-from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.plural import count_of
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import PulumiStack
@@ -23,6 +22,7 @@ from components.project.hints import hint
 from components.project.polling import Deadline, clock
 from components.remote.parallel import gather
 from components.remote.ssh import Host, UnreachableError, load_key
+from components.state import state_edits
 
 from . import adopt, cabled_phone, cables, contact_settings, free_places, stock_image
 from .adoption import Adoption, PendingWrite

@@ -4,7 +4,6 @@ from collections.abc import Callable, Sequence
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.nodes import LIST_TIMEOUT_SECONDS, list_nodes_from
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.volumes import homes
@@ -15,6 +14,7 @@ from components.remote.engine_api import engine
 from components.remote.parallel import query_reachable
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import cluster_id, swarm_state
+from components.state import state_edits
 
 from . import carry_over, sole_manager
 

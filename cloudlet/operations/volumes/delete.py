@@ -5,12 +5,12 @@ from contextlib import suppress
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.prompts import confirm
 from components.compose.spelling import nearest
 from components.project.hints import hint
 from components.project.sizes import format_size
 from components.remote.swarm_api import NoManagerError
+from components.state import state_edits
 from components.volumes import advice, in_swarm, inventory, on_phones, stores
 from components.volumes.decision import DataState, VolumeVerdict, decide
 from components.volumes.scan_model import MOVED, Copy, Kind, VolumeScan

@@ -8,7 +8,6 @@ from typing import Any
 from cloudlet.operations import last_deployed
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.program.stack_files import stacks
 from cloudlet.pulumi_run import exports
@@ -21,6 +20,7 @@ from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import Host
 from components.remote.swarm_api import any_manager
+from components.state import state_edits
 from components.state.saved_state import resources_in
 from components.state.storage import stored_volumes
 from components.volumes import choosing, inventory

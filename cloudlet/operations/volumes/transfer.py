@@ -10,7 +10,6 @@ from dataclasses import dataclass, replace
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.operations.lifecycle import state_edits
 from components.failover.record import OFF, Record
 from components.placement.groups import VolumeGroup, meets
 from components.project.errors import CloudletError
@@ -19,6 +18,7 @@ from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service, name_of, nodes_by_id
 from components.services.waiting import ServiceFailedError, wait_restarted
+from components.state import state_edits
 from components.volumes import backup_lineage, choosing, in_swarm, on_phones, replacing, stores
 from components.volumes.replacing import NoRoomError, VolumeReplacement
 from components.volumes.scan_model import Copy, Kind

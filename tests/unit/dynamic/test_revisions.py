@@ -8,13 +8,13 @@ from typing import Any
 import pytest
 from pulumi.output import UNKNOWN
 
-from cloudlet.operations.lifecycle import state_edits
 from components.dynamic import lab_lock
 from components.dynamic.revisions import Stamp
 from components.phones.roll_call import RollCallProvider
 from components.project import ownership
 from components.remote.ssh import Host, PhoneError
 from components.run import shared
+from components.state import state_edits
 
 NAMES = ("m1", "m2", "m3")
 NEWS = {

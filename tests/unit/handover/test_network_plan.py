@@ -25,7 +25,7 @@ def saved(key, made, created="1", resource=None):
     return [
         {"type": "dynamic/cloudlet:Compatibility", "parent": stack, "inputs": {"stack": stack}},
         {
-            "type": network_plan.NETWORK_TYPE,
+            "type": "docker:index/network:Network",
             "urn": f"urn:pulumi:dev::lab::type::{name}",
             "id": f"id-{name}",
             "parent": stack,

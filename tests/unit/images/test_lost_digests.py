@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 from fake_manager import ACCESS, Manager, talking
 
-from cloudlet.operations.lifecycle.state_edits import with_images_to_check
 from components.images import locked_images
 from components.images.image import ImageProvider
 from components.project.errors import CloudletError
 from components.remote.engine_api import EngineError
+from components.state.state_edits import with_images_to_check
 
 OLD, NEW = (f"web:1@sha256:{letter * 64}" for letter in "ab")
 INPUTS = {"image": "web:1", "key": "image", **ACCESS}

@@ -14,7 +14,6 @@ from cloudlet import Phone, Stack, Swarm
 from cloudlet.cli import main, own_program, prepare
 from cloudlet.operations import labs, program_lab
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.monitoring import service_problems
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.volumes import running_images
@@ -24,6 +23,7 @@ from components.remote import scripts
 from components.remote.ssh import PhoneError
 from components.run import begin_run
 from components.stacks import rollout_plan
+from components.state import state_edits
 from components.volumes import version_messages
 from tests import library_example
 

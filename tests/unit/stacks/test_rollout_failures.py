@@ -8,11 +8,11 @@ from typing import Any
 import pytest
 from fake_manager import ACCESS, Manager, talking
 
-from cloudlet.operations.lifecycle import state_edits
 from components.compose.model import ENDLESS
 from components.remote.ssh import PhoneError
 from components.services import health_checks, one_time, rollback
 from components.stacks import rollout
+from components.state import state_edits
 
 pytestmark = pytest.mark.usefixtures("clock")
 

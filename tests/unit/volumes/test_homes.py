@@ -9,11 +9,11 @@ from unittest.mock import Mock
 import pytest
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.volumes import move
 from components.phones import copy_places
 from components.placement.groups import VolumeGroup
 from components.remote.ssh import Host, PhoneError, UnreachableError
+from components.state import state_edits
 from components.volumes import advice, choosing, inventory, on_phones
 from components.volumes.scan_model import Copy, HomeError, Inventory, Kind
 from components.volumes.volume_homes import VolumesProvider

@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from cloudlet.operations.lifecycle import state_edits
+from components.state import state_edits
 from tests.lab.support import admins, own_name, pulumi_lab
 from tests.lab.support.admins import at_terminal, tasks
 from tests.lab.support.harness import Lab

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 import components
-from cloudlet.operations.lifecycle.state_edits import replace_phone
 from components.images import sent_images
 from components.project import run_options
+from components.state.state_edits import replace_phone
 from tests.unit.operations_samples import host_key, state_of
 
 KIND = "pulumi-python:dynamic/cloudlet"

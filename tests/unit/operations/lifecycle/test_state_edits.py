@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from cloudlet.operations.lifecycle.state_edits import (
+from components.state.state_edits import (
     as_workers,
     host_keys,
     remove_phone,

@@ -7,6 +7,7 @@ import pytest
 
 from cloudlet.operations.backup import archive
 from cloudlet.operations.lifecycle import stored_keys
+from components.state import ssh_keys
 from tests.lab.support.harness import BACKUP_PASSPHRASE
 from tests.lab.support.released import RECORDED
 
@@ -36,7 +37,7 @@ def encrypted(resources):
 def test_no_command_keeps_its_connection_even_in_an_interrupted_step(state):
     pending = {"type": "updating", "resource": copy.deepcopy(commands(state)[0])}
     state["deployment"]["pending_operations"] = [pending]
-    cleaned = stored_keys.without_keys(state)
+    cleaned = ssh_keys.without_keys(state)
     assert encrypted(commands(state)) == {True}
     interrupted = cleaned["deployment"]["pending_operations"][0]["resource"]
     assert encrypted([*commands(cleaned), interrupted]) == {False}
@@ -46,11 +47,11 @@ def test_todays_commands_and_the_users_own_stay_as_they_are(state):
     today, own, *_ = commands(state)
     today["inputs"]["update"] = today["inputs"]["create"]
     own["inputs"]["create"] = "uptime"
-    assert commands(stored_keys.without_keys(state))[:2] == [today, own]
+    assert commands(ssh_keys.without_keys(state))[:2] == [today, own]
 
 
 def test_up_edits_the_state_once_and_leaves_an_interrupted_run_to_its_recovery(state):
-    cleaned = stored_keys.without_keys(state)
+    cleaned = ssh_keys.without_keys(state)
     interrupted = copy.deepcopy(state)
     interrupted["deployment"]["pending_operations"] = [{"resource": commands(state)[0]}]
 

@@ -5,7 +5,6 @@ from itertools import permutations
 import pytest
 
 from cloudlet.operations.plan import handovers
-from components.handover.network_plan import NETWORK_TYPE
 
 
 def resource(kind, name, **inputs):
@@ -17,7 +16,8 @@ def lab(network, users):
     uses = {"legend": {"networks": [network]}}
     return [
         resource("dynamic/cloudlet:Compatibility", "check", stack="shop"),
-        resource(NETWORK_TYPE, network) | {"inputs": {"name": network, "driver": "overlay"}},
+        resource("docker:index/network:Network", network)
+        | {"inputs": {"name": network, "driver": "overlay"}},
         *(
             resource("dynamic/cloudlet:Rollout", user, service=user, subnets=subnets[user], **uses)
             for user in users

@@ -12,13 +12,13 @@ from fake_phone import FakePhone
 from volume_phone import HOST, VOLUMES, listed, with_volumes
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.volumes import homes, in_place, put_back, running_images
 from components.compose.data_folders import FolderRole
 from components.placement.constraints import Node
 from components.placement.groups import VolumeGroup
 from components.services import holds
 from components.services.waiting import ServiceFailedError
+from components.state import state_edits
 from components.volumes import (
     folder_record,
     image_history,

@@ -9,22 +9,16 @@ import json
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from cloudlet.operations.recorded import outputs_of
 from components.dynamic import revisions
 from components.dynamic.props import REPLACED, UNSETTLED
 from components.images.image import RESTORED
-from components.state.identities import phone_name
 from components.volumes.scan_model import MOVING
 
-_IMAGES = ("cloudlet:Image", "cloudlet:LockedImages")
-_PHONE = "cloudlet:index:Phone"
-_MEMBERSHIP = "cloudlet:Membership"
-_REGISTRY = "cloudlet:Registry"
-_VOLUMES = "cloudlet:Volumes"
-_LOST_VOLUMES = "cloudlet:LostVolumes"
-_DYNAMIC = "pulumi-python:dynamic/cloudlet:"
-# The key by which Pulumi marks an encrypted value.
-_SECRET = "4dabf18193072939515e22adb298388d"
+from . import swarms
+from .phones import DeployedPhone, PhoneComponent
+from .raw import SECRET, SavedResource, dynamic, of_type
+from .saved_state import resources_in
+from .swarms import DeployedMember, DeployedRegistry, DeployedSwarm
 
 
 def replace_phone(state: Mapping[str, Any], phone: str, host_key: str) -> dict[str, Any]:
@@ -68,29 +62,29 @@ def as_workers(state: Mapping[str, Any], phones: Collection[str]) -> dict[str, A
 def with_known_manager(state: Mapping[str, Any], phone: str) -> dict[str, Any]:
     """Returns a Pulumi state that makes `up` renew its list of managers if it lacks ``phone``."""
     changed = copy.deepcopy(dict(state))
-    for outputs in (
-        resource["outputs"] for resource in resources_of_type(changed, "KnownManagers")
-    ):
-        if _SECRET in outputs["hosts"] or all(
+    for outputs in (resource["outputs"] for resource in _of_type(changed, "KnownManagers")):
+        if SECRET in outputs["hosts"] or all(
             host.get("name") != phone for host in outputs["hosts"]
         ):
             outputs[UNSETTLED] = True
     return changed
 
 
-def manager_addresses(state: Mapping[str, Any]) -> dict[str, object]:
-    """Returns the address with which each manager has joined the swarm; a dict if it is secret."""
+def manager_addresses(state: Mapping[str, Any]) -> dict[str, str | None]:
+    """Returns the address with which each manager has joined the swarm; None if it is secret."""
     return {
-        _phone_of(membership): membership["inputs"].get("address")
-        for membership in resources_of_type(state, "Membership")
-        if membership["inputs"].get("role") == "manager"
+        member.name: member.address
+        for member in DeployedMember.all(resources_in(state))
+        if member.role == "manager"
     }
 
 
 def with_images_to_check(state: Mapping[str, Any]) -> dict[str, Any]:
     """Returns a Pulumi state that makes `up` check that the registries still have each image."""
     changed = [
-        _with(resource, **{RESTORED: True}) if resource["type"].endswith(_IMAGES) else resource
+        _with(resource, **{RESTORED: True})
+        if resource["type"] in map(dynamic, ("Image", "LockedImages"))
+        else resource
         for resource in _resources(state)
     ]
     return _with_resources(state, changed)
@@ -100,7 +94,7 @@ def with_services_to_await(state: Mapping[str, Any]) -> dict[str, Any]:
     """Returns a Pulumi state that makes `up` wait until each service runs, even an unchanged one.
     Swarm jobs and services that others wait on to finish are excluded: they need not run again."""
     changed = copy.deepcopy(dict(state))
-    for resource in resources_of_type(changed, "Rollout"):
+    for resource in _of_type(changed, "Rollout"):
         outputs = resource.get("outputs")
         if outputs and not outputs.get("job") and not outputs.get("until_done"):
             outputs[UNSETTLED] = True
@@ -111,9 +105,9 @@ def as_restored(state: Mapping[str, Any]) -> dict[str, Any]:
     """Returns the Pulumi state flagged as restored from a backup, so that `up` and `down` accept it
     although it lacks the changes made to the lab since that backup."""
     changed = copy.deepcopy(dict(state))
-    for resource in resources_of_type(changed, "RollCall"):
+    for resource in _of_type(changed, "RollCall"):
         resource["inputs"][revisions.REVISION] = revisions.RESTORED
-    for resource in resources_of_type(changed, "SwarmEnd"):
+    for resource in _of_type(changed, "SwarmEnd"):
         for part in ("inputs", "outputs"):
             resource.get(part, {}).pop(revisions.LINEAGE, None)
     return changed
@@ -127,20 +121,6 @@ def emptied(state: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def component_names(state: Mapping[str, Any], noun: str) -> list[str]:
-    """Returns the names of cloudlet's components of one type: ``Phone`` or ``Stack``."""
-    return sorted(
-        name_of(resource)
-        for resource in _resources(state)
-        if resource["type"] == f"cloudlet:index:{noun}"
-    )
-
-
-def name_of(resource: Mapping[str, Any]) -> str:
-    """Returns the resource's logical name, which is the last part of its URN."""
-    return resource["urn"].rsplit("::", 1)[-1]
-
-
 def renew_key(state: Mapping[str, Any], old: str, new: str) -> dict[str, Any]:
     """Returns the Pulumi state with a phone's SSH host key replaced wherever it is plain text.
 
@@ -152,34 +132,23 @@ def renew_key(state: Mapping[str, Any], old: str, new: str) -> dict[str, Any]:
 
 def host_keys(state: Mapping[str, Any]) -> dict[str, str]:
     """Returns each phone's host key from the Pulumi stack's outputs."""
-    phones: dict[str, Any] = outputs_of(_resources(state)).get("phones") or {}
+    phones: dict[str, Any] = swarms.exports(resources_in(state)).get("phones") or {}
     return {name: phone["hostKey"] for name, phone in phones.items()}
 
 
 def contacted_host_keys(state: Mapping[str, Any]) -> dict[str, str]:
     """Returns the SSH host key of each phone that `up` has reached, even if that `up` failed."""
-    return {
-        phone_name(contact): contact["outputs"]["host_key"]
-        for contact in resources_of_type(state, "Contact")
-    }
+    return {phone.name: phone.host_key for phone in DeployedPhone.all(resources_in(state))}
 
 
 def swarm_id(state: Mapping[str, Any]) -> str:
     """Returns the swarm's id from Pulumi's state, even if no `up` has succeeded yet."""
-    return next((swarm.get("id", "") for swarm in resources_of_type(state, "SwarmInit")), "")
+    return next((swarm.id for swarm in DeployedSwarm.all(resources_in(state))), "")
 
 
 def is_only_manager(state: Mapping[str, Any], phone: str) -> bool:
     """Returns whether ``phone`` is the swarm's only manager, according to Pulumi's state."""
-    swarms = resources_of_type(state, "SwarmInit")
-    return any(swarm.get("inputs", {}).get("leaders") == [phone] for swarm in swarms)
-
-
-def resources_of_type(state: Mapping[str, Any], noun: str) -> list[dict[str, Any]]:
-    """Returns cloudlet's dynamic resources of one type, such as ``Volumes``."""
-    return [
-        resource for resource in _resources(state) if resource["type"].endswith(f"/cloudlet:{noun}")
-    ]
+    return any(swarm.leaders == [phone] for swarm in DeployedSwarm.all(resources_in(state)))
 
 
 def begin_move(state: Mapping[str, Any], volumes: Collection[str]) -> dict[str, Any]:
@@ -198,7 +167,7 @@ def without_deletion(
     phones that are about to get data for it. After an interruption, `up` then waits for those
     phones, and does not start the volume empty on another."""
     changed = copy.deepcopy(dict(state))
-    for outputs in (resource["outputs"] for resource in resources_of_type(changed, "Volumes")):
+    for outputs in (resource["outputs"] for resource in _of_type(changed, "Volumes")):
         for volume, phones in homes.items():
             if outputs.get("homes", {}).get(volume) == []:
                 outputs["homes"][volume] = [*phones]
@@ -234,7 +203,7 @@ def without_volume(state: Mapping[str, Any], volume: str, generation: int) -> di
     """Returns the Pulumi state with a deleted volume assigned to no phone. ``generation`` is its
     new data version number, which must exceed that of any old copy that may reappear."""
     changed = copy.deepcopy(dict(state))
-    for resource in resources_of_type(changed, "Volumes"):
+    for resource in _of_type(changed, "Volumes"):
         resource["outputs"]["homes"][volume] = []
         resource["outputs"]["generations"][volume] = generation
     return changed
@@ -243,7 +212,7 @@ def without_volume(state: Mapping[str, Any], volume: str, generation: int) -> di
 def with_volumes_to_check(state: Mapping[str, Any]) -> dict[str, Any]:
     """Returns a Pulumi state that makes the next `up` check which volumes each phone has."""
     changed = copy.deepcopy(dict(state))
-    for resource in resources_of_type(changed, "Volumes"):
+    for resource in _of_type(changed, "Volumes"):
         resource["outputs"][UNSETTLED] = True
     return changed
 
@@ -256,18 +225,18 @@ def _with_resources(state: Mapping[str, Any], resources: list[dict[str, Any]]) -
     return {**state, "deployment": {**state["deployment"], "resources": resources}}
 
 
+def _of_type(state: Mapping[str, Any], *nouns: str) -> list[dict[str, Any]]:
+    return of_type(_resources(state), *nouns)
+
+
 def _of_volumes(state: Mapping[str, Any]) -> list[dict[str, Any]]:
-    return [
-        resource["outputs"]
-        for noun in ("Volumes", "VolumeLabels")
-        for resource in resources_of_type(state, noun)
-    ]
+    return [resource["outputs"] for resource in _of_type(state, "Volumes", "VolumeLabels")]
 
 
 def _is_of(resource: Mapping[str, Any], phone: str) -> bool:
-    if resource["type"] == _PHONE:
-        return name_of(resource) == phone
-    if resource["type"].endswith(_REGISTRY):
+    if resource["type"] in PhoneComponent.TYPES:
+        return PhoneComponent(SavedResource(resource)).resource_name == phone
+    if resource["type"] in DeployedRegistry.TYPES:
         return resource["inputs"]["name"] == phone
     return _phone_of(resource) == phone
 
@@ -275,7 +244,7 @@ def _is_of(resource: Mapping[str, Any], phone: str) -> bool:
 def _works_on(resource: Mapping[str, Any], phone: str) -> bool:
     """Returns whether this is a cloudlet resource that acts on this phone or on all phones. It
     checks only the names of the resource's inputs, because their values may be encrypted."""
-    if not resource["type"].startswith(_DYNAMIC):
+    if not resource["type"].startswith(dynamic("")):
         return False
     inputs = resource.get("inputs", {})
     return "phones" in inputs or ("phone" in inputs and resource.get("id") == phone)
@@ -287,8 +256,8 @@ def _with_lost_volumes(state: Mapping[str, Any], phone: str) -> dict[str, Any]:
     Encrypted inputs need no edit, because their old host key already differs from the new one."""
 
     def changed(resource: dict[str, Any]) -> dict[str, Any]:
-        is_record = resource["type"].endswith((_VOLUMES, _LOST_VOLUMES))
-        if is_record and _SECRET not in json.dumps(resource["inputs"]["phones"]):
+        is_record = resource["type"] in map(dynamic, ("Volumes", "LostVolumes"))
+        if is_record and SECRET not in json.dumps(resource["inputs"]["phones"]):
             phones = [
                 {**recorded, "host": {**recorded["host"], "host_key": ""}}
                 if recorded["name"] == phone
@@ -302,13 +271,7 @@ def _with_lost_volumes(state: Mapping[str, Any], phone: str) -> dict[str, Any]:
 
 
 def _phone_of(resource: Mapping[str, Any]) -> str:
-    if not resource["type"].endswith(_MEMBERSHIP):
-        return ""
-    host = resource["inputs"]["phone"]
-    if _SECRET in host:
-        swarm = resource["parent"].rsplit("::", 1)[-1]
-        return name_of(resource).removeprefix(f"{swarm}-")
-    return host["name"]
+    return next((member.name for member in DeployedMember.all([SavedResource(resource)])), "")
 
 
 def _with(resource: Mapping[str, Any], **properties: Any) -> dict[str, Any]:
