@@ -13,12 +13,11 @@ from components.compose.units import whole_numbers
 from components.project import typed_passwords
 from components.project.redaction import SECRET, SHORT_SECRET, is_distinctive, replace_words
 from components.remote.swarm_objects import AttachmentSpec, ServiceSpec
+from components.state.old_specs import doubtful_paths, free_texts
 
 from .docker_spec import ServiceReferences, service_spec
 from .drift import PLACES, value_at
 from .spec_secrets import (
-    doubtful_paths,
-    free_texts,
     number_paths,
     secret_paths,
     texts,

@@ -8,6 +8,7 @@ from components.compose import Service, load, secret_marks
 from components.compose.model import SecretMark
 from components.services import spec_secrets
 from components.services.fingerprints import spec_parts
+from components.state import old_specs
 from tests.unit.operations.plan.test_secret_sources import stacks_of
 
 WEB = Service(name="web", image="web")
@@ -87,5 +88,5 @@ def test_in_an_old_state_each_key_that_had_a_secret_and_each_mount_option_is_dou
     parts = spec_parts(replace(WEB, user="sesame", hostname="plain"), [], ["sesame"])
     mount = {"Target": "/d", "VolumeOptions": {"DriverConfig": {"Options": {"o": "key=1"}}}}
     spec = container(User="sesame", Hostname="plain", Mounts=[mount])
-    assert texts_at(spec, spec_secrets.doubtful_paths(spec, parts)) == ["sesame", "key=1"]
-    assert spec_secrets.free_texts(spec) == {"sesame", "plain", "key=1"}
+    assert texts_at(spec, old_specs.doubtful_paths(spec, parts)) == ["sesame", "key=1"]
+    assert old_specs.free_texts(spec) == {"sesame", "plain", "key=1"}
