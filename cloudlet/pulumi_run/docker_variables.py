@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from components.state.records import Saved
-from components.state.swarms import DockerProvider
+from components.state.swarms import DockerConnection
 
 _CERT_PATH: Final = "DOCKER_CERT_PATH"
 _REDIRECTING: Final = (
@@ -21,7 +21,7 @@ def filter_environment(given: Mapping[str, str], recorded: Saved) -> dict[str, s
     """Returns the environment `given` without the `DOCKER_*` variables that would override the
     inputs of Pulumi's Docker provider. `recorded` lists the resources in Pulumi's state. It matters
     because commands such as `refresh` and `destroy` take the provider's inputs from that state."""
-    follows = any(provider.follows_variables for provider in DockerProvider.all(recorded))
+    follows = any(provider.follows_variables for provider in DockerConnection.all(recorded))
     hidden = set(_REDIRECTING if follows else ())
     # The provider loads these files for every host, and fails if one is missing.
     folder = Path(given.get(_CERT_PATH, ""))

@@ -31,7 +31,7 @@ def holders(saved: Saved) -> dict[tuple[str, str], Holder]:
     stacks = docker_stacks(saved)
     by_name: dict[tuple[str, str], Holder] = {}
     for old in DockerObject.all(saved):
-        if old.name and (old.kind != "networks" or old.is_adopted):
+        if old.kind != "networks" or old.is_adopted:
             hashed = _FINGERPRINT.search(old.mark or old.urn)
             by_name[old.kind, old.name] = Holder(
                 urn=old.urn, stack=stacks[old.parent], fingerprint=hashed[1] if hashed else ""

@@ -201,7 +201,7 @@ def saved_networks(saved: Saved) -> Iterator[SavedNetwork]:
     for old in sorted(DockerObject.all(saved), key=lambda old: old.is_adopted):
         if old.kind == "networks" and old.is_child_of(stacks) and old.is_cloudlets:
             yield SavedNetwork(
-                name=str(old.name),
+                name=old.name,
                 docker_id=old.id,
                 urn=old.urn,
                 stack=stacks[old.parent],

@@ -77,7 +77,8 @@ def image_record(volumes: ImageVolumes) -> dict[str, Any]:
 def image_record_in(inputs: Mapping[str, Any]) -> Mapping[str, Any]:
     """Returns a rollout's :func:`image_record`; empty if it has none. Under ``file:``, it is an
     input of its own, because the input ``storage`` marks a service under ``compose:``."""
-    return inputs.get("storage", {}).get("image") or inputs.get(IMAGE_VOLUMES) or {}
+    storage: Mapping[str, Any] = inputs.get("storage") or {}
+    return storage.get("image") or inputs.get(IMAGE_VOLUMES) or {}
 
 
 def parse(saved: Saved, decrypted: Callable[[], Saved | None] = tuple) -> LastDeployment:
@@ -134,8 +135,8 @@ def _environments(decrypted: Saved) -> dict[str, list[str]]:
 
 
 def _file_configs(saved: Saved) -> frozenset[str]:
-    names = (content.name for content in DockerObject.all(saved) if content.has_data)
-    return frozenset(name.rpartition("-")[0] for name in names if name and "_file" in name)
+    names = filter(None, (content.content_name for content in DockerObject.all(saved)))
+    return frozenset(name.rpartition("-")[0] for name in names if "_file" in name)
 
 
 def archive_parts(decrypted: Saved, volume: str, version: str) -> list[str]:

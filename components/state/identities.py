@@ -82,8 +82,8 @@ def docker_stacks(saved: Saved) -> dict[str, str]:
 
 def components(saved: Saved) -> dict[str, StackComponent]:
     """Returns each ``Stack`` by its name in Docker."""
-    names = docker_stacks(saved)
-    return {names[stack.urn]: stack for stack in StackComponent.all(saved) if stack.urn in names}
+    by_urn = {component.urn: component for component in StackComponent.all(saved)}
+    return {name: by_urn[urn] for urn, name in docker_stacks(saved).items()}
 
 
 def missing_alias(old: str, new: str) -> str:

@@ -47,13 +47,13 @@ def _with_routing(stored: Sequence[_Resource]) -> Iterable[_Resource]:
 
 
 def _is_host_preflight(one: _Resource) -> bool:
-    line = plain(at(one, "inputs.create")) if one["type"] == "command:remote:Command" else None
-    return isinstance(line, str) and "/preflight-" in line and line.endswith(" host")
+    line = plain(at(one, "inputs.create")) if one.get("type") == "command:remote:Command" else None
+    return isinstance(line, str) and one["urn"].endswith("-preflight") and line.endswith(" host")
 
 
 def _with_variables(one: _Resource) -> _Resource:
     """A ``Stack`` had its variables in the place of ``paths``, and of most only the name."""
-    if one["type"] != "cloudlet:index:Stack" or not at(one, "outputs.source.secrets"):
+    if one.get("type") != "cloudlet:index:Stack" or not at(one, "outputs.source.secrets"):
         return one
     source = plain(at(one, "outputs.source"))
     variables = source.get("variables", {}) | dict.fromkeys(source.pop("secrets"))
@@ -63,7 +63,7 @@ def _with_variables(one: _Resource) -> _Resource:
 def _with_marks(one: _Resource) -> _Resource:
     """A rollout had no input ``storage``, but a label for each mirrored folder. The step must not
     add that input, which also says that a service is under `compose:`."""
-    if one["type"] != dynamic("Rollout") or at(one, "inputs.storage") is not None:
+    if one.get("type") != dynamic("Rollout") or at(one, "inputs.storage") is not None:
         return one
     container = at(one, "inputs.spec.TaskTemplate.ContainerSpec")
     labels: dict[str, Any] = plain(at(container, "Labels")) or {}

@@ -102,13 +102,18 @@ class DockerObject(Record):
 
     TYPES = (*_KINDS, dynamic("TakenOver"), dynamic("TemplatedContent"))
 
-    name = Maybe[str]("inputs.name")
     mark = Maybe[str]("inputs.mark")
     data = Maybe[str]("inputs.data")
     driver = Maybe[str]("inputs.driver")
+    _name = Maybe[str]("inputs.name")
     _kind = Always[str]("inputs.kind")
     _subnets = Maybe[list[Any]]("inputs.subnets")
     _pools = Maybe[list[Props]]("inputs.ipamConfigs")
+
+    @property
+    def name(self) -> str:
+        """Its name in Docker. If that is encrypted, its URN, which is the name of no object."""
+        return self._name or self.urn
 
     @property
     def kind(self) -> str:
@@ -119,8 +124,9 @@ class DockerObject(Record):
         return self.noun == "TakenOver"
 
     @property
-    def has_data(self) -> bool:
-        return at(self.resource, "inputs.data") is not None
+    def content_name(self) -> str | None:
+        """The readable name of a secret or config whose data the state has."""
+        return None if at(self.resource, "inputs.data") is None else self._name
 
     @property
     def is_cloudlets(self) -> bool:

@@ -95,7 +95,7 @@ class DeployedSite(Record):
     routes = Maybe[dict[str, str]]("inputs.routes")
 
 
-class DockerProvider(Record):
+class DockerConnection(Record):
     """A provider of pulumi-docker: a swarm's, or the user's own."""
 
     TYPES = ("pulumi:providers:docker",)

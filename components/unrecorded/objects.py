@@ -166,7 +166,7 @@ def recorded_in(saved: Saved) -> list[Recorded]:
     objects = [
         Recorded(
             kind=old.kind,
-            name=str(old.name),
+            name=old.name,
             id=old.id,
             is_adopted=old.is_adopted,
             is_retained=bool(old.is_retained),

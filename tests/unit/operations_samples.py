@@ -139,7 +139,8 @@ def state_of(*phones: str) -> list[dict[str, Any]]:
             _dynamic("Condition", f"{phone}-condition", parent=component),
         ]
     contacts = [_urn("Contact", f"{phone}-contact") for phone in phones]
-    resources.append(_dynamic("SwarmInit", "swarm-init", dependencies=contacts))
+    init = _dynamic("SwarmInit", "swarm-init", inputs={"leaders": [*phones]}, dependencies=contacts)
+    resources.append(init | {"id": "swarm"})
     for phone in phones:
         resources.append(
             _dynamic(

@@ -22,7 +22,11 @@ networks: {default: {name: shared}}
 PARENT = "a::cloudlet:index:Stack::wiki"
 # The stack wiki, which the program no longer declares, has a different network of that name.
 SAVED = [
-    {"type": "dynamic/cloudlet:Compatibility", "parent": PARENT, "inputs": {"stack": "wiki"}},
+    {
+        "type": "pulumi-python:dynamic/cloudlet:Compatibility",
+        "parent": PARENT,
+        "inputs": {"stack": "wiki"},
+    },
     {
         "type": "docker:index/network:Network",
         "urn": "a::wiki-default-0123abcd",

@@ -23,7 +23,11 @@ def saved(key, made, created="1", resource=None):
     }
     name = resource or f"{stack}-{key}{network_suffix(made)}"
     return [
-        {"type": "dynamic/cloudlet:Compatibility", "parent": stack, "inputs": {"stack": stack}},
+        {
+            "type": "pulumi-python:dynamic/cloudlet:Compatibility",
+            "parent": stack,
+            "inputs": {"stack": stack},
+        },
         {
             "type": "docker:index/network:Network",
             "urn": f"urn:pulumi:dev::lab::type::{name}",
@@ -117,7 +121,7 @@ def test_a_network_that_was_deleted_for_a_failed_successor_is_created_again():
 
 def rollout(**inputs):
     return {
-        "type": "dynamic/cloudlet:Rollout",
+        "type": "pulumi-python:dynamic/cloudlet:Rollout",
         "parent": "s",
         "inputs": {"service": "s_web"} | inputs,
     }

@@ -51,7 +51,11 @@ def test_after_a_restore_only_a_lost_version_is_replaced_and_named(
     talk: Any, capsys: pytest.CaptureFixture[str], refusal: str, tag: str, used: str
 ) -> None:
     talk(registry(refusal, tag))
-    saved = {"type": "cloudlet:Image", "inputs": INPUTS, "outputs": {**INPUTS, "reference": OLD}}
+    saved = {
+        "type": "pulumi-python:dynamic/cloudlet:Image",
+        "inputs": INPUTS,
+        "outputs": {**INPUTS, "reference": OLD},
+    }
     state = with_images_to_check({"deployment": {"resources": [saved]}})
     olds, provider = state["deployment"]["resources"][0]["outputs"], ImageProvider()
     assert provider.diff("web:1", olds, INPUTS).changes
@@ -78,7 +82,11 @@ def test_a_lost_version_of_the_lock_file_fails_unless_a_phone_has_it(
 def test_after_a_restore_the_versions_of_the_lock_file_are_checked_again(talk: Any) -> None:
     talk(registry("manifest unknown", NEW))
     props = {"images": [OLD], "logins": [""], "phones": [], **ACCESS}
-    saved = {"type": "cloudlet:LockedImages", "inputs": props, "outputs": {"images": [OLD]}}
+    saved = {
+        "type": "pulumi-python:dynamic/cloudlet:LockedImages",
+        "inputs": props,
+        "outputs": {"images": [OLD]},
+    }
     provider = locked_images.LockedImagesProvider()
     assert not provider.diff("locked-images", saved["outputs"], props).changes
     state = with_images_to_check({"deployment": {"resources": [saved]}})

@@ -21,6 +21,8 @@ from components.phones.contact import ContactProvider
 from components.project.errors import CloudletError
 from components.stacks.compatibility import CompatibilityProvider
 from components.state import identities
+from components.state.storage import DeployedVolumeLabels, DeployedVolumes
+from components.state.swarms import DeployedManagers, DeployedMember
 from components.volumes.volume_homes import VolumesProvider
 from tests.lab.support.school import SCHOOL, UPGRADED
 from tests.lab.support.school_edits import NET
@@ -110,18 +112,21 @@ def test_a_deletion_leaves_the_phone_of_its_successor(call, method, changes, is_
 def test_a_renamed_phone_and_swarm_find_their_membership_and_volumes():
     phone = BY_NAME["phone-2-contact"]["inputs"]["phone"] | {"name": "kitchen"}
     found = identities.contact(SAVED, "phone-2", phone)
-    assert identities.membership(SAVED, SWARM_ID, found) == [BY_NAME["swarm-phone-2"]]
+    assert identities.membership(SAVED, SWARM_ID, found) == [
+        DeployedMember(BY_NAME["swarm-phone-2"])
+    ]
     assert identities.contact(SAVED, "kitchen", phone) is None
     assert identities.contact(SAVED, "phone-2", phone | {"host_key": "other"}) is None
-    for noun, name in (("Volumes", "volumes"), ("VolumeLabels", "volume-labels")):
-        assert identities.in_swarm(SAVED, noun, SWARM_ID) == [BY_NAME[name]]
-        assert identities.in_swarm(SAVED, noun, "other") == []
+    for kind, name in ((DeployedVolumes, "volumes"), (DeployedVolumeLabels, "volume-labels")):
+        assert identities.in_swarm(SAVED, kind, SWARM_ID) == [kind(BY_NAME[name])]
+        assert identities.in_swarm(SAVED, kind, "other") == []
 
 
 def test_two_phones_with_one_first_name_are_told_apart_by_their_address():
     twins = [BY_NAME[f"phone-{it}-contact"] | {"id": "first"} for it in (1, 2)]
     for own in twins:
-        assert identities.contact(twins, "first", own["inputs"]["phone"] | {"host_key": ""}) is own
+        login = own["inputs"]["phone"] | {"host_key": ""}
+        assert identities.contact(twins, "first", login).resource is own
 
 
 def test_a_swarm_with_secret_addresses_is_recognized_by_a_host_key():
@@ -129,7 +134,7 @@ def test_a_swarm_with_secret_addresses_is_recognized_by_a_host_key():
     swarm = BY_NAME["swarm-managers"] | {"inputs": {"hosts": {"ciphertext": "v1:b"}}}
     unrelated = swarm | {"propertyDependencies": None}
     assert identities.swarms_on([phone, swarm, unrelated], [phone["outputs"]["host_key"]]) == [
-        swarm
+        DeployedManagers(swarm)
     ]
     assert not identities.swarms_on([phone, swarm], ["ssh-ed25519 other"])
 
@@ -170,7 +175,7 @@ def test_children_have_their_old_urns_even_after_a_failed_run_has_renamed_their_
 
 def test_a_swarm_is_recognized_in_a_restored_state_that_lacks_its_phones():
     key, saved = BY_NAME["phone-1-contact"]["outputs"]["host_key"], [BY_NAME["swarm-managers"]]
-    assert identities.swarms_on(saved, [key]) == saved
+    assert identities.swarms_on(saved, [key]) == DeployedManagers.all(saved) != []
 
 
 def test_a_refused_rename_looks_up_no_newer_image(call):

@@ -192,7 +192,9 @@ def test_a_manager_restored_at_a_new_address_is_reported_works_alone_and_takes_n
 )
 def test_adopt_advises_take_over_when_managers_have_new_addresses(now, commands):
     inputs = ({"phone": {"name": it}, "address": OLD, "role": "manager"} for it in "ab")
-    resources = [{"type": "dynamic/cloudlet:Membership", "inputs": it} for it in inputs]
+    resources = [
+        {"type": "pulumi-python:dynamic/cloudlet:Membership", "inputs": it} for it in inputs
+    ]
     advice = adopt.advise(
         SimpleNamespace(name="lab"), {"deployment": {"resources": resources}}, now
     )

@@ -18,6 +18,7 @@ from components.project import run_options
 from components.remote.ssh import PhoneError
 from components.services.filled_folders import read_only_advice
 from components.services.fingerprints import spec_digest
+from components.state.stacks import DeployedService
 from components.volumes import on_phones
 
 MANY = {"deploy": {"replicas": 4}}
@@ -43,9 +44,13 @@ class ReleasedApp(ComposeApp):
             "Configs": [{"ConfigName": key} for key in spec.configs],
         }
         labels = spec.services[f"dir-src-{folder.mark}"].labels
-        inputs = [{"name": k, "data": base64.b64encode(it.data)} for k, it in spec.configs.items()]
-        inputs.append({"spec": {"Labels": labels, "TaskTemplate": {"ContainerSpec": container}}})
-        self.state = [{"inputs": it} for it in inputs]
+        inputs = {"spec": {"Labels": labels, "TaskTemplate": {"ContainerSpec": container}}}
+        self.state = [{"type": DeployedService.TYPES[0], "inputs": inputs}]
+        for name, config in spec.configs.items():
+            inputs = {"name": name, "data": base64.b64encode(config.data)}
+            self.state.append(
+                {"type": "docker:index/serviceConfig:ServiceConfig", "inputs": inputs}
+            )
         return spec
 
     def clone_without(self, *names):

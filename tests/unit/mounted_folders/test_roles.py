@@ -11,6 +11,7 @@ from components.compose import ComposeError
 from components.mounted_folders import checksums, last_deployment
 from components.mounted_folders.app_folder import AppFolder
 from components.services.fingerprints import spec_digest
+from components.state import migration
 
 
 @pytest.fixture
@@ -86,7 +87,7 @@ def test_a_released_lab_keeps_its_roles(app, labels, expected):
     app.write({"d/photo": LARGE})
     container = {"Labels": labels, "Mounts": [{"Source": "app_dir-d"}]}
     inputs = {"service": "app_web", "spec": {"TaskTemplate": {"ContainerSpec": container}}}
-    app.last = last_deployment.parse([{"type": ROLLOUT, "inputs": inputs}])
+    app.last = last_deployment.parse(migration.resources([{"type": ROLLOUT, "inputs": inputs}]))
     assert role(app.plan()) == expected
 
 

@@ -30,12 +30,14 @@ config:
 """
 RESOURCES = [
     {"type": "pulumi:pulumi:Stack", "outputs": {"phones": {"phone-2": {"hostKey": "a b"}}}},
+    {"type": "cloudlet:index:Stack", "urn": "urn::shop"},
     {
         "type": "pulumi-python:dynamic/cloudlet:Compatibility",
+        "parent": "urn::shop",
         "inputs": {"stack": "shop", "services": {"web": {}, "agent": {}, "db": {}}},
     },
     *(
-        {"type": "pulumi-python:dynamic/cloudlet:Rollout", "inputs": inputs}
+        {"type": "pulumi-python:dynamic/cloudlet:Rollout", "parent": "urn::shop", "inputs": inputs}
         for inputs in (
             {"service": "shop_web", "replicas": 2.0},
             {"service": "shop_agent", "replicas": -1.0},
@@ -70,7 +72,7 @@ def test_the_end_of_up_asks_a_remote_backend_for_the_state_once(stack, monkeypat
     monkeypatch.setenv("PULUMI_OPTION_CONFIG_FILE", str(stack.file))
     monkeypatch.setattr(lifecycle, "pulumi", lambda *_, **__: 0)
     monkeypatch.setattr(logins, "connect", Mock(side_effect=UnreachableError("off")))
-    export = Mock(return_value={"deployment": {"resources": RESOURCES[2:]}})
+    export = Mock(return_value={"deployment": {"resources": RESOURCES[3:]}})
     monkeypatch.setattr(PulumiStack, "read_state", export)
     assert lifecycle.up("school") == 0
     export.assert_called_once()

@@ -74,7 +74,11 @@ def resources(recorded):
     outputs = {"cleanup": recorded}
     return [
         {"type": "cloudlet:index:Phone", "urn": "urn::p1"},
-        {"type": "dynamic/cloudlet:Contact", "urn": "urn::p1-contact", "outputs": outputs},
+        {
+            "type": "pulumi-python:dynamic/cloudlet:Contact",
+            "urn": "urn::p1-contact",
+            "outputs": outputs,
+        },
     ]
 
 
@@ -94,7 +98,7 @@ def test_a_setting_that_no_up_has_seen_removes_nothing(remaining, monkeypatch):
 
 
 def test_the_prompt_says_what_happens_to_the_volumes(remaining):
-    question = removals.removed_by_down("school", {"deployment": {"resources": resources(BOTH)}})
+    question = removals.removed_by_down("school", resources(BOTH))
     assert ("all volumes on p1" in question) == ("volumes" in remaining)
     assert ("Volumes stay" in question) == ("volumes" not in remaining)
 
@@ -161,8 +165,8 @@ def test_down_deletes_the_volumes_only_if_the_program_still_says_so(
     own_program, monkeypatch, recorded, in_code, status, removed
 ):
     confirm(monkeypatch, recorded, in_code, status)
-    state = {"deployment": {"resources": resources(recorded)}}
-    assert ("all volumes on p1" in removals.removed_by_down("school", state)) == (removed == BOTH)
+    question = removals.removed_by_down("school", resources(recorded))
+    assert ("all volumes on p1" in question) == (removed == BOTH)
     assert removed_by_destroy(monkeypatch, recorded) == removed
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from cloudlet.pulumi_run.recovery import _unfinished, latest, prepare
+from cloudlet.pulumi_run.recovery import _unfinished, prepare
 from cloudlet.pulumi_run.short_commands import PulumiCli
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.lab_files import check_command
@@ -20,7 +20,7 @@ def cli(folder):
 
 
 def deployment(folder):
-    return latest(cli(folder))
+    return cli(folder).read_state()
 
 
 def state(folder: Path, **operations: str) -> Path:

@@ -7,18 +7,26 @@ import pytest
 
 from components.project import ownership
 from components.remote import shell, ssh
+from components.state import swarms
 from tests.unit import ssh_server
 from tests.unit.keys import private_key
 
-ROLL_CALL = {"type": "dynamic/cloudlet:RollCall", "inputs": {"revision": {"lineage": "a1"}}}
-CONTACT = {"type": "dynamic/cloudlet:Contact", "inputs": {}, "outputs": {"lineage": "b2"}}
+ROLL_CALL = {
+    "type": "pulumi-python:dynamic/cloudlet:RollCall",
+    "inputs": {"revision": {"lineage": "a1"}},
+}
+CONTACT = {
+    "type": "pulumi-python:dynamic/cloudlet:Contact",
+    "inputs": {},
+    "outputs": {"lineage": "b2"},
+}
 READ = ownership.read_command()
 
 
 @pytest.fixture
 def commands_on(tmp_path):
     """Logs in twice as the lab staging, and returns the commands that the phone has got."""
-    ownership.work_for("cloudlet", "staging", lambda: [ROLL_CALL, CONTACT])
+    ownership.work_for("cloudlet", "staging", lambda: swarms.lineages([ROLL_CALL, CONTACT]))
     key = private_key(tmp_path / "id")
 
     def run(record, status=0, as_root=None):

@@ -50,7 +50,11 @@ class Swarm(Manager):
 def delete(monkeypatch, clock):
     def run(swarm, service_id, is_retained=False):
         service = {"type": "docker:index/service:Service", "id": service_id}
-        init = {"type": "dynamic/cloudlet:SwarmInit", "urn": "init", "id": ACCESS["swarm_id"]}
+        init = {
+            "type": "pulumi-python:dynamic/cloudlet:SwarmInit",
+            "urn": "init",
+            "id": ACCESS["swarm_id"],
+        }
         saved = [init, service | {"retainOnDelete": is_retained}]
         monkeypatch.setattr(drain.targeting, "state", lambda: saved)
         monkeypatch.setattr(drain, "manager_of", lambda _: nullcontext(swarm))

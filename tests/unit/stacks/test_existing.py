@@ -10,10 +10,11 @@ from components.state import identities
 from components.unrecorded.objects import Found, Wanted
 from components.unrecorded.verdict import Verdict
 
-SWARM = {"type": "dynamic/cloudlet:SwarmInit", "id": "s1"}
+SWARM = {"type": "pulumi-python:dynamic/cloudlet:SwarmInit", "id": "s1"}
 NETWORK = {
     "type": "docker:index/network:Network",
     "urn": "a::shop-default",
+    "id": "n1",
     "parent": "a::cloudlet:index:Stack::shop",
     "inputs": {"name": "shop_default"},
 }
@@ -25,7 +26,12 @@ def shop(network="{}"):
 
 
 def child(noun, **inputs):
-    return {"type": f"dynamic/cloudlet:{noun}", "parent": NETWORK["parent"], "inputs": inputs}
+    return {
+        "type": f"pulumi-python:dynamic/cloudlet:{noun}",
+        "id": "o1",
+        "parent": NETWORK["parent"],
+        "inputs": inputs,
+    }
 
 
 def deployed(swarm_id):
@@ -66,7 +72,11 @@ def test_a_different_swarm_decides_nothing():
 )
 def test_the_network_of_another_stack_or_swarm_is_not_the_stacks_own(stack, swarm_id, count):
     def check(parent, **inputs):
-        return {"type": "dynamic/cloudlet:Compatibility", "parent": parent, "inputs": inputs}
+        return {
+            "type": "pulumi-python:dynamic/cloudlet:Compatibility",
+            "parent": parent,
+            "inputs": inputs,
+        }
 
     owner = check(NETWORK["parent"], stack=stack, swarm_id=swarm_id)
     saved = [SWARM, NETWORK, owner, check("a::mine", stack="shop", swarm_id="s1")]

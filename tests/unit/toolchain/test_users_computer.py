@@ -106,9 +106,13 @@ def test_the_command_plugin_gets_an_agents_socket_only_while_it_answers(tmp_path
 def test_a_provider_of_an_older_state_does_not_see_the_docker_context():
     given = {"DOCKER_CONTEXT": "desktop", "DOCKER_HOST": "unix:///mine"}
     old = {"sshOpts": json.dumps(["-o", "ProxyCommand=python3 -IS components/dial.py"])}
-    assert filter_environment(given, [{"inputs": old}]) == {"DOCKER_HOST": "unix:///mine"}
-    users_own = {"inputs": {"host": "unix:///mine"}}
-    assert filter_environment(given, [{"inputs": old | {"context": ""}}, users_own, {}]) == given
+
+    def passed_on(*inputs):
+        providers = [{"type": "pulumi:providers:docker", "inputs": own} for own in inputs]
+        return filter_environment(given, providers)
+
+    assert passed_on(old) == {"DOCKER_HOST": "unix:///mine"}
+    assert passed_on(old | {"context": ""}, {"host": "unix:///mine"}, {}) == given
 
 
 def test_certificates_stay_for_the_builder_if_the_provider_can_load_them(tmp_path):

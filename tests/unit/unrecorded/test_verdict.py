@@ -70,7 +70,7 @@ def unmarked(kind):
 
 def ledger(marks=(), ids=(), **options):
     inputs = {"ledger": {"marks": [*marks], "ids": [*ids], "strays": []}}
-    return {"type": "dynamic/cloudlet:Compatibility", "inputs": inputs, **options}
+    return {"type": "pulumi-python:dynamic/cloudlet:Compatibility", "inputs": inputs, **options}
 
 
 def announced(**options):
@@ -94,7 +94,11 @@ def test_what_pulumi_would_only_forget_is_removed_unless_a_resource_deletes_it(k
     assert not verdict(made(kind), saved, SHOP).strays
     noun = "Drain" if kind == "services" else "SharedObject"
     inputs = {"service": "shop_web", "service_id": f"id-{kind}"}
-    deleter = {"type": f"dynamic/cloudlet:{noun}", "id": f"id-{kind}", "inputs": inputs}
+    deleter = {
+        "type": f"pulumi-python:dynamic/cloudlet:{noun}",
+        "id": f"id-{kind}",
+        "inputs": inputs,
+    }
     assert not verdict(made(kind), [*saved, deleter]).strays
 
 
@@ -122,8 +126,11 @@ class TestEachKind:
         assert not decided.strays
 
     def test_what_is_still_in_use_at_its_deletion_stays_known_unless_it_is_shared(self, kind):
-        deleter = {"type": "dynamic/cloudlet:SharedObject", "id": f"id-{kind}"}
-        user = {"type": "dynamic/cloudlet:External", "outputs": {"docker_id": f"id-{kind}"}}
+        deleter = {"type": "pulumi-python:dynamic/cloudlet:SharedObject", "id": f"id-{kind}"}
+        user = {
+            "type": "pulumi-python:dynamic/cloudlet:External",
+            "outputs": {"docker_id": f"id-{kind}"},
+        }
         recorded = recorded_in([resource(made(kind), retainOnDelete=True)])
         entries = Ledger.read([announced()])
         assert entries.ids_among(recorded, [], unshared_ids([deleter])) == {f"id-{kind}"}
@@ -184,7 +191,10 @@ def test_a_config_whose_content_is_an_output_is_known_by_its_name():
 
 
 def test_a_job_belongs_to_the_state_as_soon_as_its_rollout_begins():
-    drain = {"type": "dynamic/cloudlet:Drain", "inputs": {"service": "shop_web", "service_id": ""}}
+    drain = {
+        "type": "pulumi-python:dynamic/cloudlet:Drain",
+        "inputs": {"service": "shop_web", "service_id": ""},
+    }
     job = made("services")
     job.spec["Mode"] = {"ReplicatedJob": {}}
     assert verdict(job, [announced(), drain]) == Verdict(strays=[], unfinished=[])
@@ -196,7 +206,11 @@ def test_a_job_belongs_to_the_state_as_soon_as_its_rollout_begins():
 
 def test_the_state_of_an_older_release_knows_its_secrets_with_a_fixed_name():
     def child(noun, **inputs):
-        return {"type": f"dynamic/cloudlet:{noun}", "parent": "shop", "inputs": inputs}
+        return {
+            "type": f"pulumi-python:dynamic/cloudlet:{noun}",
+            "parent": "shop",
+            "inputs": inputs,
+        }
 
     fixed = child("FixedNames", contents={"secrets/fixed": {}})
     older, newer = [fixed, child("Compatibility")], [fixed, announced(parent="shop")]
@@ -209,7 +223,7 @@ def test_a_service_that_started_early_stops_unless_its_rollout_has_begun():
     assert not verdict(early, [announced()], SHOP).unfinished
     early.spec["Mode"] = {"Replicated": {"Replicas": 1}}
     inputs = {"service": early.name, "service_id": early.id}
-    drain = {"type": "dynamic/cloudlet:Drain", "inputs": inputs}
+    drain = {"type": "pulumi-python:dynamic/cloudlet:Drain", "inputs": inputs}
     assert verdict(early, [announced()], SHOP).unfinished == [early]
     assert verdict(early, [resource(early)]).unfinished == [early]
     assert not verdict(early, [resource(early), drain], SHOP).unfinished

@@ -341,7 +341,11 @@ def test_a_refresh_of_a_lab_that_is_well_or_has_a_phone_off_finds_nothing(runnin
 
 def test_a_volume_that_the_user_has_deleted_starts_empty_without_a_question(running):
     state = {
-        "deployment": {"resources": [{"type": "x/cloudlet:Volumes", "outputs": running.outputs}]}
+        "deployment": {
+            "resources": [
+                {"type": "pulumi-python:dynamic/cloudlet:Volumes", "outputs": running.outputs}
+            ]
+        }
     }
     (resource,) = state_edits.without_volume(state, DATA, 2**31)["deployment"]["resources"]
     running.outputs, running.volumes["b"], running.copy_by = resource["outputs"], {}, "b"

@@ -52,7 +52,7 @@ def test_a_person_confirms_each_volume_of_a_whole_stack(
     monkeypatch.setattr("sys.stdin.isatty", lambda: terminal)
     monkeypatch.setattr("builtins.input", lambda _: "no")
     secret = {"4dabf18193072939515e22adb298388d": "", "plaintext": json.dumps(spec_of(lab))}
-    saved = [{"type": "dynamic/cloudlet:Rollout", "inputs": {"spec": secret}}]
+    saved = [{"type": "pulumi-python:dynamic/cloudlet:Rollout", "inputs": {"spec": secret}}]
     stack = SimpleNamespace(name="school", resources=list, decrypted_resources=lambda: saved)
     with pytest.raises(OperationError, match="nothing was done") if asks else nullcontext():
         questions.renew(stack, names, yes=yes)

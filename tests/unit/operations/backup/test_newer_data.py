@@ -17,7 +17,11 @@ from components.volumes.version_model import VolumeState
 
 GROUP = {"stack": "x", "volumes": {"x_data": {}}, "services": {"x_db": []}}
 STATE = {
-    "deployment": {"resources": [{"type": "/cloudlet:Volumes", "outputs": {"groups": [GROUP]}}]}
+    "deployment": {
+        "resources": [
+            {"type": "pulumi-python:dynamic/cloudlet:Volumes", "outputs": {"groups": [GROUP]}}
+        ]
+    }
 }
 
 

@@ -289,7 +289,7 @@ def test_a_manager_that_is_cut_off_from_a_living_swarm_is_no_reason_to_recover(w
 
 def test_a_lab_that_runs_with_a_newer_swarm_is_not_restored_over(world):
     world.swarms = {"phone-1": "newer"}
-    world.resources = [{"type": "x/cloudlet:SwarmInit", "id": "newer"}]
+    world.resources = [{"type": "pulumi-python:dynamic/cloudlet:SwarmInit", "id": "newer"}]
     with pytest.raises(OperationError, match="the lab still runs"):
         world.restore()
 

@@ -44,7 +44,10 @@ def test_a_protected_resource_stops_the_removal_at_its_start(steps, monkeypatch,
 def test_a_cleanup_that_the_program_does_not_confirm_stops_down_at_its_start(
     steps, monkeypatch, capsys
 ):
-    contact = {"type": "dynamic/cloudlet:Contact", "outputs": {"cleanup": ["volumes"]}}
+    contact = {
+        "type": "pulumi-python:dynamic/cloudlet:Contact",
+        "outputs": {"cleanup": ["volumes"]},
+    }
     monkeypatch.setattr(PulumiStack, "resources", lambda _: [PHONE, contact])
     monkeypatch.setattr(outdated_cleanup, "is_own_program", lambda: True)
     monkeypatch.setattr(preview, "events_of", lambda *_: ([], "", 1))

@@ -14,6 +14,7 @@ from cloudlet.operations.lifecycle import removals, take_over
 from cloudlet.operations.plan.model import Item, ItemKind, Plan, PlanAction
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.services import foreign_lookup
+from components.state.saved_state import resources_in
 
 OURS = "pulumi-python:dynamic/cloudlet:"
 
@@ -41,7 +42,7 @@ def state(*cleanup: str) -> dict[str, Any]:
 
 
 def test_down_names_all_that_goes_and_that_the_data_stays() -> None:
-    assert removals.removed_by_down("school", state()).splitlines() == [
+    assert removals.removed_by_down("school", resources_in(state())).splitlines() == [
         "This removes the whole lab school:",
         "- the stack my-shop: my-shop_db",
         "- the stack shop: shop_web",
@@ -55,7 +56,7 @@ def test_up_asks_before_it_removes_only_a_stack() -> None:
         lab="school", items=(Item(kind=ItemKind.STACK, name="shop", action=PlanAction.REMOVE),)
     )
     assert "- the stack shop: shop_web\nVolumes stay" in removals.removed_by_up(
-        state("volumes"), plan
+        resources_in(state("volumes")), plan
     )
 
 
@@ -72,7 +73,7 @@ def test_volumes_that_go_with_a_phone_are_named(tmp_path, monkeypatch) -> None:
     phones = {"p1": PlanAction.CHANGE, "p2": PlanAction.REMOVE}
     items = tuple(Item(kind=ItemKind.PHONE, name=name, action=it) for name, it in phones.items())
     plan = Plan(lab="school", items=items)
-    assert removals.removed_by_up(state("volumes"), plan).splitlines()[1:] == [
+    assert removals.removed_by_up(resources_in(state("volumes")), plan).splitlines()[1:] == [
         "- the phone p2",
         "- all volumes on p2, with their data (cloudlet:cleanup)",
     ]

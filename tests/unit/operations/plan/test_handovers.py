@@ -15,11 +15,17 @@ def lab(network, users):
     subnets = {"owner": {network: ["10.9.0.0/24"]}, "guest": {}}
     uses = {"legend": {"networks": [network]}}
     return [
-        resource("dynamic/cloudlet:Compatibility", "check", stack="shop"),
+        resource("pulumi-python:dynamic/cloudlet:Compatibility", "check", stack="shop"),
         resource("docker:index/network:Network", network)
         | {"inputs": {"name": network, "driver": "overlay"}},
         *(
-            resource("dynamic/cloudlet:Rollout", user, service=user, subnets=subnets[user], **uses)
+            resource(
+                "pulumi-python:dynamic/cloudlet:Rollout",
+                user,
+                service=user,
+                subnets=subnets[user],
+                **uses,
+            )
             for user in users
         ),
     ]

@@ -380,7 +380,8 @@ def test_an_upgrade_from_the_first_release_names_them_too(tmp_path, capsys, monk
     lines = "environment: {A: $PW, C: $PORTAINER_ADMIN_PASSWORD, D: d}"
     news = deploy(tmp_path, "file", lines, encrypted={"PW": "sesame"}).rollout
     env = {"A": "sesame", "C": {"ciphertext": "v1:x"}, "D": "d"}
-    saved = [{"id": "s1", "inputs": {"taskSpec": {"containerSpec": {"env": env}}}}]
+    inputs = {"taskSpec": {"containerSpec": {"env": env}}}
+    saved = [{"type": "docker:index/service:Service", "id": "s1", "inputs": inputs}]
     monkeypatch.setattr("components.dynamic.targeting.state_of", lambda _: saved)
     monkeypatch.setattr("components.stacks.rollout_plan.current_call", lambda: (None, mock.Mock()))
     RolloutProvider().check({"service_id": "s1", "spec_digest": news["first_digest"]}, news)

@@ -149,7 +149,10 @@ def test_a_manager_with_a_new_address_is_not_recovered(tmp_path, monkeypatch):
 @pytest.mark.parametrize(("survivor", "is_renewed"), [("a", False), ("c", True)])
 def test_the_next_up_knows_a_survivor_that_joined_last(survivor, is_renewed):
     hosts = [{"name": it, "user": "u", "host": it, "port": 22, "address": it} for it in "abc"]
-    stored = {"type": "dynamic/cloudlet:KnownManagers", "outputs": {"hosts": hosts[:2]}}
+    stored = {
+        "type": "pulumi-python:dynamic/cloudlet:KnownManagers",
+        "outputs": {"hosts": hosts[:2]},
+    }
     state = recover.state_edits.with_known_manager(
         {"deployment": {"resources": [stored]}}, survivor
     )

@@ -61,7 +61,11 @@ class Lab:
         self.phone, self.stack, self.groups = phone, self, [GROUP]
         outputs = {"homes": {"data": [HOST.name]}, "generations": {"data": 100}}
         self.state = {
-            "deployment": {"resources": [{"type": "/cloudlet:Volumes", "outputs": outputs}]}
+            "deployment": {
+                "resources": [
+                    {"type": "pulumi-python:dynamic/cloudlet:Volumes", "outputs": outputs}
+                ]
+            }
         }
         self.services = {
             "app_web": service("app_web", {"Replicated": {"Replicas": 2}}),

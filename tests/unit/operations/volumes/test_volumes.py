@@ -76,7 +76,7 @@ def test_a_shared_volume_belongs_to_the_stack_that_defines_or_else_writes_it(
 
 def test_an_older_backup_file_gives_a_shared_volume_to_the_stack_that_defines_it():
     group = {"stack": "album", "volumes": {"files": OF_PHOTOS}, "services": {}}
-    resource = {"type": "x/cloudlet:Volumes", "outputs": {"groups": [group]}}
+    resource = {"type": "pulumi-python:dynamic/cloudlet:Volumes", "outputs": {"groups": [group]}}
     saved = BackupVolume(name="files", stack="album", phone="a", owner="0:0", mode="755")
     backup = a_backup(volumes=(saved,), state={"deployment": {"resources": [resource]}})
     assert restore_plan.with_defining_stacks(backup).volumes[0].stack == "photos"
@@ -140,7 +140,9 @@ def planned(tmp_path, *copies, wanted="", homes=None, blank=(), **more):
     group = {"stack": "shop", "volumes": dict.fromkeys(homes or (), {}), "services": {}}  # noqa: RUF024
     state = {
         "deployment": {
-            "resources": [{"type": "x/cloudlet:Volumes", "outputs": {"groups": [group]}}]
+            "resources": [
+                {"type": "pulumi-python:dynamic/cloudlet:Volumes", "outputs": {"groups": [group]}}
+            ]
         }
     }
     saved = [Copy(volume=it.name, phone=it.phone, kind=Kind.BACKUP, written=5000) for it in volumes]
@@ -321,7 +323,7 @@ def test_the_scan_tells_blank_replaced_and_silent_phones_apart(
     monkeypatch.setattr(restore_plan.conflicts, "complete", lambda _lab, found, *_: found)
     own = lab(tmp_path, PHONES)
     own = replace(own, hosts={name: it.with_host_key("old") for name, it in own.hosts.items()})
-    resource = {"type": "x/cloudlet:Volumes", "outputs": {"homes": before}}
+    resource = {"type": "pulumi-python:dynamic/cloudlet:Volumes", "outputs": {"homes": before}}
     backup = a_backup(volumes=volumes, state={"deployment": {"resources": [resource]}})
     found = restore_plan.scan_phones(own, backup, {"phone-1": "old", "phone-2": "new"}, ["phone-2"])
     assert (found.replaced, found.silent, found.stored.homes) == (["phone-2"], ["phone-3"], after)
