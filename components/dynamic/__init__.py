@@ -25,7 +25,7 @@ from components.remote import pace, scripts
 from components.remote.ssh import PhoneError
 from components.run import shared
 from components.state import migration, saved_state
-from components.state.records import Record, Saved
+from components.state.records import Records, Saved
 from components.state.swarms import lineages
 
 from . import lab_lock, outdated_state, plan_words, targeting
@@ -104,9 +104,7 @@ class Provider(ResourceProvider):
                 echo_once(line)
         return DiffResult(bool(changed), replaces, delete_before_replace=self.deletes_first)
 
-    def predecessors(
-        self, _olds: Any, _news: Any, _state: Callable[[], Saved], /
-    ) -> Sequence[Record]:
+    def predecessors(self, _olds: Any, _news: Any, _state: Callable[[], Saved], /) -> Records:
         """Returns the state's resources for the object that this one is about to take. If there is
         one, ``check`` asks for an alias. A component's first children implement this."""
         return ()

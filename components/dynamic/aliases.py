@@ -1,16 +1,16 @@
 """Aliases that come from the state, for resources that cannot inherit a component's aliases."""
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable
 from typing import cast
 
 import pulumi
 
 from components.project.hook_threads import in_thread
-from components.state.records import Record, Saved
+from components.state.records import Record, Records, Saved
 
 from . import program_state
 
-Find = Callable[[Saved], Awaitable[Sequence[Record]]]
+Find = Callable[[Saved], Awaitable[Records]]
 
 
 def from_state(

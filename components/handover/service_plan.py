@@ -154,7 +154,7 @@ def converted(saved: Saved, is_compose: Mapping[str, bool]) -> set[str]:
     for name, record in _records(saved).items():
         # Older releases did not give each service under `compose:` the input `storage`.
         if record.rollout and record.has_attempted_claims and name in is_compose:
-            was_compose = record.rollout.storage is not None
+            was_compose = record.rollout.is_compose
             if was_compose != is_compose[name]:
                 names.add(name)
     return names

@@ -6,7 +6,7 @@ restart every task.
 
 import json
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Any, NotRequired
 
 import pulumi
@@ -22,7 +22,7 @@ from components.remote.engine_api import Engine, EngineError, auth_headers
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 from components.state.identities import in_swarm
-from components.state.records import Record, Saved
+from components.state.records import Records, Saved
 from components.state.stacks import DeployedImage
 
 from . import pull_errors
@@ -58,9 +58,7 @@ class ImageProvider(Provider):
 
     updates = ("image", RESTORED)
 
-    def predecessors(
-        self, olds: object, news: _Inputs, state: Callable[[], Saved], /
-    ) -> Sequence[Record]:
+    def predecessors(self, olds: object, news: _Inputs, state: Callable[[], Saved], /) -> Records:
         # Otherwise a refused rename would leave a newer digest for the next `up`.
         images = in_swarm(() if olds else state(), DeployedImage, news["swarm_id"])
         return [image for image in images if image.key == news["key"]]

@@ -18,7 +18,7 @@ from components.dynamic.props import UNSETTLED, ManagerProps
 from components.project import dial_file
 from components.project.folder import lab_folder
 from components.state import identities
-from components.state.records import Record, Saved
+from components.state.records import Records, Saved
 
 # With two managers in the list, one is still reachable while the other is off.
 MIN_MANAGERS = 2
@@ -37,9 +37,7 @@ class KnownManagersProvider(Provider):
         # An inline program of the Automation API does not know the folder in which plugins run.
         dial_file.update(lab_folder())
 
-    def predecessors(
-        self, olds: object, news: Any, state: Callable[[], Saved], /
-    ) -> Sequence[Record]:
+    def predecessors(self, olds: object, news: Any, state: Callable[[], Saved], /) -> Records:
         if olds:
             return ()
         keys = [host["host_key"] for host in news["hosts"] if not isinstance(host, Unknown)]

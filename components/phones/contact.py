@@ -38,7 +38,7 @@ from components.remote.scripts import run_script
 from components.remote.ssh import Host, OtherLabError, PhoneError
 from components.state import identities
 from components.state.phones import DeployedPhone, endpoint
-from components.state.records import Record, Saved
+from components.state.records import Records, Saved
 from components.state.swarms import lineages
 
 from . import access, claiming, stock_pin
@@ -77,9 +77,7 @@ class ContactProvider(Provider):
     updates = ("phone", "cleanup")
     identified_by = "phone"
 
-    def predecessors(
-        self, olds: object, news: _Inputs, state: Callable[[], Saved], /
-    ) -> Sequence[Record]:
+    def predecessors(self, olds: object, news: _Inputs, state: Callable[[], Saved], /) -> Records:
         # A new name needs no alias, because a lab's config file cannot have one.
         place = news["phone"]["name"], endpoint(news["phone"])
         phones = DeployedPhone.all(() if olds else state())

@@ -21,7 +21,7 @@ from components.project import repeats
 from components.project.errors import CloudletError
 from components.services import orphans, privileges
 from components.state import identities
-from components.state.records import Record, Saved
+from components.state.records import Records, Saved
 from components.state.stacks import DeployedStack
 from components.unrecorded import sweep
 from components.unrecorded.ledger import LedgerProps
@@ -49,7 +49,7 @@ class _Props(TypedDict):
 class CompatibilityProvider(Provider):
     """Checks images against the phones' processors in ``check``, which also runs in a preview."""
 
-    def predecessors(self, olds: Any, news: Any, state: Callable[[], Saved], /) -> Sequence[Record]:
+    def predecessors(self, olds: Any, news: Any, state: Callable[[], Saved], /) -> Records:
         if olds.get("stack") == news["stack"]:
             return ()
         return DeployedStack.all(identities.stack(state(), news["swarm_id"], news["stack"]))

@@ -65,6 +65,9 @@ class Record:
         return any(source.urn in urns for source in sources if source)
 
 
+Records = Sequence[Record]
+
+
 def current(saved: Saved) -> Saved:
     """Returns the resources without those that only wait for their deletion."""
     return [one.resource for one in Record.all(saved) if not one.is_superseded]

@@ -79,7 +79,6 @@ class DeployedService(ServiceRecord):
     networks = Maybe[list[str]]("inputs.legend.networks")
     subnets = Maybe[dict[str, list[str]]]("inputs.subnets")
     file_digest = Maybe[str]("inputs.file_digest")
-    # Only a service under `compose:` has it.
     storage = Maybe[Props]("inputs.storage")
     folders = Maybe[dict[str, Props]]("inputs.storage.folders")
     # By volume, for a service without ``storage``. The mark is empty unless the volume is a mirror.
@@ -91,6 +90,11 @@ class DeployedService(ServiceRecord):
     @property
     def has_spec(self) -> bool:
         return "Name" in (self.spec or ())
+
+    @property
+    def is_compose(self) -> bool:
+        """Whether it has the input ``storage``, even encrypted, as only under `compose:`."""
+        return at(self.resource, "inputs.storage") is not None
 
     @property
     def image_volumes(self) -> Props | None:

@@ -22,7 +22,7 @@ from components.placement.groups import VolumeGroup, folder_groups, volume_group
 from components.pulumi_compat import without_source_positions
 from components.services.stack_order import StackOrder
 from components.state import identities
-from components.state.records import Record, Saved
+from components.state.records import Record, Records, Saved
 from components.state.storage import DeployedFolderLabels, DeployedVolumeLabels, DeployedVolumes
 from components.volumes.copies import CopiesArgs
 from components.volumes.folder_labels import FolderLabels
@@ -107,7 +107,7 @@ class Storage:
     def _following_swarm(self, kind: type[Record], name: str) -> pulumi.ResourceOptions:
         """Returns an alias for a sibling of the swarm, which does not inherit the swarm's."""
 
-        async def find(saved: Saved) -> Sequence[Record]:
+        async def find(saved: Saved) -> Records:
             swarm_id = await pulumi.Output.from_input(self._swarm.access.swarm_id).future()
             return identities.in_swarm(saved, kind, swarm_id)
 

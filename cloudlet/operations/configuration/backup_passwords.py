@@ -69,9 +69,7 @@ def before_up(stack: PulumiStack) -> None:
 
 def after_up(stack: PulumiStack) -> None:
     """Keeps the passwords if `up` has not reached all repositories."""
-    if _is_set(stack, SETTING) and any(
-        one.left for one in DeployedPasswords.all(stack.resources())
-    ):
+    if _is_set(stack, SETTING) and _has_leftovers(stack.resources()):
         keep_deployed(stack)
 
 
@@ -96,6 +94,10 @@ def _is_declined(stack: PulumiStack) -> bool:
     from cloudlet.operations.labs import own_values  # noqa: PLC0415  loads slowly
 
     return own_values(stack).get("backup", {}).get("value") == "false"
+
+
+def _has_leftovers(saved: Saved) -> bool:
+    return any(record.left for record in DeployedPasswords.all(saved))
 
 
 def _recorded(saved: Saved) -> list[str]:

@@ -49,7 +49,7 @@ class Swarm(Manager):
 @pytest.fixture
 def delete(monkeypatch, clock):
     def run(swarm, service_id, is_retained=False):
-        service = {"type": "docker:index/service:Service", "id": service_id}
+        service = {"type": "docker:index/service:Service", "urn": "web", "id": service_id}
         init = {
             "type": "pulumi-python:dynamic/cloudlet:SwarmInit",
             "urn": "init",
