@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Iterable
+from dataclasses import dataclass
 from typing import Any, Final, Generic, Never, NewType, Protocol, TypeVar, cast
 
 from components.project.errors import CloudletError
@@ -23,12 +24,12 @@ class _HasResource(Protocol):
     def resource(self) -> SavedResource: ...
 
 
+@dataclass(frozen=True)
 class _Field:
     """A record's value, at a ``path`` such as ``inputs.service``. It is read on demand, so that a
     fault in one value stops only the commands that need it."""
 
-    def __init__(self, path: str) -> None:
-        self.path = path
+    path: str
 
     def __set__(self, _record: object, _value: Never) -> None:
         raise AttributeError(f"{self.path} is read-only")

@@ -53,7 +53,8 @@ def test_todays_commands_and_the_users_own_stay_as_they_are(state):
 def test_up_edits_the_state_once_and_leaves_an_interrupted_run_to_its_recovery(state):
     cleaned = ssh_keys.without_keys(state)
     interrupted = copy.deepcopy(state)
-    interrupted["deployment"]["pending_operations"] = [{"resource": commands(state)[0]}]
+    operation = {"type": "creating", "resource": commands(state)[0]}
+    interrupted["deployment"]["pending_operations"] = [operation]
 
     def edits(state, *, is_locked=False):
         stack = Mock(read_state=lambda: state, is_locked=lambda: is_locked)
