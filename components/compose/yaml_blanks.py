@@ -1,54 +1,11 @@
-"""Accepts tabs in YAML, and explains errors from Unicode spaces and code fences of a web page.
-
-PyYAML allows no tab between two tokens. The YAML standard and Docker's parser allow it everywhere
-except in the indentation.
-"""
-
-from __future__ import annotations
+"""Explains YAML errors from tabs, and from Unicode spaces and code fences of a web page."""
 
 import re
-from typing import TYPE_CHECKING, Any
 
-import yaml
-
-_BREAKS = "\0\r\n\x85\u2028\u2029"
 # Unicode spaces from web pages and word processors, which are not whitespace in YAML.
 _ODD = "\u00a0\u2000-\u200b\u202f\u205f\u3000\ufeff"
 ODD_BLANK = "a no-break space, copied from a web page; write plain spaces"
 _ODD_BLANK = re.compile(rf"^\s*[{_ODD}]|[:-][{_ODD}]")
-
-if TYPE_CHECKING:
-    _Scanner = Any
-else:
-    _Scanner = yaml.SafeLoader
-
-
-class TabsBetweenTokens(_Scanner):
-    """A YAML loader that reads a tab as a space, except in the indentation."""
-
-    def scan_to_next_token(self) -> None:
-        scanner: Any = super()
-        scanner.scan_to_next_token()
-        while self.peek() == "\t" and (self.flow_level or not self.allow_simple_key):
-            while self.peek() in " \t":
-                self.forward()
-            scanner.scan_to_next_token()
-
-    def scan_plain_spaces(self, indent: int, start_mark: yaml.Mark) -> list[str]:
-        length = 0
-        while self.peek(length) in " \t":
-            length += 1
-        blanks: str = self.prefix(length)
-        if "\t" in blanks:
-            self.forward(length)
-            if self.peek() not in _BREAKS:
-                return [blanks]
-        scanner: Any = super()
-        spaces: list[str] = scanner.scan_plain_spaces(indent, start_mark)
-        if self.column >= indent:
-            while self.peek() in " \t":
-                self.forward()
-        return spaces
 
 
 def cause(text: str, line: int) -> tuple[int, str] | None:

@@ -15,11 +15,11 @@ from typing import Any, TypeAlias, cast
 
 import yaml
 
-from components.project.user_files import LimitedComposer, YamlLimitError, position
+from components.project.user_files import LimitedLoader, YamlLimitError, position
 from components.project.yaml_mistakes import explain
 
 from .report import ComposeError, one_line, use_compose
-from .yaml_blanks import ODD_BLANK, TabsBetweenTokens, cause, has_odd_blank
+from .yaml_blanks import ODD_BLANK, cause, has_odd_blank
 
 Scalar: TypeAlias = "bool | int | float | str | None"
 Value: TypeAlias = "Scalar | list[Value] | dict[str, Value]"
@@ -30,7 +30,7 @@ _PORT_AS_KEY = 'write each port as a list item without spaces, as in - "8000:80"
 _REPLACING = ("!override", "!reset")
 
 
-class _ComposeLoader(LimitedComposer, TabsBetweenTokens):
+class _ComposeLoader(LimitedLoader):
     pass
 
 
@@ -163,8 +163,8 @@ class _Builder:
                 )
             if not isinstance(key_node, yaml.ScalarNode) or key_node.tag != _TAG + "str":
                 raise _invalid(key_node, _PORT_AS_KEY if self._path[2:] == ["ports"] else _NO_TEXT)
-            key = _valid_unicode(key_node)
-            if key_node.style is None and has_odd_blank(key):
+            key: str = key_node.value
+            if not key_node.style and has_odd_blank(key):
                 raise _invalid(key_node, ODD_BLANK)
             if key in values:
                 raise _invalid(key_node, f"the key {key} is given twice")
@@ -212,15 +212,8 @@ def _unknown_tag(node: yaml.Node) -> yaml.YAMLError:
     return _invalid(node, problem)
 
 
-def _valid_unicode(node: yaml.ScalarNode) -> str:
-    text = cast("str", node.value)
-    if any("\ud800" <= letter <= "\udfff" for letter in text):
-        raise _invalid(node, "this is half of a character (a surrogate); write the whole character")
-    return text
-
-
 def _scalar(node: yaml.ScalarNode) -> Scalar:
-    text = _valid_unicode(node)
+    text: str = node.value
     kind = node.tag.removeprefix(_TAG)
     if kind not in (*_FORMS, "str"):
         raise _unknown_tag(node)

@@ -5,6 +5,7 @@ stack of a parser. No real file comes near the limits. docs/reference/settings.m
 """
 
 import errno
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -28,8 +29,8 @@ _TOO_DEEP: Final = f"nested more than {MAX_DEPTH} deep; use fewer levels"
 
 # PyYAML's type stubs leave most methods of these classes untyped.
 _Composer: Any = Composer
-_PythonLoader: Any = yaml.SafeLoader
-_CLoader: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+# libyaml reads tabs between tokens, as the parser of Docker and Pulumi does. PyYAML's own does not.
+_CLoader: Any = yaml.CSafeLoader
 
 
 class FileTooLargeError(OSError, CloudletError):
@@ -75,13 +76,13 @@ def read_yaml(file: Path) -> Any:
 
 
 def load_yaml(content: str | bytes) -> Any:
-    """Returns what ``yaml.safe_load`` returns. Raises :class:`YamlError`."""
-    return _parse(content, construct=True)
+    """Returns what PyYAML's safe loader returns. Raises :class:`YamlError`."""
+    return _parse(content, LimitedLoader.get_single_data)
 
 
 def compose_yaml(content: str | bytes) -> yaml.Node | None:
     """Returns the document's node tree, which keeps duplicate keys. Raises :class:`YamlError`."""
-    return _parse(content, construct=False)
+    return _parse(content, LimitedLoader.get_single_node)
 
 
 def check_yaml_syntax(content: bytes) -> None:
@@ -89,7 +90,7 @@ def check_yaml_syntax(content: bytes) -> None:
 
     Raises PyYAML's errors, or :class:`YamlLimitError`.
     """
-    parser, depth = _PythonLoader(content), 0
+    parser, depth = _CLoader(content), 0
     while parser.check_event():
         event: Any = parser.get_event()
         mark = event.start_mark
@@ -112,25 +113,22 @@ class _Extent(NamedTuple):
     levels: int
 
 
-class LimitedComposer(_Composer):
-    """A mixin for PyYAML's loaders that stops parsing at the first node beyond a limit."""
+class LimitedLoader(_Composer, _CLoader):
+    """A loader that stops at the first node beyond a limit. It builds the nodes in Python, because
+    the C loader's own composer cannot be extended."""
 
-    def get_single_node(self) -> yaml.Node | None:
-        self._reset()
-        return _Composer.get_single_node(self)
+    def __init__(self, content: str | bytes) -> None:
+        _CLoader.__init__(self, content)
+        _Composer.__init__(self)
+        self._extents: dict[str, _Extent] = {}
+        self._values = self._characters = self._depth = self._deepest = 0
 
     def get_all_nodes(self) -> list[yaml.Node]:
         """Returns the root of each document. The limits apply to all of them together."""
-        self._reset()
         roots: list[yaml.Node] = []
         while self.check_node():
             roots.append(self.get_node())
         return roots
-
-    def _reset(self) -> None:
-        self.anchors: dict[str, yaml.Node] = {}
-        self._extents: dict[str, _Extent] = {}
-        self._values = self._characters = self._depth = self._deepest = 0
 
     def compose_node(self, parent: yaml.Node | None, index: object) -> yaml.Node:
         event: Any = self.peek_event()
@@ -181,19 +179,15 @@ class LimitedComposer(_Composer):
             "smaller"
         )
 
-
-class _CheckedConstructor:
-    """A mixin that reports an invalid scalar as a :class:`YamlError` with a line and column."""
-
     def construct_object(self, node: yaml.Node, deep: bool = False) -> object:
+        """Reports an invalid scalar as a :class:`YamlError` with a line and column."""
         if node.tag.endswith(":int") and len(node.value) > _MAX_NUMBER_LENGTH:
             raise YamlLimitError(
                 f"{position(node.start_mark)}a number of more than {_MAX_NUMBER_LENGTH} "
                 "characters; write it in quotes"
             )
-        constructor: Any = super()
         try:
-            return constructor.construct_object(node, deep)
+            return _CLoader.construct_object(self, node, deep)
         except YamlError:
             raise
         except (ValueError, LookupError, AttributeError, ArithmeticError):
@@ -203,35 +197,12 @@ class _CheckedConstructor:
             ) from None
 
 
-class _FastLoader(_CheckedConstructor, LimitedComposer, _CLoader):
-    def __init__(self, content: str | bytes) -> None:
-        _CLoader.__init__(self, content)
-
-
-class _Loader(_CheckedConstructor, LimitedComposer, _PythonLoader):
-    pass
-
-
-def _parse(content: str | bytes, *, construct: bool) -> Any:
-    def run(loader: Any) -> Any:
-        return loader.get_single_data() if construct else loader.get_single_node()
-
+def _parse(content: str | bytes, read: Callable[[LimitedLoader], Any]) -> Any:
     try:
-        return run(_FastLoader(content))
-    except YamlError:
-        raise
-    except (yaml.YAMLError, ValueError, OverflowError):
-        # libyaml is ten times faster, but PyYAML's parser accepts a little more, and `explain`
-        # needs its messages.
-        pass
-    try:
-        return run(_Loader(content))
+        return read(LimitedLoader(content))
     except yaml.MarkedYAMLError as error:
-        text = content if isinstance(content, str) else content.decode(errors="replace")
+        text = content if isinstance(content, str) else content.decode("utf-8-sig", "replace")
         mark, what = explain(error, text)
         raise YamlError(f"{position(mark)}not valid YAML: {what}") from None
-    except YamlError:
-        raise
-    except (yaml.YAMLError, ValueError, OverflowError):
-        # PyYAML raises the last two for an escape beyond Unicode, such as \U99999999.
+    except (yaml.YAMLError, UnicodeEncodeError):
         raise YamlError("not valid YAML: it contains characters that YAML forbids") from None

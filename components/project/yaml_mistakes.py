@@ -1,15 +1,16 @@
-"""Explains PyYAML's errors, with the line that the user must correct."""
+"""Explains libyaml's errors, with the line that the user must correct."""
 
 import re
 
 import yaml
 
-_ODD_START = re.compile(r"found character '(.)' that cannot start any token")
 # In http://shop and in cloudlet:phones, the colon belongs to the word.
 _GLUED_KEY = re.compile(r"\s*(?!cloudlet:)([A-Za-z_][\w.-]*:)(?!//)\S")
-_BRACKETS = {
+# By the error's context. The mistake is where that begins, which may be far above the error.
+_UNCLOSED = {
     "while parsing a flow mapping": "the { is not closed, or a comma is missing",
     "while parsing a flow sequence": "the [ is not closed, or a comma is missing",
+    "while scanning a quoted scalar": "the quote is not closed",
 }
 
 
@@ -22,13 +23,12 @@ def glued_key(text: str) -> str | None:
 def explain(error: yaml.MarkedYAMLError, text: str) -> tuple[yaml.Mark | None, str]:
     """Returns the position of a YAML syntax ``error`` in ``text``, and an explanation."""
     problem, context = error.problem or "it cannot be read", error.context or ""
-    if context in _BRACKETS:
-        return error.context_mark, _BRACKETS[context]
-    if context == "while scanning a quoted scalar":
-        return error.context_mark, "the quote is not closed"
+    if context in _UNCLOSED:
+        return error.context_mark, _UNCLOSED[context]
     if problem == "could not find expected ':'":
-        glued = glued_key(text[error.context_mark.index :]) if error.context_mark else None
+        glued = glued_key(_line_around(error.context_mark, text)[1])
         return error.context_mark, glued or "a key without a colon and a space after it"
+    before, after = _line_around(error.problem_mark, text)
     if problem.startswith("mapping values are not allowed"):
         if error.problem_mark and (mistake := _glued_above(error.problem_mark, text)):
             return mistake
@@ -36,16 +36,22 @@ def explain(error: yaml.MarkedYAMLError, text: str) -> tuple[yaml.Mark | None, s
             "YAML allows no key here; check the indentation of this line and of the line before, "
             'and the colon there, or quote a value that contains ": "'
         )
-    elif problem.startswith("expected <block end>"):
+    elif context in ("while parsing a block mapping", "while parsing a block collection"):
         what = "this line has a different indentation than the lines around it"
-        if problem.endswith("'<scalar>'"):
+        if before.strip():
             what = "text after the end of a value; check the quotes here and above"
-    elif odd := _ODD_START.match(problem):
-        what = f"a value that begins with {odd[1]} must be in quotes"
-    elif context == "while scanning a double-quoted scalar":
+    elif problem == "found unexpected ':'":
+        what = "write a space after the colon, or the value in quotes"
+    elif problem == "found invalid Unicode character escape code":
+        what = "this escape is no whole character; write the character itself"
+    elif context == "while parsing a quoted scalar":
         what = "a backslash in double quotes begins an escape; use single quotes"
     elif context in ("while scanning an alias", "while scanning an anchor"):
         what = "a value that begins with * or & must be in quotes"
+    elif after.startswith("\t"):
+        what = "a tab as indentation; write spaces"
+    elif problem == "found character that cannot start any token":
+        what = f"a value that begins with {after[:1]} must be in quotes"
     elif problem.startswith("but") and context:
         what = f"{context}, {problem}"
     else:
@@ -53,9 +59,17 @@ def explain(error: yaml.MarkedYAMLError, text: str) -> tuple[yaml.Mark | None, s
     return error.problem_mark, what
 
 
+def _line_around(mark: yaml.Mark | None, text: str) -> tuple[str, str]:
+    """Returns the text of a line before and after ``mark``, which may lie below the last line."""
+    lines = text.splitlines()
+    if mark is None or mark.line >= len(lines):
+        return "", ""
+    return lines[mark.line][: mark.column], lines[mark.line][mark.column :]
+
+
 def _glued_above(mark: yaml.Mark, text: str) -> tuple[yaml.Mark, str] | None:
     """Returns a position and a fix if the YAML line above ``mark`` lacks a space after ``key:``."""
-    above = text[: mark.index].splitlines()[:-1]
+    above = text.splitlines()[: mark.line]
     for number, line in reversed(list(enumerate(above))):
         begin = len(line) - len(line.lstrip())
         if line[begin : begin + 1] not in ("", "#"):

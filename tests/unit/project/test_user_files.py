@@ -25,7 +25,7 @@ def test_random_text_gives_the_values_of_pyyaml_or_a_yaml_error():
     for _ in range(1000):
         text = "".join(chance.choices(pieces, k=chance.randint(1, 7)))
         try:
-            expected = yaml.safe_load(text)
+            expected = yaml.load(text, yaml.CSafeLoader)
         except (yaml.YAMLError, ValueError, LookupError):
             with pytest.raises(YamlError, match=r"^line \d"):
                 load_yaml(text)
@@ -65,11 +65,36 @@ def test_the_limit_on_values_is_exact_and_does_not_count_keys():
         load_yaml(text + "- x")
 
 
-@pytest.mark.parametrize("loader", ["_FastLoader", "_Loader"], ids=["libyaml", "no compiler"])
-def test_an_escape_beyond_unicode_is_a_yaml_error(monkeypatch, loader):
-    monkeypatch.setattr(user_files, "_FastLoader", getattr(user_files, loader))
-    with pytest.raises(YamlError, match="characters that YAML forbids"):
-        load_yaml(r'a: "\U99999999"')
+@pytest.mark.parametrize(
+    ("text", "told"),
+    [
+        (r'a: "\U99999999"', "line 1, column 7: .* no whole character"),
+        (r'a: "\ud83d\ude00"', "line 1, column 7: .* no whole character"),
+        ("é: @b", "line 1, column 4: .* begins with @ must be in quotes"),
+        ("a:\n\tb: 1", "line 2, column 1: .* a tab as indentation"),
+        ("a: 1\n\tb: 2", "line 2, column 1: .* a tab as indentation"),
+        ("é: {b:}", "line 1, column 6: .* write a space after the colon"),
+        ("é: 1\nb:2\nc: 3", "line 2, column 1: .* write a space after b:"),
+        ("é:\n  b:2\n  c: 3", "line 2, column 3: .* write a space after b:"),
+        ("a:\n    b: 1\n  c: 2", "line 3, column 3: .* different indentation"),
+        ('a: "b" c', "line 1, column 8: .* text after the end of a value"),
+        ("a: [b", r"line 1, column 4: .* the \[ is not closed"),
+    ],
+)
+@pytest.mark.parametrize(("encoding", "line_end"), [("utf-8", "\n"), ("utf-8-sig", "\r\n")])
+def test_a_mistake_is_named_with_its_place(text, told, encoding, line_end):
+    with pytest.raises(YamlError, match=told):
+        load_yaml(text.replace("\n", line_end).encode(encoding))
+
+
+def test_tabs_between_tokens_are_spaces():
+    text = b"a:\tb\t# c\nd: [1,\t2]\t\n"
+    assert load_yaml(text) == {"a": "b", "d": [1, 2]}
+    user_files.check_yaml_syntax(text)
+
+
+def test_a_list_in_brackets_takes_a_url_with_a_query():
+    assert load_yaml("[curl, http://web/health?full=1]") == ["curl", "http://web/health?full=1"]
 
 
 def test_an_endless_number_is_refused():

@@ -92,7 +92,7 @@
 - about: half a character
   file: "services: {web: {image: shop, labels: {a: \"\\ud800\"}}}"
   problems:
-    - "line 1, column 43: not valid YAML: this is half of a character (a surrogate); write the whole character"
+    - "line 1, column 46: not valid YAML: this escape is no whole character; write the character itself"
 
 - about: variables within variables without end
   file: "services: {web: {image: '${A:-${A:-${A:-${A:-${A:-${A:-${A:-${A:-${A:-${A:-${A:-${A:-${A:-${A:-${A:-${A:-${A:-${A:-${A:-${A:-${A:-${A:-x}}}}}}}}}}}}}}}}}}}}}}'}}"
