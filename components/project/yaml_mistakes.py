@@ -12,6 +12,18 @@ _UNCLOSED = {
     "while parsing a flow sequence": "the [ is not closed, or a comma is missing",
     "while scanning a quoted scalar": "the quote is not closed",
 }
+# By the error's problem, or else by its context.
+_ADVICE = {
+    "found unexpected ':'": "write a space after the colon, or the value in quotes",
+    "found invalid Unicode character escape code": (
+        "this escape is no whole character; write the character itself"
+    ),
+    "while parsing a quoted scalar": (
+        "a backslash in double quotes begins an escape; use single quotes"
+    ),
+    "while scanning an alias": "a value that begins with * or & must be in quotes",
+    "while scanning an anchor": "a value that begins with * or & must be in quotes",
+}
 
 
 def glued_key(text: str) -> str | None:
@@ -29,7 +41,9 @@ def explain(error: yaml.MarkedYAMLError, text: str) -> tuple[yaml.Mark | None, s
         glued = glued_key(_line_around(error.context_mark, text)[1])
         return error.context_mark, glued or "a key without a colon and a space after it"
     before, after = _line_around(error.problem_mark, text)
-    if problem.startswith("mapping values are not allowed"):
+    if advice := _ADVICE.get(problem) or _ADVICE.get(context):
+        what = advice
+    elif problem.startswith("mapping values are not allowed"):
         if error.problem_mark and (mistake := _glued_above(error.problem_mark, text)):
             return mistake
         what = (
@@ -40,14 +54,6 @@ def explain(error: yaml.MarkedYAMLError, text: str) -> tuple[yaml.Mark | None, s
         what = "this line has a different indentation than the lines around it"
         if before.strip():
             what = "text after the end of a value; check the quotes here and above"
-    elif problem == "found unexpected ':'":
-        what = "write a space after the colon, or the value in quotes"
-    elif problem == "found invalid Unicode character escape code":
-        what = "this escape is no whole character; write the character itself"
-    elif context == "while parsing a quoted scalar":
-        what = "a backslash in double quotes begins an escape; use single quotes"
-    elif context in ("while scanning an alias", "while scanning an anchor"):
-        what = "a value that begins with * or & must be in quotes"
     elif after.startswith("\t"):
         what = "a tab as indentation; write spaces"
     elif problem == "found character that cannot start any token":
