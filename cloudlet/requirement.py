@@ -4,7 +4,6 @@ A bare ``cloudlet==VERSION`` would make pip fetch whatever package has that name
 line is always a URL or a file.
 """
 
-import codecs
 import csv
 import io
 import json
@@ -98,9 +97,7 @@ def _read(folder: Path) -> str:
         return ""
     except user_files.FileTooLargeError as error:
         raise ToolchainError(f"{FILE} cannot be read: {error.strerror}; make it smaller") from None
-    # PowerShell's `pip freeze >requirements.txt` writes UTF-16.
-    encoding = "utf-16" if content.startswith(codecs.BOM_UTF16_LE) else "utf-8-sig"
-    return content.decode(encoding, errors="surrogateescape")
+    return user_files.decoded(content, "surrogateescape")
 
 
 def _pinned_url(origin: dict[str, Any]) -> str:

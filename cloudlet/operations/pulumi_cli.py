@@ -1,6 +1,5 @@
 """Runs Pulumi CLI commands, with the same engine, state and passphrase as the Makefile uses."""
 
-import codecs
 import json
 import os
 import tempfile
@@ -15,7 +14,6 @@ from typing import Any, Self
 from cloudlet.pulumi_run import exports, locks, new_stack, process
 from cloudlet.pulumi_run.launch import Launch
 from cloudlet.toolchain import lab_drafts, lab_writes
-from cloudlet.toolchain.environment import PASSPHRASES
 from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.project import file_backend, missing_file, parse_invocation, state_file
@@ -243,30 +241,14 @@ def salt_of(state: saved_state.State) -> str:
             return ""
 
 
-def _passphrase_file_with_bom() -> Path | None:
-    """Returns the passphrase's file, if Pulumi reads it and it begins with a byte order mark."""
-    if PASSPHRASES[0] in os.environ:
-        return None
-    marks = (codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
-    file = Path(os.environ.get(PASSPHRASES[1], ""))
-    with suppress(OSError):
-        # A pipe, as from `<(pass lab)`, can be read only once.
-        if file.is_file() and file.read_bytes().startswith(marks):
-            return file
-    return None
-
-
 def passphrase_advice(lab: str, errors: str) -> str:
     """Returns advice if Pulumi's ``errors`` are about a wrong or missing passphrase; else empty."""
     if "incorrect passphrase" in errors:
-        if file := _passphrase_file_with_bom():
-            return (
-                f"incorrect passphrase for the lab {lab}: Pulumi takes the byte order mark in "
-                f"{file} for a part of it; save that file as UTF-8 without BOM"
-            )
+        # Pulumi takes a byte order mark for a part of the passphrase.
         return (
             f"incorrect passphrase for the lab {lab}; set the right one in "
-            "PULUMI_CONFIG_PASSPHRASE, which wins over PULUMI_CONFIG_PASSPHRASE_FILE"
+            "PULUMI_CONFIG_PASSPHRASE, which wins over PULUMI_CONFIG_PASSPHRASE_FILE. "
+            "If you use such a file, save it as UTF-8 without BOM"
         )
     if "passphrase must be set" in errors:
         return (

@@ -1,6 +1,5 @@
 """Explains YAML mistakes in ``Pulumi.<lab>.yaml``, as Pulumi names a wrong line and no remedy."""
 
-import codecs
 from pathlib import Path
 from typing import Any, cast
 
@@ -15,8 +14,6 @@ def mistake(file: Path) -> str:
         data = user_files.read_bytes(file)
     except OSError as error:
         return f"{file.name}: cannot be read: {error.strerror}"
-    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        return f"{file.name}: is UTF-16 text; save it as UTF-8"
     try:
         text = data.decode()
     except UnicodeDecodeError as error:

@@ -28,7 +28,6 @@ if TYPE_CHECKING:
     from .report import ComposeError
     from .stack_conflicts import conflicts
     from .unused import misspelt_secrets, unused_variables
-    from .yaml_text import decoded
 
 __all__ = [
     "Attachment",
@@ -52,7 +51,6 @@ __all__ = [
     "StackSpec",
     "UpdatePolicy",
     "conflicts",
-    "decoded",
     "load",
     "load_compose",
     "load_files",
@@ -60,7 +58,7 @@ __all__ = [
     "required_variables",
     "unused_variables",
 ]
-_MODULES = ("model", "origin", "report", "yaml_text", "stack_conflicts", "unused", "loader")
+_MODULES = ("model", "origin", "report", "stack_conflicts", "unused", "loader")
 
 
 def _load(name: str) -> object:

@@ -151,7 +151,7 @@ def _from_file(node: YamlNode, variables: Mapping[str, str], read: Read) -> dict
     except UnicodeDecodeError:
         path_node.problem(f"file {path_node.shown} is not UTF-8 text; write one that is")
         return {}
-    return _parse_lines(text.removeprefix("\ufeff"), path_node, variables)
+    return _parse_lines(text, path_node, variables)
 
 
 def _parse_lines(text: str, node: YamlNode, variables: Mapping[str, str]) -> dict[str, str]:

@@ -4,7 +4,6 @@ Docker's YAML library differs from PyYAML in compose files: ``yes`` and ``on`` a
 is text and no number, the same key twice is an error, and a number with a leading zero is octal.
 """
 
-import codecs
 import math
 import re
 from collections.abc import Generator, Sequence
@@ -55,12 +54,6 @@ _resolve("int", r"[-+]?(?:0[xX][0-9a-fA-F_]+|0[bB][01_]+|0[oO]?[0-7_]+|0|[1-9][0
 _resolve("float", r"[-+]?(?:\.[0-9]+|[0-9][0-9_]*(?:\.[0-9_]*)?)(?:[eE][-+]?[0-9]+)?", _DIGITS)
 _resolve("float", r"[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN)", _DIGITS)
 _resolve("merge", "<<", "<")
-
-
-def decoded(data: bytes) -> str:
-    """Decodes a file as Docker does: UTF-8, or UTF-16 with a BOM. Raises UnicodeDecodeError."""
-    marks = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
-    return data.decode("utf-16" if data.startswith(marks) else "utf-8-sig")
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -113,8 +113,8 @@ def _display_path(file: Path, folder: Path, build: Build) -> str:
 
 
 def read_text(file: Path, errors: str = "strict") -> str:
-    """Reads a Dockerfile or a .dockerignore, with Unix line ends. Raises OSError."""
-    text = user_files.read_bytes(file).decode("utf-8", errors)
+    """Reads a Dockerfile or a .dockerignore, with Unix line ends and no BOM. Raises OSError."""
+    text = user_files.read_bytes(file).decode("utf-8-sig", errors)
     return text.replace("\r\n", "\n").replace("\r", "\n")
 
 

@@ -22,7 +22,6 @@ def mistake(text: str, target: str) -> str:
 
     ``target`` is the stage to build; empty means the last one.
     """
-    text = text.removeprefix("\ufeff")
     usual = _STANDARD_FRONTEND.fullmatch(directives(text).get("syntax", "docker/dockerfile"))
     if not usual or text.startswith(_OTHER):
         return ""

@@ -130,4 +130,4 @@ def _quoted_pattern(escape: str) -> str:
 
 
 def _lines(text: str) -> list[str]:
-    return text.removeprefix("\ufeff").replace("\r\n", "\n").split("\n")
+    return text.replace("\r\n", "\n").split("\n")

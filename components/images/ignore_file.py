@@ -71,7 +71,7 @@ class IgnorePatterns:
 def parse(text: str) -> IgnorePatterns:
     """Parses the text of a ``.dockerignore``. Raises IgnoreError."""
     patterns: list[_Pattern] = []
-    for number, line in enumerate(text.removeprefix("\ufeff").split("\n"), start=1):
+    for number, line in enumerate(text.split("\n"), start=1):
         # For Docker, a line is a comment only if # is its first character.
         written = "" if line.startswith("#") else line.strip()
         try:

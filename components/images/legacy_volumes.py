@@ -62,7 +62,7 @@ def _target_stage(text: str, target: str, args: Mapping[str, str]) -> _Stage:
 
 
 def _instructions(text: str) -> list[str]:
-    text = text.removeprefix("\ufeff").replace("\r\n", "\n")
+    text = text.replace("\r\n", "\n")
     text = _BLANK.sub("", _COMMENT.sub("", text))
     return re.sub(r"\\[ \t]*\n", " ", text).splitlines()
 

@@ -73,7 +73,7 @@ def text_of(file: Path, root: Path) -> str:
     try:
         data = user_files.read_bytes(file)
         if not (what := missing_content.why_unusable(data)):
-            return compose.decoded(data)
+            return user_files.decoded(data)
     except UnicodeDecodeError:
         what = "is not UTF-8 text; save it as UTF-8"
     except OSError as error:

@@ -5,6 +5,7 @@ stack of a parser. No real file comes near the limits. docs/reference/settings.m
 """
 
 import errno
+import json
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -68,6 +69,12 @@ def check_folder_depth(folder: Path, depth: int) -> None:
 def read_text(file: Path) -> str:
     """Returns the file's text, and replaces bytes that are invalid UTF-8. Raises OSError."""
     return read_bytes(file).decode("utf-8-sig", "replace")
+
+
+def decoded(data: bytes, errors: str = "strict") -> str:
+    """Decodes UTF-8, or the UTF-16 that PowerShell writes, and drops a BOM. Raises
+    UnicodeDecodeError."""
+    return data.decode(json.detect_encoding(data), errors)
 
 
 def read_yaml(file: Path) -> Any:
@@ -201,7 +208,7 @@ def _parse(content: str | bytes, read: Callable[[LimitedLoader], Any]) -> Any:
     try:
         return read(LimitedLoader(content))
     except yaml.MarkedYAMLError as error:
-        text = content if isinstance(content, str) else content.decode("utf-8-sig", "replace")
+        text = content if isinstance(content, str) else decoded(content, "replace")
         mark, what = explain(error, text)
         raise YamlError(f"{position(mark)}not valid YAML: {what}") from None
     except (yaml.YAMLError, UnicodeEncodeError):

@@ -18,8 +18,8 @@ from components.compose.sections import (
     without_extensions,
 )
 from components.compose.substitution import fill
-from components.compose.yaml_text import Document, decoded, parse_documents
-from components.project import missing_content
+from components.compose.yaml_text import Document, parse_documents
+from components.project import missing_content, user_files
 
 from . import passwords
 from .disk import Disk, normalize_path
@@ -79,7 +79,7 @@ class Project:
                 if why := missing_content.why_unusable(data):
                     place.problem(f"file {place.shown} {why}")
                     return None
-                self._texts[path] = decoded(data)
+                self._texts[path] = user_files.decoded(data)
             return self._texts[path]
         except (FileNotFoundError, IsADirectoryError):
             if required:

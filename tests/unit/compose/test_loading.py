@@ -11,11 +11,11 @@ from components.compose import (
     ComposeFile,
     Origin,
     StackSpec,
-    decoded,
     load,
     load_files,
     required_variables,
 )
+from components.project.user_files import decoded
 from tests.unit.compose_goldens import MISTAKES, lines, mistakes
 
 SECRET = "x:9/%$ hunter2"

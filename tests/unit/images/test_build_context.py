@@ -45,6 +45,15 @@ def test_the_same_context_has_the_same_digest_wherever_it_lies(beside: Path) -> 
     assert digest(moved) == before
 
 
+def test_a_dockerfile_and_a_dockerignore_may_have_a_bom_and_crlf(beside: Path) -> None:
+    page = beside / "page"
+    (page / "Dockerfile").write_text("FROM busybox\r\n", encoding="utf-8-sig")
+    (page / ".dockerignore").write_text("www\r\n", encoding="utf-8-sig")
+    before = digest(beside)
+    (page / "www" / "index.html").write_text("ignored")
+    assert digest(beside) == before
+
+
 @pytest.mark.parametrize(
     "change",
     [

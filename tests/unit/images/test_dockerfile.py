@@ -9,7 +9,7 @@ from components.images.dockerfile import mistake
 TWO = "FROM busybox AS Tools\nRUN make\nfrom busybox as page\nCOPY --from=Tools /x /x\n"
 
 
-@pytest.mark.parametrize("text", ["", "\n \n", "# a page\n\n#\n", "\ufeff# a page\r\n"])
+@pytest.mark.parametrize("text", ["", "\n \n", "# a page\n\n#\n", "# a page\r\n"])
 def test_a_dockerfile_without_an_instruction_is_empty(text: str) -> None:
     assert mistake(text, "") == "is empty; start it with FROM and an image"
 

@@ -72,7 +72,6 @@ def leaves_out(ignored, path: str) -> bool:
         ("  temp  ", "temp", True),
         ("! temp\ntemp\n!  temp", "temp", False),
         ("temp\r\n!temp\r\n", "temp", False),
-        ("\ufefftemp", "temp", True),
         ("#temp", "#temp", False),
         ("\\#temp", "#temp", True),
         (" #temp", "#temp", True),

@@ -220,7 +220,7 @@ def test_variables_have_the_scopes_and_quotes_of_buildkit(lines, paths):
         ("# escape=`; FROM db:1; ENV D=C:\\; VOLUME /a\\b", ["/a\\b"]),
         ('# escape=`; FROM db:1; ENV W="C:\\" D=/a` b E="/c"; VOLUME $D $E', ["/a b", "/c"]),
         ("# escape=`; FROM db:1; RUN cat <<\\END; volume 3; END; VOLUME /a", ["/a"]),
-        ("\ufeff# check=skip=A, B\r; #ESCAPE = `\r; FROM db:1; VOLUME `; /a", ["/a"]),
+        ("# check=skip=A, B\r; #ESCAPE = `\r; FROM db:1; VOLUME `; /a", ["/a"]),
         ("# a comment; # escape=`; FROM db:1; VOLUME \\; /a", ["/a"]),
         ("# unknown=1; # escape=`; FROM db:1; VOLUME \\; /a", ["/a"]),
         ("; # escape=`; FROM db:1; VOLUME \\; /a", ["/a"]),

@@ -85,7 +85,8 @@ def pulumi(monkeypatch: pytest.MonkeyPatch) -> Pulumi:
         (
             "error: incorrect passphrase\n",
             "incorrect passphrase for the lab lab; set the right one in "
-            "PULUMI_CONFIG_PASSPHRASE, which wins over PULUMI_CONFIG_PASSPHRASE_FILE",
+            "PULUMI_CONFIG_PASSPHRASE, which wins over PULUMI_CONFIG_PASSPHRASE_FILE. "
+            "If you use such a file, save it as UTF-8 without BOM",
         ),
         ("panic\n", "panic"),
         ("", "pulumi config failed"),
@@ -96,22 +97,6 @@ def test_what_pulumi_says_last_is_the_message(pulumi: Pulumi, said: str, sentenc
     with pytest.raises(OperationError) as caught:
         PulumiStack(name="lab").configuration()
     assert str(caught.value) == sentence
-
-
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
-@pytest.mark.parametrize("text", [None, "", "wrong"])
-def test_a_byte_order_mark_in_the_passphrases_file_is_named(
-    pulumi, monkeypatch, tmp_path, encoding, text
-):
-    (tmp_path / "passphrase").write_text("right\n", encoding=encoding)
-    monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE_FILE", str(tmp_path / "passphrase"))
-    monkeypatch.delenv("PULUMI_CONFIG_PASSPHRASE", raising=False)
-    if text is not None:
-        monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", text)
-    pulumi.status, pulumi.stderr = 1, "error: incorrect passphrase\n"
-    with pytest.raises(OperationError) as caught:
-        PulumiStack(name="lab").configuration()
-    assert ("without BOM" in str(caught.value)) == (encoding != "utf-8" and text is None)
 
 
 @pytest.fixture

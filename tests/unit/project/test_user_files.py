@@ -81,7 +81,9 @@ def test_the_limit_on_values_is_exact_and_does_not_count_keys():
         ("a: [b", r"line 1, column 4: .* the \[ is not closed"),
     ],
 )
-@pytest.mark.parametrize(("encoding", "line_end"), [("utf-8", "\n"), ("utf-8-sig", "\r\n")])
+@pytest.mark.parametrize(
+    ("encoding", "line_end"), [("utf-8", "\n"), ("utf-8-sig", "\r\n"), ("utf-16", "\r\n")]
+)
 def test_a_mistake_is_named_with_its_place(text, told, encoding, line_end):
     with pytest.raises(YamlError, match=told):
         load_yaml(text.replace("\n", line_end).encode(encoding))
