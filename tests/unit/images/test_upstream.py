@@ -8,11 +8,18 @@ import ssl
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
+from datetime import UTC, datetime, timedelta
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from ipaddress import ip_address
+from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
 from components.images.upstream import RefusedError, Upstream
 
@@ -32,7 +39,7 @@ class Server:
 
 
 @contextmanager
-def serving(answer: Any) -> Iterator[Server]:
+def serving(answer: Any, tls: ssl.SSLContext | None = None) -> Iterator[Server]:
     """`answer(path, headers)` gives a status, headers and a body."""
     server = Server(answer)
 
@@ -50,13 +57,34 @@ def serving(answer: Any) -> Iterator[Server]:
             self.wfile.write(body)
 
     listener = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-    server.base = f"http://127.0.0.1:{listener.server_address[1]}"
+    if tls:
+        listener.socket = tls.wrap_socket(listener.socket, server_side=True)
+    server.base = f"{'https' if tls else 'http'}://127.0.0.1:{listener.server_address[1]}"
     threading.Thread(target=listener.serve_forever, args=(0.01,), daemon=True).start()
     try:
         yield server
     finally:
         listener.shutdown()
         listener.server_close()
+
+
+def self_signed(certificate_file: Path) -> ssl.SSLContext:
+    """Writes a new certificate for 127.0.0.1, and returns a server's context with it."""
+    key, now = ec.generate_private_key(ec.SECP256R1()), datetime.now(UTC)
+    name = x509.Name.from_rfc4514_string("CN=registry")
+    certificate = (
+        x509.CertificateBuilder(name, name, key.public_key(), 1, now, now + timedelta(days=1))
+        .add_extension(
+            x509.SubjectAlternativeName([x509.IPAddress(ip_address("127.0.0.1"))]), critical=False
+        )
+        .sign(key, hashes.SHA256())
+    )
+    certificate_file.write_bytes(certificate.public_bytes(Encoding.PEM))
+    key_file = certificate_file.with_suffix(".key")
+    key_file.write_bytes(key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(certificate_file, key_file)
+    return context
 
 
 def wants(kind: str, authorization: str) -> Any:
@@ -224,14 +252,30 @@ def test_a_registry_with_plain_http_is_named_with_the_remedy() -> None:
         Upstream(server.base.replace("http", "https"), "a").tags()
 
 
-def test_a_registry_with_its_own_certificate_is_named_with_the_remedy(
-    monkeypatch: pytest.MonkeyPatch,
+def test_a_registry_with_its_own_certificate_works_after_the_named_remedy(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def handshake(*_: Any, **__: Any) -> None:
-        error = ssl.SSLCertVerificationError()
-        error.verify_message = "self-signed certificate"
-        raise error
+    file = tmp_path / "registry.pem"
+    with serving(wants("Basic", BASIC), self_signed(file)) as server:
+        with pytest.raises(RefusedError, match=r"does not trust its certificate.*SSL_CERT_FILE"):
+            Upstream(server.base, "a", ("ada", "a pass")).get("manifests/1")
+        assert server.asked == []
+        monkeypatch.setenv("SSL_CERT_FILE", str(file))
+        assert Upstream(server.base, "a", ("ada", "a pass")).get("manifests/1")[1] == b"{}"
 
-    monkeypatch.setattr(ssl.SSLContext, "wrap_socket", handshake)
-    with serving(lambda *_: None) as server, pytest.raises(RefusedError, match="SSL_CERT_FILE"):
-        Upstream(server.base.replace("http", "https"), "a").tags()
+
+def test_a_public_registry_is_asked_through_the_proxy(monkeypatch: pytest.MonkeyPatch) -> None:
+    with serving(lambda *_: (200, {}, b"{}")) as proxy:
+        monkeypatch.setenv("http_proxy", proxy.base)
+        Upstream("http://registry.example", "a").get("manifests/1")
+    assert [path for path, _ in proxy.asked] == ["http://registry.example/v2/a/manifests/1"]
+
+
+def test_no_login_is_taken_from_netrc(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / ".netrc").write_text("default login eve password other\n")
+    (tmp_path / ".netrc").chmod(0o600)
+    monkeypatch.setenv("HOME", str(tmp_path))
+    with serving(lambda *_: (200, {}, b"blob")) as store:
+        with serving(lambda *_: (307, {"Location": f"{store.base}/blob"}, b"")) as server:
+            Upstream(server.base, "a").get("blobs/1")
+    assert server.sent("Authorization") == store.sent("Authorization") == [""]
