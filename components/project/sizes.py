@@ -2,10 +2,8 @@
 
 
 def format_size(count: int) -> str:
-    """Formats a number of bytes with a decimal unit, such as ``12 MB``."""
-    value = float(count)
-    for unit in ("bytes", "KB", "MB"):
-        if value < 1000:
-            return f"{value:.0f} {unit}"
-        value /= 1000
-    return f"{value:.1f} GB"
+    """Formats a number of bytes with a decimal unit, such as ``12.3 MB``."""
+    # Commands start without rich.
+    from rich.filesize import decimal  # noqa: PLC0415
+
+    return decimal(count)

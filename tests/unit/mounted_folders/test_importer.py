@@ -93,7 +93,7 @@ def test_the_volume_gets_names_modes_times_and_links_and_keeps_its_image_record(
     assert (lab.volume / "album/5").stat()[4:6] == owner
     assert "app:2" in (lab.volume.parent / "cloudlet.images").read_text()
     assert lab.beside() == ["_data", "cloudlet.images", "cloudlet.imported"]
-    assert lab.said[0].startswith("app: copying ./data to phone-7: 0 bytes of 2 MB")
+    assert lab.said[0].startswith("app: copying ./data to phone-7: 0 bytes of 2.1 MB")
 
 
 def test_an_interrupted_copy_leaves_the_volume_empty_and_the_next_up_sends_the_rest(lab, data):

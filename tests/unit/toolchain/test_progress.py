@@ -27,7 +27,7 @@ def test_a_log_gets_the_amount_and_the_time(monkeypatch):
     counter = ByteCounter(what="music", total=4000)
     assert [*counter.counted([bytes(1000)])] == [bytes(1000)]
     with progress.reporting(counter, lines.put):
-        assert lines.get(timeout=60).startswith("music: 1 KB of 4 KB, 0:")
+        assert lines.get(timeout=60).startswith("music: 1.0 kB of 4.0 kB, 0:")
 
 
 def test_a_terminal_gets_a_bar_with_messages_above_it(monkeypatch, at_terminal):

@@ -176,7 +176,7 @@ def test_backup_prints_which_volumes_it_saved_from_where_and_how_large(
     made = saving(monkeypatch, tmp_path, {})
     told: list[str] = []
     file = backup.back_up(made, tmp_path / "backup", told.append, yes=False)
-    assert told[0] == "saved page_data of phone-1: 2 MB"
+    assert told[0] == "saved page_data of phone-1: 2.0 MB"
     (volume,) = archive.read(file, lambda: "correct horse").volumes
     assert (volume.name, volume.phone, volume.size) == ("page_data", "phone-1", 2_000_000)
     without = backup.back_up(made, tmp_path / "none", told.append, yes=False, wanted="none")

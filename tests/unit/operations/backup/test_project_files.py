@@ -90,8 +90,8 @@ def test_large_folders_are_named_and_a_part_of_one_is_never_mirrored(app, back_u
     app.describe("./site:/site:ro", "./site/page:/page:ro", build="image")
     app.write({"site/photo": LARGE, "image/model": LARGE})
     said = restore(back_up(), tmp_path / "new")
-    assert "app/site, which has 1 MB" in said
-    assert "app/image, which has 1 MB" in said
+    assert "app/site, which has 1.1 MB" in said
+    assert "app/image, which has 1.1 MB" in said
     assert (tmp_path / "new/app/site/page").exists()
     assert not ComposeApp(tmp_path / "new/app").plan().data_folders[0].has_files
 

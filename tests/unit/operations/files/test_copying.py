@@ -282,7 +282,7 @@ def test_a_copy_that_does_not_fit_sends_nothing(wire, way, monkeypatch):
     wire.phone.program("stat", free)
     usage = copying.shutil.disk_usage(target)._replace(free=40960)
     monkeypatch.setattr(copying.shutil, "disk_usage", lambda _: usage)
-    with pytest.raises(OperationError, match="has only 41 KB free, but the copy needs"):
+    with pytest.raises(OperationError, match=r"has only 41\.0 kB free, but the copy needs"):
         wire.cp(*sides)
     assert facts(target) == {}
 

@@ -28,10 +28,10 @@ LISTED = f"""{UNREAD}\
 def test_each_copy_is_listed_once_and_a_silent_place_is_named() -> None:
     assert parse("data", LISTED).lines(NOW) == [
         "The backups of data:",
-        "time                  age     of phone  size  files  places",
-        "2026-12-09T08:00:00Z  4 h     phone-1   2 KB  0      1",
-        "2026-12-05T08:00:00Z  4 days  phone-1   5 MB  7      2",
-        "2026-12-01T08:00:00Z  8 days  phone-5   4 MB  -      1",
+        "time                  age     of phone  size    files  places",
+        "2026-12-09T08:00:00Z  4 h     phone-1   2.0 kB  0      1",
+        "2026-12-05T08:00:00Z  4 days  phone-1   5.0 MB  7      2",
+        "2026-12-01T08:00:00Z  8 days  phone-5   4.0 MB  -      1",
         "cannot read the copies of data on phone-4: it does not answer",
     ]
 

@@ -155,7 +155,7 @@ def planned(tmp_path, *copies, wanted="", homes=None, blank=(), **more):
 def test_a_volume_that_a_phone_still_has_is_newer_and_stays(tmp_path):
     held = Copy(volume="shop_data", phone="phone-2")
     assert planned(tmp_path, held, silent=["phone-3"]).lines() == [
-        "- shop_page on phone-1 (2 MB)",
+        "- shop_page on phone-1 (2.0 MB)",
         "- shop_data stays as it is on phone-2",
         "- log is not restored, because no phone that may have it answers",
     ]
@@ -213,7 +213,7 @@ def test_a_volume_that_has_or_gets_its_data_is_not_sealed(tmp_path):
     homes = {"shop_data": ["phone-3"], "shop_page": ["phone-1"]}
     held = Copy(volume="shop_data", phone="phone-3", generation=100)
     found = planned(tmp_path, held, wanted="shop_page", homes=homes)
-    assert (found.lines(), found.sealed) == (["- shop_page on phone-1 (2 MB)"], ())
+    assert (found.lines(), found.sealed) == (["- shop_page on phone-1 (2.0 MB)"], ())
 
 
 def test_the_volume_of_a_global_service_is_not_overwritten(tmp_path):
@@ -331,6 +331,6 @@ def test_sizes_are_human_readable() -> None:
     assert [format_size(count) for count in (0, 999, 45_678_901, 2_340_000_000)] == [
         "0 bytes",
         "999 bytes",
-        "46 MB",
+        "45.7 MB",
         "2.3 GB",
     ]
