@@ -2,7 +2,6 @@
 
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping
-from contextlib import suppress
 from http import HTTPStatus
 from itertools import chain
 from typing import Any
@@ -10,7 +9,7 @@ from typing import Any
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.report import one_line
 from components.project.hints import hint
-from components.project.polling import clock
+from components.project.retries import attempts
 from components.remote import shell, streams
 from components.remote.engine_api import Engine, engine, suppress_status
 from components.remote.ssh import Host, PhoneError, connect
@@ -115,17 +114,16 @@ def _of_task(
 
 
 def _on_phone(host: Host, service: str) -> list[UnnamedData]:
-    for pause in _BUSY_PAUSES:
-        with suppress(PhoneError):
+    failure = None
+    for _ in attempts(_BUSY_PAUSES):
+        try:
             return parse(on_phones.run(host, "tasks.sh", "unnamed"))
-        clock.sleep(pause)
-    try:
-        return parse(on_phones.run(host, "tasks.sh", "unnamed"))
-    except PhoneError as error:
-        raise PhoneError(
-            f"{service} is not updated, because its anonymous volumes cannot be checked for data: "
-            f"{error}; run `{hint('up')}` again"
-        ) from None
+        except PhoneError as error:
+            failure = error
+    raise PhoneError(
+        f"{service} is not updated, because its anonymous volumes cannot be checked for data: "
+        f"{failure}; run `{hint('up')}` again"
+    )
 
 
 def _hold(host: Host, holder: str, unnamed: list[UnnamedData]) -> None:
