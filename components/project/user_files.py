@@ -211,5 +211,5 @@ def _parse(content: str | bytes, read: Callable[[LimitedLoader], Any]) -> Any:
         text = content if isinstance(content, str) else decoded(content, "replace")
         mark, what = explain(error, text)
         raise YamlError(f"{position(mark)}not valid YAML: {what}") from None
-    except (yaml.YAMLError, UnicodeEncodeError):
+    except (yaml.YAMLError, UnicodeError):
         raise YamlError("not valid YAML: it contains characters that YAML forbids") from None

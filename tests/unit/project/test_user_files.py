@@ -79,6 +79,7 @@ def test_the_limit_on_values_is_exact_and_does_not_count_keys():
         ("a:\n    b: 1\n  c: 2", "line 3, column 3: .* different indentation"),
         ('a: "b" c', "line 1, column 8: .* text after the end of a value"),
         ("a: [b", r"line 1, column 4: .* the \[ is not closed"),
+        ("a: !%ed%a0%80 b", "characters that YAML forbids"),
     ],
 )
 @pytest.mark.parametrize(
