@@ -191,7 +191,7 @@ class Cluster:
 
     def _lab(self, *arguments: str) -> str:
         done = subprocess.run(
-            [sys.executable, "-m", "lab", "--name", self.name, *arguments],
+            [sys.executable, "-m", "cloudlet", "lab", "--name", self.name, *arguments],
             cwd=ROOT,
             capture_output=True,
             text=True,

@@ -32,7 +32,8 @@ __all__ = [
     "Wifi",
 ]
 _MODULES = {
-    "RegistryArgs": "registry",
+    "Registry": "images.registry",
+    "RegistryArgs": "images.registry",
     "RegistryPlace": "images.registry_place",
     "SwarmSettings": "members.swarm_init",
     "Wifi": "phone",

@@ -28,7 +28,6 @@ from tests.parts import (
     UNIT,
     UNIT_TESTS,
     folders,
-    moved,
     parts,
     selected,
     sources,
@@ -268,7 +267,7 @@ def _not_in_suite(suite: Suite, name: str) -> str:
     )
     if {*selected(f"{name}/")} & {*own}:
         return f"{message}\nFor the subject, write PART={name}/"
-    if selected(name) or moved(name):
+    if selected(name):
         return f"{message}\n`make test-long PART={name}` runs it."
     return message
 
@@ -287,10 +286,9 @@ def main(arguments: Sequence[str]) -> int:
     named: list[str] = []
     for name in given.parts:
         here = [part for part in selected(name) if part in own]
-        left = moved(name) if suite.name == "long" else []
-        if not here and not left:
+        if not here:
             parser.exit(2, f"{_not_in_suite(suite, name)}\n")
-        named += [*here, *left]
+        named += here
     known = suite.current()
     try:
         chosen = named if given.parts else [part for part in own if part not in known]

@@ -42,51 +42,6 @@ SOAK = (
 )
 # The unit tests use all cores, and emulated phones answer too late on a busy computer.
 ALONE = (UNIT, "arm", "mesh", "standby_mesh", "stranger_mesh", "virtual", "zram")
-# For a released SUBJECT/PART, the parts to which tests have moved from it.
-MOVED = {
-    "backup/off_site": "shared_backups",
-    "backup/restore": "shared_backups",
-    "catalogue/apps": "shared_stacks shared_volumes shared_apps",
-    "failover/newest_copy": "shared_failover",
-    "failover/standby_costs": "shared_failover",
-    "failover/standby_health": "shared_failover",
-    "failover/standby_splits": "shared_failover",
-    "failover/standby_updates": "shared_failover",
-    "images/images": "shared_images",
-    "lifecycle/dead_phones": "shared_members",
-    "lifecycle/drift": "shared_lifecycle",
-    "lifecycle/killed_up": "shared_lifecycle",
-    "lifecycle/lifecycle": "shared_phones shared_lifecycle",
-    "lifecycle/repairs": "shared_phones shared_backups shared_members lifecycle",
-    "lifecycle/shared_lifecycle": "library",
-    "lifecycle/taking_over": "shared_lifecycle",
-    "manual/manual_apps": "manual_data",
-    "monitoring/advice": "shared_monitoring shared_members",
-    "monitoring/monitoring": "shared_monitoring",
-    "monitoring/outages": "shared_monitoring",
-    "monitoring/report": "shared_phones",
-    "monitoring/status": "shared_monitoring shared_members",
-    "names/acme": "shared_names",
-    "names/https": "shared_names shared_apps",
-    "names/tunnel": "shared_names",
-    "phones/no_symptoms": "shared_apps",
-    "phones/phones": "shared_phones",
-    "phones/power": "shared_phones",
-    "phones/space": "shared_phones shared_images",
-    "releases/releases": "shared_lifecycle library",
-    "stacks/as_compose": "releases shared_stacks",
-    "stacks/limits": "shared_stacks",
-    "stacks/services": "shared_images shared_stacks",
-    "stacks/stack_deploy": "shared_stacks",
-    "stacks/update_faults": "shared_apps",
-    "stacks/updates": "shared_apps",
-    "swarm/network": "releases shared_members",
-    "swarm/swarm": "shared_members lifecycle",
-    "swarm/swarm_faults": "shared_members",
-    "volumes/cp": "shared_backups shared_failover shared_apps",
-    "volumes/data": "shared_backups shared_volumes",
-    "volumes/guard": "shared_volumes",
-}
 # The schema is among the docs, but the product copies it into each project.
 _DOC = re.compile(r"docs(/(?!Pulumi\.schema\.json).*)?|(.*/)?(README|CONTRIBUTING|campaign)\.md")
 
@@ -104,24 +59,9 @@ def parts() -> list[str]:
 
 def selected(name: str) -> list[str]:
     """The part with this name, or else the parts of the subject. `swarm/` is always a subject."""
-    if _is_part(name):
-        return [name] if name in parts() else []
+    if name in parts():
+        return [name]
     return [part for part, folder in folders().items() if folder.parent == LAB_TESTS / name]
-
-
-def moved(name: str) -> list[str]:
-    """The parts with tests that have left the part or the subject with this name."""
-    index, wanted = (1, name) if _is_part(name) else (0, name.removesuffix("/"))
-    return [
-        part
-        for old, new in MOVED.items()
-        if old.split("/")[index] == wanted
-        for part in new.split()
-    ]
-
-
-def _is_part(name: str) -> bool:
-    return name in parts() or any(old.endswith(f"/{name}") for old in MOVED)
 
 
 def reads_docs(part: str) -> bool:
@@ -194,7 +134,7 @@ def sources() -> dict[str, str]:
 
 if __name__ == "__main__":
     for given in sys.argv[1:]:
-        if not selected(given) and not moved(given):
+        if not selected(given):
             sys.exit(
                 f"PART: there is no part or subject {given}; "
                 f"write one of these, or several with spaces in quotes: {' '.join(parts())}"

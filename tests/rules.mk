@@ -29,7 +29,7 @@ bench: check-arguments ready-load #@ measure a lab's life beside Ansible, with m
 	@$(PYTHON) -m bench report
 
 # Users keep their own programs beside these. They may also edit or delete those in stacks/.
-OUR_PYTHON = bench cloudlet components docs lab lab_template/__main__.py load_test tests
+OUR_PYTHON = bench cloudlet components docs lab_template/__main__.py load_test tests tools
 
 ruff: ready-packages
 	@.venv/bin/ruff format --check $(OUR_PYTHON)

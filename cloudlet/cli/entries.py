@@ -1,10 +1,8 @@
-"""The commands of ``python -m cloudlet.toolchain``, for the scripts that install cloudlet."""
-
-import os
+"""The command of ``python -m cloudlet.toolchain``, for the scripts that install cloudlet."""
 
 import click
 
-from cloudlet.toolchain import ensure, golang
+from cloudlet.toolchain import ensure
 from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.progress import print_stderr
 
@@ -20,9 +18,3 @@ def install() -> int:
         print_stderr(str(error))
         return 3
     return 0
-
-
-@toolchain.command()
-def go() -> None:
-    """Print a Go compiler that is new enough; install it if needed."""
-    print(golang.compiler(current_layout(), os.environ))

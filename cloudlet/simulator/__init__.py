@@ -1,1 +1,1 @@
-"""Simulated phones as Docker containers, with a registry. See `python -m lab --help`."""
+"""Simulated phones as Docker containers, with a registry. See `cloudlet lab --help`."""

@@ -22,7 +22,7 @@ from components.project import ownership, run_log, run_options, saved_state
 from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.project.identities import Saved
-from components.remote import pace, scripts
+from components.remote import pace
 from components.remote.ssh import PhoneError
 from components.run import shared
 
@@ -225,8 +225,3 @@ def reporting_phone_errors() -> Generator[None]:
         yield
     except PhoneError as error:
         echo_once(str(error))
-
-
-# Released names.
-tell, tell_once = echo, echo_once
-run_script, checked = scripts.run_script, scripts.checked

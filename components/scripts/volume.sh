@@ -12,8 +12,6 @@
 #   volume.sh unpack VOLUME STACK USER:GROUP MODE
 #       unpacks a tar from standard input beside the volume's present files, for `volume_replace.sh commit`.
 #       The image record is in the tar, or in the setting ENCODED_IMAGES.
-#   volume.sh count VOLUME           prints the number of the unpacked files and their size in KB
-#   volume.sh clean VOLUME           deletes them. An older release's `backup-test` calls these two in the installed copy
 # shellcheck shell=sh
 . include/volumes.sh
 . include/discard.sh
@@ -278,25 +276,6 @@ unpack() {
 	# After a power cut, the folder could otherwise have its new name and empty files.
 	flush "$part"
 	mv "$part" "$beside/$NEW"
-}
-
-count() {
-	local folder new
-	folder=$(folder_of "$1")
-	new=${folder%/*}/$NEW
-	printf '%s %s\n' "$(find "$new" -type f -print0 | tr -dc '\000' | wc -c)" "$(du -sk "$new" | cut -f 1)"
-}
-
-clean() {
-	local folder beside
-	if ! folder=$(folder_of "$1"); then
-		confirm_missing "$1"
-		return 0
-	fi
-	beside=${folder%/*}
-	finish_swap "$folder"
-	discard "$beside/$PART".* "$beside/$NEW"
-	rm -f "$beside/$NEW_IMAGES"
 }
 
 main() { "$@"; }

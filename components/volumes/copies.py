@@ -120,7 +120,6 @@ class CopiesArgs:
     targets: int = 0
     declared: Sequence[str] = ()
     previous_passwords: Sequence[str] = ()
-    has_jobs: bool = False  # has no effect; released programs may pass it
 
 
 class Copies(Resource, module="cloudlet", name="Copies"):

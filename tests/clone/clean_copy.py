@@ -18,7 +18,7 @@ IN_PLACE = "CLOUDLET_TESTS_IN_PLACE"
 # With the examples, these are all that cloudlet's repository has.
 SOURCE = (
     *(".ci", ".github", "bench", "cloudlet", "components", "docs", "lab", "lab_template"),
-    *("load_test", "tests"),
+    *("load_test", "tests", "tools"),
     *(".gitattributes", ".gitignore", ".shellcheckrc", "CONTRIBUTING.md", "LICENSE", "Makefile"),
     *("README.md", "pyproject.toml", "requirements.txt"),
 )

@@ -179,16 +179,12 @@ class BtrfsStore:
         return int(Path(f"/sys/block/{device}/stat").read_text().split()[_SECTORS_WRITTEN])
 
     def usage(self) -> dict[str, int | str]:
-        # Commands of older releases read this time.
-        latest = self.path / "pins" / "latest"
-        received = int(latest.stat().st_mtime) if latest.exists() else ""
         if not self._mount_entry():
-            return {"received": received}
+            return {}
         facts = os.statvfs(self.path)
         mounted, sectors = map(int, (read_line(self._run / "written") or "0 0").split())
         written = (self._sectors_written() - sectors) * _SECTOR_BYTES
         return {
-            "received": received,
             "used": int(100 - 100 * facts.f_bavail / facts.f_blocks),
             "written": int(written * _DAY / max(uptime() - mounted, _HOUR)),
         }

@@ -239,7 +239,7 @@ def test_released_variables_and_flags_mean_the_same(target, words):
         ("cloudlet load", {"users": 300, "climb": 60, "time": 180, "tags": ()}),
         ("cloudlet up -h", {}),
         ("cloudlet drill --lab x", {"lab": "x", "users": 50, "tags": ("menu", "orders")}),
-        *((f"cloudlet.toolchain {word}", {"command": word}) for word in ("ensure", "go")),
+        ("cloudlet.toolchain ensure", {"command": "ensure"}),
         ("lab --name x up 2 --kind a --kind b", {"simulated": "x", "count": 2, "kind": ("a", "b")}),
         ("lab up --blank --images-for=f", {"count": 4, "blank": True, "images_for": Path("f")}),
         ("lab down --keep-images --only-own", {"keep_images": True, "only_own": True}),

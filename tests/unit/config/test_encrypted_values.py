@@ -19,10 +19,10 @@ from cloudlet.operations import labs
 from cloudlet.operations.phones import contact_settings
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.program import inputs
-from components.config import schema
 from components.project.errors import CloudletError
 from components.project.run_log import CONFIG_FILE
 from tests.unit.needed_programs import NO_PROGRAMS
+from tools import schema
 
 # A message may shorten a value, change its case, or quote only a part.
 MARKER = re.compile("zq7x|4711", re.IGNORECASE)

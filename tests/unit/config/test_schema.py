@@ -8,17 +8,15 @@ import jsonschema
 import pytest
 import yaml
 
-from components.config import schema
 from components.config.model import Configuration
+from tools import schema
 
 CHECKOUT = Path(__file__).parents[3]
 KEYS = {field.alias or name: field for name, field in Configuration.model_fields.items()}
 
 
 def test_the_schema_is_not_stale() -> None:
-    assert schema.FILE.read_text(encoding="utf-8") == schema.text(), (
-        "run python -m components.config.schema"
-    )
+    assert schema.FILE.read_text(encoding="utf-8") == schema.text(), "run python -m tools.schema"
 
 
 def test_every_key_is_in_the_schema_with_a_description() -> None:

@@ -9,8 +9,8 @@ from typing import Any
 import jsonschema
 import yaml
 
-from components.config.reference import PAGE, page
-from components.config.schema import schema
+from tools.schema import schema
+from tools.settings_page import PAGE, page
 
 TEXT = PAGE.read_text(encoding="utf-8")
 SCHEMA = schema()
@@ -36,7 +36,7 @@ def written(node: Any, path: str = "") -> Iterator[str]:
 
 
 def test_the_tables_are_those_of_the_program() -> None:
-    assert page(TEXT, SCHEMA) == TEXT, "run python -m components.config.reference"
+    assert page(TEXT, SCHEMA) == TEXT, "run python -m tools.settings_page"
 
 
 def test_the_example_on_the_page_is_valid_and_has_every_key() -> None:

@@ -10,11 +10,11 @@ from recorder import ANSWERS, run
 from components import compose
 from components.compose.units import parse_duration
 from components.config import model
+from components.images.registry import RegistryArgs
 from components.images.registry_place import RegistryPlace
 from components.members.swarm_init import SwarmSettings
 from components.phone import Phone
 from components.placement.pipeline import Ingress, place
-from components.registry import RegistryArgs
 from components.stack import Stack, StackArgs
 from components.swarm import Member, Swarm, SwarmArgs
 

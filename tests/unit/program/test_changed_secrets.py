@@ -21,7 +21,6 @@ from fake_swarm import Node, Swarm
 
 from cloudlet.operations.configuration import lab_secrets, stack_secrets
 from components.compose.units import whole_numbers
-from components.config import schema
 from components.phones import access
 from components.project.folder import SOURCE
 from components.project.hints import SECRET_SETTINGS
@@ -36,6 +35,7 @@ from tests.unit.program.test_each_setting import (
     Change,
     resources,
 )
+from tools import schema
 
 pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("clock")]
 

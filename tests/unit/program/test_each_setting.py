@@ -12,9 +12,9 @@ import pytest
 from recorder import run
 
 from cloudlet.program import deploy
-from components.config import schema
 from components.names import certificates
 from components.run import begin_run
+from tools import schema
 
 NOW = datetime.now(UTC)
 KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"

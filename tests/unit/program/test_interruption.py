@@ -22,7 +22,7 @@ def test_an_interrupted_program_ends_without_a_traceback() -> None:
         "import os, signal\n"
         # A shell's background jobs, these tests among them, may be told to ignore it.
         "signal.signal(signal.SIGINT, signal.default_int_handler)\n"
-        "from components import interruption\n"
+        "from components.dynamic import interruption\n"
         "interruption.end_quietly()\n"
         "print('a line')\n"
         "os.kill(os.getpid(), signal.SIGINT)\n"

@@ -19,19 +19,6 @@ from cloudlet.toolchain.layout import current_layout
 from tests import last_passes, long_run, parts, promises
 
 ROOT = Path(__file__).parents[3]
-# The values of PART in f74ab27, which has those of all earlier releases.
-RELEASED_PARTS = """
-acme advice apps arm as_compose both_shops campaign closed cp data database_drops databases
-dead_phones dev_lab docker_29 drift drops failover guard https images killed_up library lifecycle
-limits lost_laptop manual manual_apps manual_data manual_phones mesh monitoring name_server network
-new_router newest_copy no_symptoms off_site old_versions online outages owner phones plans power
-public_files recommended releases repairs report restore services shared_apps shared_backups
-shared_failover shared_images shared_lifecycle shared_members shared_monitoring shared_names
-shared_phones shared_pulumi shared_stacks shared_volumes shop simulation simulator slow_phones smoke
-space stack_deploy standby standby_commands standby_costs standby_drops standby_health standby_kills
-standby_mesh standby_splits standby_store standby_updates standby_wiki status swarm swarm_faults
-symptoms taking_over tunnel tutorial unit update_faults updates usb virtual zram
-"""
 # The file on-PART says what the part does.
 PYTEST = """#!/bin/sh
 for last; do :; done
@@ -60,7 +47,6 @@ def run(tmp_path, monkeypatch, capsys):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(parts, "MOVED", {})
     monkeypatch.delenv("PYTEST_ADDOPTS", raising=False)
     subprocess.run(["git", "init", "-q"], check=True)
     python = tmp_path / ".cloudlet/python"
@@ -117,17 +103,6 @@ def test_a_subject_runs_its_parts_unless_a_part_has_its_name(run, name, expected
     assert run(name)[:2] == (0, expected)
 
 
-def test_each_released_value_of_part_still_runs_its_tests(monkeypatch):
-    monkeypatch.chdir(ROOT)
-    released = set(RELEASED_PARTS.split())
-    assert len(released) == 95
-    assert released - {*parts.parts(), *(Path(old).name for old in parts.MOVED)} == set()
-    for old, new in parts.MOVED.items():
-        assert Path(old).name in released
-        assert new
-        assert {*new.split()} <= {*parts.parts()}
-
-
 def test_the_lists_of_parts_name_only_parts_that_exist(monkeypatch):
     monkeypatch.chdir(ROOT)
     assert {*parts.SOAK, *parts.ALONE} - {*parts.parts()} == set()
@@ -153,22 +128,8 @@ def test_no_lab_test_imports_a_file_that_its_result_does_not_depend_on():
 
 
 @pytest.mark.integration
-def test_a_part_whose_tests_have_moved_runs_them_where_they_are(run, monkeypatch):
-    monkeypatch.setitem(parts.MOVED, "old/drift", "swarm")
-    monkeypatch.setitem(parts.MOVED, "swarm/power", "swarm")
-    for name in ("drift", "old", "old/"):
-        assert run(name)[:2] == (0, ["swarm"])
-    Path(".cloudlet/on-swarm").write_text("exit 1")
-    assert run("power")[:2] == (1, ["power", "swarm"])
-    assert run()[:2] == (1, ["unit", "manual"])
-
-
-@pytest.mark.integration
-def test_a_moved_test_runs_once_although_several_names_include_it(run, monkeypatch):
-    for old in ("swarm/drift", "swarm/power"):
-        monkeypatch.setitem(parts.MOVED, old, "swarm")
-    assert run("swarm/")[:2] == (0, ["power", "swarm"])
-    assert run("drift", "power")[:2] == (0, ["swarm", "power"])
+def test_a_part_runs_once_although_several_names_include_it(run):
+    assert run("swarm/", "power")[:2] == (0, ["power", "swarm"])
 
 
 @pytest.mark.parametrize("given", [["unit", "swram"], ["--suite=soak", "unit"]])

@@ -34,7 +34,6 @@ CALLS = {
     "delete": ("volume_home.sh delete data", {}),
     "delete in use": ("volume_home.sh delete data", IN_USE),
     "revive in use": ("volume_home.sh revive old data app", OLD | IN_USE),
-    "clean": ("volume.sh clean data", {f"{VOLUMES}/data/cloudlet.new/row": "2"}),
     "drop": ("volume_update.sh drop data", {}),
     "stage": ("volume_replace.sh stage old data", OLD),
     "cp on a server": ("volume_cp.sh list data 1 .", {"../state/options": "map[device:/a]"}),

@@ -193,11 +193,3 @@ def test_a_command_that_hangs_does_not_stay_in_its_container(filled: FakePhone) 
     assert "made no progress" in done.stderr
     pid = (filled.state / "pid").read_text().strip()
     assert wait_for(lambda: not Path("/proc", pid, "cwd").exists())
-
-
-def test_the_backup_test_of_an_older_release_counts_and_deletes_its_files(filled) -> None:
-    filled.takes(packed(a="1", b="2"), SCRIPT, "unpack", VOLUME, "", "0:0", "755")
-    assert filled.succeeds(SCRIPT, "count", VOLUME).split()[0] == "2"
-    filled.succeeds(SCRIPT, "clean", VOLUME)
-    assert [each.name for each in (filled.root / PLACE).iterdir()] == ["_data"]
-    assert filled.read(f"{PLACE}/_data/orders") == "seven"

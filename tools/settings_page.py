@@ -1,6 +1,6 @@
 """Generates the tables of docs/reference/settings.md from the schema of ``Pulumi.LAB.yaml``.
 
-Run ``python -m components.config.reference`` after a change.
+Run ``python -m tools.settings_page`` after a change.
 """
 
 from __future__ import annotations
@@ -10,10 +10,10 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any, Final
 
-from .schema import schema
+from tools.schema import schema
 
-PAGE: Final = Path(__file__).parents[2] / "docs" / "reference" / "settings.md"
-BEGIN: Final = "<!-- made by `python -m components.config.reference` -->\n"
+PAGE: Final = Path(__file__).parents[1] / "docs" / "reference" / "settings.md"
+BEGIN: Final = "<!-- made by `python -m tools.settings_page` -->\n"
 # Only two columns fit on a phone's screen.
 _HEAD: Final = "| key | meaning |\n|---|---|\n"
 # An editor shows a description alone. The page has an example of each key, and names its type.

@@ -1,6 +1,6 @@
 """Generates the JSON Schema of ``Pulumi.LAB.yaml``, for validation and completion in editors.
 
-Run ``python -m components.config.schema`` after a change. It writes docs/Pulumi.schema.json.
+Run ``python -m tools.schema`` after a change. It writes docs/Pulumi.schema.json.
 """
 
 import json
@@ -10,9 +10,9 @@ from typing import Any
 from pydantic.json_schema import GenerateJsonSchema, JsonSchemaValue
 from pydantic_core import core_schema
 
-from .model import Configuration
+from components.config.model import Configuration
 
-FILE = Path(__file__).parents[2] / "docs" / "Pulumi.schema.json"
+FILE = Path(__file__).parents[1] / "docs" / "Pulumi.schema.json"
 _NAMESPACE = "cloudlet:"
 
 

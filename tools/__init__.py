@@ -1,0 +1,1 @@
+"""Generators of files in docs/, for cloudlet's developers. They are not in the wheel."""
