@@ -12,7 +12,7 @@ from cloudlet.display.running import PulumiRun
 from cloudlet.operations import new_passphrase, recorded
 from cloudlet.operations.configuration import backup_passwords
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.lifecycle import old_definitions, stored_keys
+from cloudlet.operations.lifecycle import stored_keys
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.pulumi_run.process import INTERRUPTED, SIGNALLED
@@ -67,9 +67,13 @@ def up(
             say(f"Is the cause unclear? {run_log.advice()}", file=sys.stderr)
         return status
     from cloudlet.operations.lifecycle import after_up  # noqa: PLC0415  loads slowly
+    from components.state import secrets  # noqa: PLC0415
 
     saved = lab.resources()
-    old_definitions.remove(lab, saved)
+    if secrets.has_definitions(saved):
+        state = lab.read_state()
+        secrets.remove_definitions(state["deployment"]["resources"])
+        lab.replace_state(state)
     return after_up.show(lab, recorded.parse(saved))
 
 

@@ -9,7 +9,7 @@ members/  swarm_init, membership, known_managers, swarm_end, docker_host (ProxyC
 names/    proxy_site, floating_address
 stacks/   for each stack: stack_images, stack_checks, stack_objects, stack_services
 
-The top-level `registry`, `roll_call`, `docker_host` and `old_names/` keep old import paths working.
+The top-level `roll_call` is the manual's import path of `phones/roll_call.py`.
 """
 
 import os
@@ -19,7 +19,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from . import moved
+from .state.names import StoredNameImporter
 
 __all__ = [
     "Phone",
@@ -70,7 +70,5 @@ def _add_folders_of_project() -> None:
         __path__.append(str(folder))
 
 
-# `components.lab_edge` is found as `components/old_names/lab_edge.py`.
-__path__.append(str(Path(__file__).parent / "old_names"))
-sys.meta_path.append(moved.StoredNameImporter())
+sys.meta_path.append(StoredNameImporter())
 _add_folders_of_project()

@@ -34,6 +34,7 @@ from .remote import pace
 from .remote.swarm_api import Access
 from .services import privileges
 from .services.provider_retries import retry_hooks
+from .state import retired
 from .storage.cluster import Cluster
 from .storage.declaration import DECLARATION, Declaration
 from .storage.declared_stacks import DeclaredStacks
@@ -218,8 +219,7 @@ class Swarm(pulumi.ComponentResource):
         opts = pulumi.ResourceOptions(
             parent=self,
             depends_on=[*self._memberships],
-            # In older states, the provider has no parent.
-            aliases=[pulumi.Alias(parent=pulumi.ROOT_STACK_RESOURCE)],
+            aliases=[retired.docker_provider_alias()],
         )
         return provider(f"{self.name}-docker", access=self.access, opts=opts)
 

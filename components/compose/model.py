@@ -359,6 +359,10 @@ class Replacement:
     shown: str
 
 
+# Recorded in place of the hash ``ImageVolumes.definition``, so that the next `up` asks again.
+UNKNOWN_DEFINITION = "unknown"
+
+
 @dataclass(frozen=True, kw_only=True)
 class ImageVolumes:
     """The ``VOLUME`` paths of a service's image that have a named volume. ``image`` and

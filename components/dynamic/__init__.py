@@ -1,7 +1,7 @@
 """The base class of cloudlet's dynamic providers, which run in Pulumi's provider process.
 
 Every lab's Pulumi state names subclasses and their modules. Never rename the class; if the module
-moves, add it to :mod:`components.moved`.
+moves, correct its row in :mod:`components.state.names`.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ import pulumi
 from pulumi.dynamic import CheckResult, ConfigureRequest, DiffResult, ResourceProvider
 from pulumi.output import UNKNOWN
 
-from components import moved, pulumi_compat
+from components import pulumi_compat
 from components.project import ownership, run_log, run_options, saved_state
 from components.project.errors import CloudletError
 from components.project.hints import hint
@@ -64,7 +64,6 @@ class Provider(ResourceProvider):
     identified_by: ClassVar[Literal["phone", "id", ""]] = ""
 
     def __init_subclass__(cls) -> None:
-        cls.__module__ = moved.stored_name(cls.__module__)
         for name in ("check", "diff", "create", "read", "update", "delete"):
             method = getattr(cls, name)
             if name in vars(cls) or method is vars(Provider).get(name):

@@ -5,30 +5,27 @@ registry that has not answered yet. A running service under ``file:`` whose imag
 gets one at once, and restarts for it.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple
 
 from components.compose import ComposeError, Service, StackSpec, image_volumes
-from components.compose.model import ImageVolumes
+from components.compose.model import UNKNOWN_DEFINITION, ImageVolumes
 from components.compose.report import one_line
 from components.compose.translation.filler import mark_of
-from components.images import build_context, dockerfile_volumes, image_lock, legacy_volumes
+from components.images import build_context, image_lock
 from components.images.dockerfile_syntax import VariableTooLongError
 from components.remote.parallel import REGISTRY_LIMIT, map_all
 from components.services.fingerprints import content_name, spec_digest
+from components.state.volumes import DockerfileReader, Reading, choose_reading
 
 from .last_deployment import NOTHING, LastDeployment
 
 # For a service that gets no such volumes. It counts as edited as soon as it may get them.
 _NONE = ImageVolumes(definition="none")
-# Recorded in place of the definition's hash, so that the next `up` asks again.
-_UNKNOWN = "unknown"
 Lookup = Callable[[str], list[str] | None]
-_DockerfileReader = Callable[[str, str, Mapping[str, str]], tuple[str, list[str]]]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -92,9 +89,8 @@ class ImageMounts:
         service: Service,
     ) -> ImageVolumes:
         last = self.last.services.get(f"{spec.name}_{service.name}")
-        (image, added_paths, now), is_same_image = _choose_reading(
-            spec, service, lock, folder, last
-        )
+        read_with = partial(_read, spec, service, lock, folder)
+        (image, added_paths, now), is_same_image = choose_reading(service, last, read_with)
         is_unread = self._is_unread(f"{spec.name}_{service.name}", service)
         if last and last.definition in ("", now.definition) and not is_unread:
             # A failed `up` may have moved the data, without recording the service's new mount.
@@ -109,7 +105,7 @@ class ImageMounts:
                 declared = query(image) if image else []
             paths = [*added_paths, *(declared or ())]
             if declared is None:
-                now = replace(now, definition=_UNKNOWN)
+                now = replace(now, definition=UNKNOWN_DEFINITION)
             if declared is None and is_unread and self.query_unread:
                 warn(
                     f"stacks.{spec.name}: services.{service.name}: its registry does not answer; "
@@ -129,41 +125,11 @@ class ImageMounts:
         return replace(now, paths=tuple(image_volumes.uncovered(service, paths)))
 
 
-class _Reading(NamedTuple):
-    """A service's :func:`_origin` and its :func:`_hashes`."""
-
-    image: str
-    added_paths: list[str]
-    hashes: ImageVolumes
-
-
-def _choose_reading(
-    spec: StackSpec,
-    service: Service,
-    lock: image_lock.Lock,
-    folder: Path,
-    last: ImageVolumes | None,
-) -> tuple[_Reading, bool]:
-    """Returns the reading that applies to the service, and whether it has the image of ``last``."""
-
-    def read_with(reader: _DockerfileReader) -> _Reading:
-        image, added_paths = _origin(service, lock, folder, reader)
-        return _Reading(image, added_paths, _hashes(spec, service, image, added_paths))
-
-    present = read_with(dockerfile_volumes.volumes)
-    if last is None:
-        return present, False
-    is_same_image = last.image == present.hashes.image
-    is_as_recorded = replace(last, paths=()) == present.hashes
-    if service.build is None or not last.definition or is_as_recorded:
-        return present, is_same_image
-
-    legacy = read_with(legacy_volumes.volumes)
-    if legacy.hashes.image != last.image:
-        return present, is_same_image
-    # An older release may have misread this Dockerfile. The correction waits for an edit.
-    is_edited = last.definition not in (legacy.hashes.definition, _UNKNOWN)
-    return present if is_edited else legacy, True
+def _read(
+    spec: StackSpec, service: Service, lock: image_lock.Lock, folder: Path, reader: DockerfileReader
+) -> Reading:
+    image, added_paths = _origin(service, lock, folder, reader)
+    return Reading(image, added_paths, _hashes(spec, service, image, added_paths))
 
 
 def _hashes(spec: StackSpec, service: Service, image: str, added_paths: list[str]) -> ImageVolumes:
@@ -180,7 +146,7 @@ def _hashes(spec: StackSpec, service: Service, image: str, added_paths: list[str
 
 
 def _origin(
-    service: Service, lock: image_lock.Lock, folder: Path, read: _DockerfileReader
+    service: Service, lock: image_lock.Lock, folder: Path, read: DockerfileReader
 ) -> tuple[str, list[str]]:
     """Returns the image to look up, if any, and the paths that the service's Dockerfile adds."""
     if (build := service.build) is None:

@@ -139,27 +139,9 @@ def changes(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[SpecChange
     return differences
 
 
-def exposed(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
-    """Returns the settings whose current secret an older release has treated as plain text."""
-    if _is_traced(olds):
-        return []
-    old, new = _version(olds, {}), _version(news, {})
-    secrets = _recorded_secrets(news) - _recorded_secrets(olds)
-    before = dict(old.settings())
-    return [
-        setting.key
-        for key, setting in new.settings()
-        if setting.texts & secrets & before.get(key, _UNSET).texts
-    ]
-
-
-def exposed_in(plain: Collection[str], news: Mapping[str, Any]) -> list[str]:
-    """Returns the settings whose current secret is one of the ``plain`` texts. A variable's value
-    counts without its name."""
-    secrets = {
-        text for text in _recorded_secrets(news) if text in plain or text.split("=", 1)[-1] in plain
-    }
-    return [setting.key for _, setting in _version(news, {}).settings() if setting.texts & secrets]
+def texts_by_setting(props: Mapping[str, Any]) -> dict[str, tuple[str, frozenset[str]]]:
+    """Returns, for each setting in a rollout's inputs, its name for display and its strings."""
+    return {key: (setting.key, setting.texts) for key, setting in _version(props, {}).settings()}
 
 
 class _Setting(NamedTuple):
@@ -256,11 +238,12 @@ def _has_word(text: str, secret: str) -> bool:
     return secret in (text if len(secret) >= SHORT_SECRET else (text, text.partition("=")[2]))
 
 
-def _is_traced(props: Mapping[str, Any]) -> bool:
+def is_traced(props: Mapping[str, Any]) -> bool:
+    """Returns whether the release which wrote these inputs has found all of their secrets."""
     return "traced" in props.get("legend", ())
 
 
-def _recorded_secrets(props: Mapping[str, Any]) -> frozenset[str]:
+def recorded_secrets(props: Mapping[str, Any]) -> frozenset[str]:
     """Returns the strings that the release which wrote these inputs has treated as secret."""
     spec: ServiceSpec = whole_numbers(props["spec"])
     parts: dict[str, str] | object = props.get("parts")
@@ -274,9 +257,9 @@ def _version(props: Mapping[str, Any], network_names: Mapping[str, str]) -> _Ser
     spec: ServiceSpec = whole_numbers(props["spec"])
     attached: list[AttachmentSpec] = value_at(spec, "networks") or []
     known: Legend | None = props.get("legend")
-    recorded, typed = _recorded_secrets(props), typed_paths(spec)
+    recorded, typed = recorded_secrets(props), typed_paths(spec)
     secret = frozenset(text for path, text in texts(spec) if path in typed)
-    doubtful = frozenset[str]() if _is_traced(props) else recorded | free_texts(spec)
+    doubtful = frozenset[str]() if is_traced(props) else recorded | free_texts(spec)
     if known is None:
         names = [network_names.get(network["Target"], network["Target"]) for network in attached]
     else:

@@ -18,7 +18,7 @@ from pulumi.dynamic import CheckResult, CreateResult, DiffResult, ReadResult, Re
 
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.units import whole_numbers
-from components.dynamic import Provider, echo, echo_once, plan_words, show
+from components.dynamic import Provider, echo, echo_once, plan_words, show, targeting
 from components.dynamic.props import DRIFT, UNSETTLED
 from components.handover import unfinished
 from components.handover.name_plan import becomes_job
@@ -58,6 +58,7 @@ from components.services.spec_changes import (
 from components.services.waiting import (
     progress_of,
 )
+from components.state.secrets import rotation_warning
 from components.updates.swarm_lab import Site
 from components.updates.trial import Trial, taking_part
 from components.volumes import anonymous_volumes, image_records, renewal
@@ -117,7 +118,7 @@ class RolloutProvider(Provider):
                 echo_once(f"{news['service']}: {rollout_restarts.reason(changed)}")
 
         if has_spec(news):
-            if _olds and (warning := rollout_plan.rotation_warning(_olds, news)):
+            if _olds and (warning := rotation_warning(_olds, news, targeting.state)):
                 echo_once(warning)
             run_log.hide(news.get("known_secrets", ()))
         if not plan_words.is_for_plan():

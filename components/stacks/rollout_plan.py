@@ -7,18 +7,15 @@ from pulumi.output import Unknown
 
 from components.compose.identifiers import OWNER_STOPPED_LABEL
 from components.compose.units import whole_numbers
-from components.dynamic import RUN_SECONDS, plan_words, targeting
+from components.dynamic import RUN_SECONDS, plan_words
 from components.dynamic.memo import cached
 from components.handover.name_plan import becomes_job
 from components.project import run_log, run_options
-from components.project.hints import hint
 from components.project.plan_data import ServicePlan
-from components.pulumi_compat import current_call
 from components.remote.swarm_objects import ServiceSpec
 from components.run import shared
 from components.services import filled_folders, spec_changes
 from components.services.drift import changed_keys
-from components.services.spec_secrets import texts
 from components.volumes import downgrade_inputs, renewal
 
 from . import data_warnings
@@ -118,36 +115,6 @@ def follows_update(olds: Any, news: Any) -> bool:
     if follows or begins_update(olds, news):
         shared(_InUpdate).add(news["service"])
     return follows
-
-
-def rotation_warning(olds: Props, news: Props) -> str:
-    """Returns a warning about the secrets that an older release did not hide; empty if none."""
-    if has_spec(olds):
-        keys = spec_changes.exposed(olds, news)
-        where = "`up` encrypts the state, but its older copies and earlier plans may have"
-    else:
-        keys = spec_changes.exposed_in(_plain_texts(olds.get("service_id")), news)
-        # Pulumi keeps the old value of an input whose changes it ignores.
-        where = f"`{hint('up')}` cleans the state, unlike `pulumi up`, but its older copies have"
-    if not keys:
-        return ""
-    return (
-        f"warning: {news['service']}: an older cloudlet did not treat {', '.join(keys)} as secret. "
-        f"{where} these values; rotate the passwords among them"
-    )
-
-
-def _plain_texts(service_id: str | None) -> set[str]:
-    """Returns the unencrypted texts of a ``docker.Service`` in the state. The first release kept a
-    service's whole definition in that resource."""
-    urn = getattr(current_call()[1], "urn", "")
-    saved = targeting.state_of(urn) if urn and service_id else ()
-    return {
-        text
-        for resource in saved
-        if resource.get("id") == service_id
-        for _, text in texts(resource)
-    }
 
 
 def replaced_inputs(service: str, read: Callable[[], Props]) -> Props:

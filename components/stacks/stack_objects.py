@@ -16,6 +16,7 @@ from components.services.adoption import network_spec
 from components.services.docker_spec import ServiceReferences
 from components.services.early_start import EarlyStarts
 from components.services.fingerprints import content_name, fingerprint, network_suffix
+from components.state import retired
 from components.unrecorded.objects import Wanted
 
 from .existing import Adoption
@@ -170,8 +171,7 @@ class StackObjects:
             content.name,
             content_name(content),
             delete_before_replace=False,
-            # In older states, the resource's name has no fingerprint.
-            aliases=[pulumi.Alias(name=name)],
+            aliases=[retired.content_alias(name)],
             # The resource's name has a hash of all labels but the stack's, which `relabel` sets.
             ignore_changes=["labels"],
         )

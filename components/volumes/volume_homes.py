@@ -19,6 +19,7 @@ from components.project.hints import hint
 from components.remote.engine_api import engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id
+from components.state import retired
 
 from . import (
     backup_lineage,
@@ -133,11 +134,6 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
         may_have_copies: bool = False,
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
-        # Older states have this resource as LostVolumes. Its outputs have the phones of the last
-        # `up`, and so show which phones were replaced.
-        older = pulumi.Alias(
-            name="lost-volumes", type_="pulumi-python:dynamic/cloudlet:LostVolumes"
-        )
         inputs = {
             "phones": [dict(phone) for phone in phones],
             # Omits these keys while they are unused, so that the plan stays empty.
@@ -156,7 +152,8 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
             "generations": None,
             "doubts": None,
         }
-        opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(aliases=[older]))
+        older = pulumi.ResourceOptions(aliases=[retired.volumes_alias()])
+        opts = pulumi.ResourceOptions.merge(opts, older)
         super().__init__(VolumesProvider(), name, inputs, opts)
 
     @property

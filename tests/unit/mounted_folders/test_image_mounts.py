@@ -8,9 +8,10 @@ from compose_app import ROLLOUT, ComposeApp
 
 from components.compose import ComposeError, load
 from components.compose.model import ImageVolumes
-from components.images import dockerfile_volumes, legacy_volumes
+from components.images import dockerfile_volumes
 from components.mounted_folders import last_deployment
 from components.mounted_folders.image_mounts import ImageMounts
+from components.state import volumes as legacy_volumes
 
 VOLUME = "app_of-web-store-data"
 

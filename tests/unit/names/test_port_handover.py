@@ -6,8 +6,8 @@ from copy import deepcopy
 import pytest
 from fake_manager import Manager
 
-from components.names import port_handover
 from components.services import holds
+from components.state import retired
 
 PORTS = [
     {"Protocol": "tcp", "TargetPort": it, "PublishedPort": it, "PublishMode": "host"}
@@ -20,13 +20,13 @@ SPEC = {
     "TaskTemplate": {"Placement": {"Constraints": ["node.role == manager"]}},
     "EndpointSpec": {"Mode": "vip", "Ports": PORTS},
 }
-PROVIDER = port_handover.PortHandoverProvider()
+PROVIDER = retired.PortHandoverProvider()
 
 
 @pytest.fixture
 def manager(monkeypatch):
     made = Manager(nodes=[], tasks=[])
-    monkeypatch.setattr(port_handover, "manager_of", lambda _: nullcontext(made))
+    monkeypatch.setattr(retired, "manager_of", lambda _: nullcontext(made))
     return made
 
 

@@ -8,11 +8,11 @@ from typing import Any
 import pytest
 from fake_manager import ACCESS, Manager, talking
 
-from components import scale
 from components.images import image
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
 from components.stacks import external, rollout
+from components.state import retired
 
 DIGEST = f"sha256:{'a' * 64}"
 DIGEST_A, DIGEST_B = "a" * 16, "b" * 16
@@ -160,7 +160,7 @@ def test_a_refresh_sees_that_an_external_thing_was_made_anew_or_is_gone(talk: An
 
 def test_what_the_first_release_had_for_the_replicas_goes_without_a_phone() -> None:
     props = {"service": "s", "replicas": 1, "spec_digest": "a", "managers": [], "swarm_id": "s"}
-    provider = scale.ScaleProvider()
+    provider = retired.ScaleProvider()
     assert provider.read("s", props).outs == props
     provider.delete("s", props)
 

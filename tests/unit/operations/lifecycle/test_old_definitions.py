@@ -2,12 +2,11 @@
 
 import copy
 import json
-from unittest.mock import Mock
 
 import pytest
 
 from cloudlet.operations.backup import archive
-from cloudlet.operations.lifecycle import old_definitions
+from components.state import secrets
 from tests.lab.support.harness import BACKUP_PASSPHRASE
 from tests.lab.support.released import RECORDED
 
@@ -20,10 +19,9 @@ def test_only_cloudlets_services_lose_their_definition_and_only_once():
     services = [it for it in saved if it["type"] == "docker:index/service:Service"]
     greeting = next(it for it in services if "GREETING" in json.dumps(it["inputs"]))
     saved.append(users_own := copy.deepcopy(greeting) | {"id": "of-the-user"})
-    stack = Mock(read_state=lambda: state)
-    old_definitions.remove(stack, saved)
-    old_definitions.remove(stack, saved)
-    stack.replace_state.assert_called_once_with(state)
+    assert secrets.has_definitions(saved)
+    secrets.remove_definitions(saved)
+    assert not secrets.has_definitions(saved)
     assert {key for it in services for key in it["inputs"]["taskSpec"]["containerSpec"]} == {
         "image"
     }

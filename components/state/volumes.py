@@ -1,18 +1,53 @@
 """Reads a Dockerfile's VOLUME lines as the releases up to c323d354 did. Does no I/O.
 
 All stages share their variables here, and a space ends even a quoted value. Do not correct that:
-states have hashes of these results, by which ``image_mounts.py`` recognizes an unedited service.
+states have hashes of these results, by which :func:`choose_reading` knows an unedited service.
+A different reading would change which of its paths have a volume.
 """
 
 import json
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from typing import NamedTuple
+
+from components.compose.model import UNKNOWN_DEFINITION, ImageVolumes, Service
+from components.images import dockerfile_volumes
+
+DockerfileReader = Callable[[str, str, Mapping[str, str]], tuple[str, list[str]]]
 
 _COMMENT = re.compile(r"^[ \t]*#.*\n?", re.MULTILINE)
 _BLANK = re.compile(r"^[ \t]*\n", re.MULTILINE)
 _VARIABLE = re.compile(r"\$(?:\{(\w+)\}|(\w+))")
+
+
+class Reading(NamedTuple):
+    """A service's image to look up, the paths that its Dockerfile adds, and the hashes of both."""
+
+    image: str
+    added_paths: list[str]
+    hashes: ImageVolumes
+
+
+def choose_reading(
+    service: Service, last: ImageVolumes | None, read_with: Callable[[DockerfileReader], Reading]
+) -> tuple[Reading, bool]:
+    """Returns the reading that applies to the service, and whether it has the image of ``last``."""
+    present = read_with(dockerfile_volumes.volumes)
+    if last is None:
+        return present, False
+    is_same_image = last.image == present.hashes.image
+    is_as_recorded = replace(last, paths=()) == present.hashes
+    if service.build is None or not last.definition or is_as_recorded:
+        return present, is_same_image
+
+    legacy = read_with(volumes)
+    if legacy.hashes.image != last.image:
+        return present, is_same_image
+    # An older release may have misread this Dockerfile. The correction waits for an edit.
+    is_edited = last.definition not in (legacy.hashes.definition, UNKNOWN_DEFINITION)
+    return present if is_edited else legacy, True
 
 
 @dataclass(frozen=True)

@@ -1,0 +1,1 @@
+"""Reads Pulumi's state, and converts what older releases have stored there."""

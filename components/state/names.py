@@ -1,0 +1,82 @@
+"""Finds a dynamic provider by the module name under which a release has stored it.
+
+Pulumi stores a provider as the name of its module and class, and cannot refresh or delete a
+resource whose module it cannot import. An unchanged resource keeps that name for ever.
+"""
+
+import importlib
+import sys
+from importlib.abc import Loader, MetaPathFinder
+from importlib.machinery import ModuleSpec
+from types import ModuleType
+from typing import Final
+
+# Each stored name, without the leading `components.`, and its present module. When a module moves,
+# change its value. Never change or remove a key.
+MODULES: Final = {
+    "built_image": "components.images.built_image",
+    "cached_image": "components.images.cached_image",
+    "compatibility": "components.stacks.compatibility",
+    "condition": "components.phones.condition",
+    "contact": "components.phones.contact",
+    "copies": "components.volumes.copies",
+    "delivered_image": "components.state.retired",
+    "docker_config": "components.phones.docker_config",
+    "external": "components.stacks.external",
+    "facts": "components.phones.facts",
+    "fixed_names": "components.stacks.fixed_names",
+    "floating_address": "components.names.floating_address",
+    "image": "components.images.image",
+    "images.image_cleanup": "components.images.image_cleanup",
+    "kept_network": "components.state.retired",
+    "known_managers": "components.members.known_managers",
+    "locked_images": "components.images.locked_images",
+    "lost_volumes": "components.state.retired",
+    "membership": "components.members.membership",
+    "names.acme": "components.names.acme",
+    "names.port_handover": "components.state.retired",
+    "phones.graphical_interface": "components.phones.graphical_interface",
+    "phones.open_ports": "components.phones.open_ports",
+    "phones.phones_only": "components.phones.phones_only",
+    "phones.scheduler": "components.phones.scheduler",
+    "proxy_site": "components.names.proxy_site",
+    "registry": "components.images.registry",
+    "roll_call": "components.phones.roll_call",
+    "rollout": "components.stacks.rollout",
+    "scale": "components.state.retired",
+    "sent_images": "components.images.sent_images",
+    "shared_object": "components.stacks.shared_object",
+    "stacks.drain": "components.stacks.drain",
+    "step": "components.phones.step",
+    "swarm_end": "components.members.swarm_end",
+    "swarm_init": "components.members.swarm_init",
+    "taken_over": "components.stacks.taken_over",
+    "templated_content": "components.stacks.templated_content",
+    "volume_homes": "components.volumes.volume_homes",
+    "volume_labels": "components.volumes.volume_labels",
+    "volumes.copy_passwords": "components.volumes.copy_passwords",
+    "volumes.failover": "components.volumes.failover",
+    "volumes.folder_labels": "components.volumes.folder_labels",
+    "volumes.generated_password": "components.volumes.generated_password",
+    "wifi": "components.phones.wifi",
+}
+_PREFIX: Final = "components."
+
+
+class StoredNameImporter(MetaPathFinder, Loader):
+    """The last finder of ``sys.meta_path``, which so gets only the names that no file has."""
+
+    def find_spec(self, fullname: str, *_: object, **__: object) -> ModuleSpec | None:
+        if not fullname.startswith(_PREFIX):
+            return None
+        name = fullname.removeprefix(_PREFIX)
+        if name in MODULES:
+            return None if MODULES[name] == fullname else ModuleSpec(fullname, self)
+        # Python imports a module's package first, so an empty one stands in for one that is gone.
+        if any(stored.startswith(f"{name}.") for stored in MODULES):
+            return ModuleSpec(fullname, None, is_package=True)
+        return None
+
+    def exec_module(self, module: ModuleType) -> None:
+        present = MODULES[module.__name__.removeprefix(_PREFIX)]
+        sys.modules[module.__name__] = importlib.import_module(present)
