@@ -1,6 +1,6 @@
 """Decides which Docker objects of an already running stack can be reused as is. Does no I/O."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from components.compose import Network, Service
@@ -86,16 +86,7 @@ def keep_equivalent_parts(spec: ServiceSpec, running: ServiceSpec) -> ServiceSpe
     ``docker stack deploy`` omits some defaults that cloudlet sends, and Swarm restarts the tasks
     even for such a difference.
     """
-    return keep_unchanged_parts(spec, running, changed_keys(spec, running))
-
-
-def keep_unchanged_parts(
-    spec: ServiceSpec, running: ServiceSpec, changed: Collection[str]
-) -> ServiceSpec:
-    """Returns ``spec`` with the task template and endpoint spec of the deployed spec ``running``,
-    except for a part that one of the compose keys in ``changed`` affects. Any change in these two
-    parts restarts the tasks."""
-    kept = spec.copy()
+    kept, changed = spec.copy(), changed_keys(spec, running)
     if not touches(changed, "TaskTemplate"):
         kept["TaskTemplate"] = running["TaskTemplate"]
     if "EndpointSpec" in running and not touches(changed, "EndpointSpec"):

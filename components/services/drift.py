@@ -3,7 +3,6 @@
 Docker adds defaults and reorders lists in its responses. Neither counts as a difference.
 """
 
-import json
 from collections.abc import Collection, Mapping
 from operator import itemgetter
 from typing import Any, cast
@@ -14,7 +13,7 @@ from components.compose.units import SECOND
 from components.remote.swarm_objects import HealthSpec, ServiceSpec, UpdateSpec
 
 from .disk_marks import is_mark
-from .docker_spec import OWN_HOST, PAUSE, health_spec
+from .docker_spec import OWN_HOST, health_spec
 from .jobs import schedule_of, without_runs
 
 _CONTAINER = ("TaskTemplate", "ContainerSpec")
@@ -75,27 +74,12 @@ POLICIES: Mapping[str, Mapping[str, Any]] = {
 }
 _DEFAULTS = {"deploy.endpoint_mode": "vip", "isolation": "default"}
 _GRACE = 10 * SECOND
-# The order of these lists matters.
-_IN_ORDER = ("entrypoint", "command", "healthcheck", "dns")
 # For these keys, an empty value is not the same as a missing one.
 _EXACT = ("init", "labels", "deploy.labels", "sysctls")
 
 
 def changed_keys(sent: ServiceSpec, running: ServiceSpec) -> list[str]:
     """Returns the keys of a compose file whose values differ between the two specs."""
-    return _differing(sent, running, sort=False)
-
-
-def changed_since_first_release(sent: ServiceSpec, running: ServiceSpec) -> list[str]:
-    """Works like :func:`changed_keys`, for a service created by cloudlet's first release.
-
-    That release used Pulumi's Docker provider, which lacks some fields, adds others, and sorts
-    differently. These differences are ignored, because an upgrade must not restart a service.
-    """
-    return _differing(_without_pause(_as_first_released(sent)), _without_pause(running), sort=True)
-
-
-def _differing(sent: ServiceSpec, running: ServiceSpec, *, sort: bool) -> list[str]:
     if schedule_of(sent) and schedule_of(running):
         sent, running = without_runs(sent), without_runs(running)
         # `docker service update`, which starts each run, sorts the mounts.
@@ -105,8 +89,7 @@ def _differing(sent: ServiceSpec, running: ServiceSpec, *, sort: bool) -> list[s
     return [
         key
         for key in PLACES
-        if _normalize(key, value_at(sent, key), sort=sort)
-        != _normalize(key, value_at(running, key), sort=sort)
+        if _normalize(key, value_at(sent, key)) != _normalize(key, value_at(running, key))
         or (key == "extra_hosts" and moved_proxy(running, sent))
     ]
 
@@ -141,34 +124,6 @@ def touches(keys: Collection[str], part: str) -> bool:
     return any(PLACES.get(key, _TASK)[0] == part for key in keys)
 
 
-def _without_pause(spec: ServiceSpec) -> ServiceSpec:
-    policy = spec.get("UpdateConfig") or {}
-    if policy.get("Delay") != PAUSE:
-        return spec
-    return {**spec, "UpdateConfig": {**policy, "Delay": 0}}
-
-
-def _as_first_released(spec: ServiceSpec) -> ServiceSpec:
-    copy: ServiceSpec = json.loads(json.dumps(spec))
-    task = copy["TaskTemplate"]
-    container = task["ContainerSpec"]
-    container.setdefault("Init", False)
-    for key in ("TTY", "OpenStdin", "Ulimits", "OomScoreAdj"):
-        container.pop(key, None)
-    if "Nameservers" not in container.get("DNSConfig", {}):
-        container.pop("DNSConfig", None)
-    container.get("Healthcheck", {}).pop("StartInterval", None)
-    for mount in container.get("Mounts", []):
-        mount.get("VolumeOptions", {}).pop("Subpath", None)
-    task.get("Resources", {}).get("Limits", {}).pop("Pids", None)
-    if "LogDriver" in task:
-        task["LogDriver"]["Name"] = task["LogDriver"].get("Name") or "json-file"
-    for policy in (copy.get("UpdateConfig"), copy.get("RollbackConfig")):
-        if policy and "MaxFailureRatio" in policy:
-            policy["MaxFailureRatio"] = round(policy["MaxFailureRatio"], 1)
-    return copy
-
-
 def value_at(spec: ServiceSpec, key: str) -> Any:
     """Returns the value that Docker's service spec has for the compose key ``key``."""
     *parents, last = PLACES[key]
@@ -178,7 +133,7 @@ def value_at(spec: ServiceSpec, key: str) -> Any:
     return holder.get(last)
 
 
-def _normalize(key: str, value: Any, *, sort: bool) -> Any:
+def _normalize(key: str, value: Any) -> Any:
     """Returns the value of a compose key in a form that is equal for equivalent specs."""
     if key == "stop_grace_period":
         return _GRACE if value is None else value
@@ -191,7 +146,7 @@ def _normalize(key: str, value: Any, *, sort: bool) -> Any:
         if value is False:
             return False
         return value or None
-    value = _strip_empty(value, sort=sort and key not in _IN_ORDER)
+    value = _strip_empty(value)
     if key in POLICIES:
         return {**POLICIES[key], **cast("Mapping[str, Any]", value or {})}
     return value or _DEFAULTS.get(key)
@@ -215,19 +170,14 @@ def _without_additions(key: str, value: Any) -> Any:
 
 def _is_default_check(check: HealthSpec | None) -> bool:
     """Returns whether a health check only adds cloudlet's default timings to the image's check."""
-    return check is not None and _strip_empty(check, sort=False) == health_spec(IMAGE_CHECK, str)
+    return check is not None and _strip_empty(check) == health_spec(IMAGE_CHECK, str)
 
 
-def _strip_empty(value: Any, *, sort: bool) -> Any:
+def _strip_empty(value: Any) -> Any:
     if isinstance(value, Mapping):
         items = cast("Mapping[str, Any]", value).items()
-        plain = {key: _strip_empty(item, sort=sort) for key, item in items}
+        plain = {key: _strip_empty(item) for key, item in items}
         return {key: item for key, item in plain.items() if item} or None
     if isinstance(value, list):
-        stripped = [_strip_empty(item, sort=sort) for item in cast("list[Any]", value)]
-        return sorted(stripped, key=_sort_key) if sort else stripped
+        return [_strip_empty(item) for item in cast("list[Any]", value)]
     return value or None
-
-
-def _sort_key(value: Any) -> str:
-    return json.dumps(value, sort_keys=True)

@@ -2,12 +2,11 @@
 
 import hashlib
 import json
-import re
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import MISSING, fields, replace
 from typing import Any, Final, cast
 
-from components.compose import Content, Logging, Network, Service, UpdatePolicy
+from components.compose import Content, Network, Service
 from components.compose.identifiers import IMAGE_LABEL, NAMESPACE_LABEL
 from components.project.slow_hash import slow_hash
 
@@ -92,31 +91,10 @@ def network_suffix(network: Network) -> str:
 
 def spec_digest(service: Service, contents: Iterable[str]) -> str:
     """Returns a hash of the service, its secrets and its configs, ignoring the replica count."""
-    return _spec_digest(service, contents, _fields)
-
-
-def first_spec_digest(service: Service, contents: Iterable[str]) -> str:
-    """Returns the hash of a service's settings as cloudlet's first release computed it.
-
-    That release read fewer keys, used json-file for log options without a driver, and kept one
-    decimal of ``max_failure_ratio``. A service that needs a feature which that release lacked, such
-    as default sysctls, gets today's hash, and so counts as changed.
-    """
-    is_idle = service.schedule or service.stopped
-    is_pinned = service.pinned_volumes or service.pinned_folders
-    is_guarded = service.guard_port or service.no_new_privileges
-    if is_idle or is_guarded or is_pinned or service.default_sysctls:
-        return spec_digest(service, contents)
-    return _spec_digest(service, contents, _first_fields)
-
-
-def _spec_digest(
-    service: Service, contents: Iterable[str], fields_of: Callable[[Any], dict[str, Any]]
-) -> str:
-    counts = fields_of(replace(service, **service.as_written, replicas=0, as_compose=False))
+    counts = _fields(replace(service, **service.as_written, replicas=0, as_compose=False))
     for key in _NOT_OF_SPEC:
         counts.pop(key, None)
-    text = json.dumps([counts, *contents], sort_keys=True, default=fields_of)
+    text = json.dumps([counts, *contents], sort_keys=True, default=_fields)
     return slow_hash(text.encode(), service.name, 10_000)[:16]
 
 
@@ -124,11 +102,6 @@ def digest_at(digest: str, address: str) -> str:
     """Combines a hash from :func:`spec_digest` with the reverse proxy's new address, so that the
     service counts as changed when the proxy moves."""
     return hashlib.sha256(f"{digest} {address}".encode()).hexdigest()[:16]
-
-
-def is_digest(text: str) -> bool:
-    """Returns whether the text has the form of a service's hash from :func:`spec_digest`."""
-    return re.fullmatch(r"[0-9a-f]{16}", text) is not None
 
 
 def spec_parts(
@@ -173,18 +146,6 @@ def _fields(value: object) -> dict[str, Any]:
     if isinstance(value, Mapping):
         return dict(cast("Mapping[str, Any]", value))
     return hashed_fields(value)
-
-
-def _first_fields(value: object) -> dict[str, Any]:
-    if isinstance(value, Mapping):
-        return dict(cast("Mapping[str, Any]", value))
-    first = _FIRST_RELEASE[type(value).__name__].split()
-    values_by_field = {key: getattr(value, key) for key in first}
-    if isinstance(value, Logging):
-        values_by_field["driver"] = values_by_field["driver"] or "json-file"
-    if isinstance(value, UpdatePolicy):
-        values_by_field["max_failure_ratio"] = round(values_by_field["max_failure_ratio"], 1)
-    return values_by_field
 
 
 def hashed_fields(value: Any) -> dict[str, Any]:

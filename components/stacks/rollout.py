@@ -29,7 +29,7 @@ from components.mounted_folders import mirror_undo
 from components.mounted_folders.last_deployment import image_record_in
 from components.project import run_log
 from components.project.errors import CloudletError
-from components.project.plan_data import SERVICE_PLAN
+from components.project.plan_data import FIRST_SPEC, SERVICE_PLAN
 from components.pulumi_compat import recorded_inputs
 from components.remote import host_cache
 from components.remote.engine_api import Engine, EngineError
@@ -42,12 +42,10 @@ from components.services.convergence import is_kept_ended, without_recovered_fai
 from components.services.disk_marks import mounts_of
 from components.services.drift import (
     changed_keys,
-    changed_since_first_release,
     touches,
 )
 from components.services.early_start import EARLY_LABEL
 from components.services.explanation import explain
-from components.services.fingerprints import is_digest
 from components.services.sending import create_service, replicas_of, update_service
 from components.services.spec_changes import (
     KNOWN_SECRETS,
@@ -130,6 +128,10 @@ class RolloutProvider(Provider):
         and reverts services without recording that in Pulumi's state."""
         diff = super().diff(_id, _olds, _news)
         diff.changes = diff.changes or rollout_changes.is_new_attempt(_olds, _news)
+        if rollout_changes.is_first_spec(_olds, _news):
+            diff.changes = True
+            if not plan_words.is_for_plan():
+                echo_once(f"{_news['service']}: {FIRST_SPEC}")
         if "hostname_ports" in _news and rollout_plan.gets_hostname_port(recorded_inputs(), _news):
             diff.changes = True
         diff.changes = rollout_plan.follows_update(_olds, _news) or diff.changes
@@ -162,10 +164,7 @@ class RolloutProvider(Provider):
         yield from rollout_drift.plan_lines(olds, news)
         if olds["spec_digest"] == news["spec_digest"]:
             return
-        if not is_digest(olds["spec_digest"]):
-            # A refresh by the first release stored its finding in place of the digest.
-            yield f"{olds['spec_digest']}; `up` waits until all tasks run"
-        elif "file_digest" in olds and olds["file_digest"] == news["file_digest"]:
+        if "file_digest" in olds and olds["file_digest"] == news["file_digest"]:
             yield f"{name}: the names of its stack lead to a different address"
         elif "parts" in olds and not plan_words.is_for_plan():
             # Only the state's inputs are certain to match their legend.
@@ -181,9 +180,6 @@ class RolloutProvider(Provider):
                 outs["docker_id"] = _own_job(manager, spec, props.get("login", ""))
             with handover.own_turn() as running:
                 changed = changed_keys(spec, running["Spec"])
-                if changed and not changed_since_first_release(spec, running["Spec"]):
-                    del outs["spec"]
-                    changed = []
                 was_running = bool(changed) and rollout_wait.was_healthy(manager, running, trial)
                 if was_running:
                     words = rollout_drift.format_keys(changed)
@@ -197,7 +193,7 @@ class RolloutProvider(Provider):
                 restarts = rollout_changes.changes_default_check(props, running)
                 if changed or restarts or renewal.wanted(spec):
                     rolls_back &= _send(manager, props, spec, running, handover, restarts=restarts)
-                elif "spec" in outs and rollout_changes.needs_login(props, running):
+                elif rollout_changes.needs_login(props, running):
                     same = keep_equivalent_parts(spec, running["Spec"])
                     update_service(manager, props["service"], same, props.get("login", ""))
                 else:
@@ -262,7 +258,7 @@ class RolloutProvider(Provider):
                 )
                 spec = whole_numbers(_news["spec"])
                 if sent is None:
-                    spec = rollout_changes.keep_legacy_form(spec, running["Spec"], _olds, _news)
+                    anonymous_volumes.refuse_upgrade(manager, running["Spec"], spec)
 
                 renews = bool(renewal.wanted(spec))
                 applies_spec = (
@@ -283,8 +279,7 @@ class RolloutProvider(Provider):
                     rolls_back &= is_edited
                     rollout_wait.resume_update(manager, running, rolls_back=rolls_back)
 
-            keeps_legacy_tasks = spec["TaskTemplate"] is running["Spec"]["TaskTemplate"]
-            if applies_spec and not keeps_legacy_tasks:
+            if applies_spec:
                 sent = _news["spec"]
             rollout_wait.wait_or_roll_back(
                 manager,

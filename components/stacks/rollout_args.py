@@ -42,10 +42,9 @@ class RolloutArgs:
     """The arguments of :class:`Rollout`.
 
     ``service`` is the service's name in Swarm, and ``spec`` its spec for Docker's API.
-    ``file_digest`` changes with the service's definition in the compose file; ``first_digest`` is
-    that digest as cloudlet's first release computed it. ``parts`` has a hash of each compose key
-    (see :func:`fingerprints.spec_parts`). For a Swarm job, ``job`` is its mode and ``service_id``
-    is empty. ``replicas`` is ``None`` for a global service.
+    ``file_digest`` changes with the service's definition in the compose file. ``parts`` has a hash
+    of each compose key (see :func:`fingerprints.spec_parts`). For a Swarm job, ``job`` is its mode
+    and ``service_id`` is empty. ``replicas`` is ``None`` for a global service.
 
     ``grace_seconds`` is how long tasks may take to stop, and ``start_seconds`` how long they may
     take to become healthy. If ``rolls_back`` is true, a failed update is rolled back.
@@ -60,7 +59,6 @@ class RolloutArgs:
     service_id: pulumi.Input[str]
     spec: ServiceSpec
     file_digest: pulumi.Input[str]
-    first_digest: pulumi.Input[str]
     parts: pulumi.Input[Mapping[str, str]]
     replicas: int | None
     grace_seconds: float
@@ -144,7 +142,6 @@ def _required_inputs(args: RolloutArgs) -> dict[str, Any]:
         "spec": args.fill(spec_secrets.encrypted(args.spec, secret_paths, pulumi.Output.secret)),
         KNOWN_SECRETS: pulumi.Output.secret([*args.known_secrets]),
         "file_digest": args.file_digest,
-        "first_digest": args.first_digest,
         # A fast hash would let anybody with the state test guesses of a password.
         "parts": pulumi.Output.secret(args.parts),
         "replicas": -1 if args.replicas is None else args.replicas,

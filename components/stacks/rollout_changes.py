@@ -6,12 +6,10 @@ from typing import Any
 from components.compose.identifiers import ROLLED_BACK_LABEL
 from components.compose.units import whole_numbers
 from components.dynamic.props import DRIFT
-from components.remote.swarm_objects import ServiceObject, ServiceSpec
-from components.services.adoption import keep_unchanged_parts
+from components.remote.swarm_objects import ServiceObject
 from components.services.convergence import is_kept_ended
 from components.services.drift import (
     changed_keys,
-    changed_since_first_release,
     differ_in_default_check,
     moved_proxy,
 )
@@ -29,19 +27,17 @@ from .rollout_props import (
 
 def new_digest(olds: Mapping[str, Any], news: RolloutInputs) -> str | None:
     """Returns the ``spec_digest`` of a new or changed service; ``None`` if it is unchanged."""
-    if _is_edited(olds, news):
+    if olds.get("file_digest", olds.get("spec_digest")) != news["file_digest"]:
         return news["file_digest"]
     if has_spec(olds) and has_spec(news) and (address := moved_proxy(olds["spec"], news["spec"])):
         return digest_at(news["file_digest"], address)
     return None
 
 
-def _is_edited(olds: Mapping[str, Any], news: RolloutInputs) -> bool:
-    if olds.get("file_digest"):
-        return olds["file_digest"] != news["file_digest"]
-    # The first release read fewer compose keys. A service that it created counts as unchanged until
-    # somebody edits the service, so that an upgrade restarts nothing.
-    return olds.get("spec_digest") != news["first_digest"]
+def is_first_spec(olds: Mapping[str, Any], news: Mapping[str, Any]) -> bool:
+    """Returns whether the outputs ``olds`` are of a service that the first release has defined, in
+    a different form. It gets its spec even without an edit, which restarts its tasks."""
+    return "spec" not in olds and "spec" in news
 
 
 def has_other_definition(replaced: Mapping[str, Any], news: RolloutInputs) -> bool:
@@ -60,7 +56,7 @@ def is_new_version(olds: RolloutOutputs, news: RolloutInputs) -> bool:
     """Returns whether there is something to roll back. A new ``depends_on`` alone changes the
     digest, but not the spec. A switch between ``file:`` and ``compose:`` changes only the tasks,
     and is forced. Swarm cannot roll back a new number of replicas."""
-    if olds["spec_digest"] != news["spec_digest"]:
+    if olds["spec_digest"] != news["spec_digest"] or is_first_spec(olds, news):
         return olds.get("spec") != news["spec"]
     if "spec" not in olds or not news.get(HANDOVER, {}).get("is_forced"):
         return False
@@ -73,6 +69,8 @@ def applies_spec(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObje
     if any(olds.get(key) != news.get(key) for key in ("spec_digest", "replicas", "login", DRIFT)):
         return True
     if rollout_restarts.is_due(olds, news) or news.get(HANDOVER, {}).get("is_forced"):
+        return True
+    if is_first_spec(olds, news):
         return True
     if attempts.is_in_doubt(news) and not is_kept_ended(running):
         return True
@@ -114,18 +112,3 @@ def is_new_attempt(olds: RolloutOutputs, news: RolloutInputs) -> bool:
     false in a Pulumi refresh, which passes the inputs from its state as ``news``."""
     attempts = {"attempt": news.get("attempt"), "trial_attempt": trial_of(news).get("attempt")}
     return any(value and value != olds.get(key) for key, value in attempts.items())
-
-
-def keep_legacy_form(
-    spec: ServiceSpec, running: ServiceSpec, olds: RolloutOutputs, news: RolloutInputs
-) -> ServiceSpec:
-    """Returns ``spec`` adapted to a service that the first release created.
-
-    That release wrote the same settings in a different form, and the new form alone would restart
-    all tasks. So unchanged parts keep their old form.
-    """
-    before: dict[str, str] = olds.get("parts", {})
-    after: dict[str, str] = news["parts"]
-    edited = {key for key in {*before, *after} if before.get(key) != after.get(key)}
-    changed = {*edited, *changed_since_first_release(spec, running)} - {"depends_on"}
-    return keep_unchanged_parts(spec, running, changed)

@@ -4,14 +4,12 @@ from collections.abc import Iterable
 
 from components.compose.units import whole_numbers
 from components.dynamic.props import DRIFT
-from components.pulumi_compat import recorded_inputs
 from components.remote.engine_api import suppress_status
 from components.remote.swarm_api import inspect_service, manager_of
 from components.remote.swarm_objects import ServiceSpec
 from components.services.convergence import is_kept_ended
 from components.services.drift import (
     changed_keys,
-    changed_since_first_release,
     differ_in_default_check,
 )
 from components.services.sending import replicas_of
@@ -21,12 +19,7 @@ from .rollout_props import DRIFTED_KEYS, RolloutInputs, RolloutOutputs, has_spec
 
 def drifted_keys(props: RolloutOutputs, running: ServiceSpec) -> list[str]:
     """Returns a service's compose keys that changed outside of cloudlet, except ``replicas``."""
-    if "spec" in props:
-        keys = changed_keys(whole_numbers(props["spec"]), running)
-    elif "spec" in (inputs := recorded_inputs()):
-        keys = changed_since_first_release(whole_numbers(inputs["spec"]), running)
-    else:
-        keys = []
+    keys = changed_keys(whole_numbers(props["spec"]), running) if "spec" in props else []
     return [key for key in keys if key != "deploy.mode"]
 
 

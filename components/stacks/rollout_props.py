@@ -41,7 +41,6 @@ class RolloutInputs(_CommonProps):
 
     spec: ServiceSpec
     file_digest: str
-    first_digest: str
     parts: dict[str, str]
     takes_back: bool
     handover: NotRequired[HandoverProps]
@@ -64,7 +63,7 @@ class RolloutInputs(_CommonProps):
 class RolloutOutputs(_CommonProps):
     """What the Pulumi state stores about a service after a rollout or a refresh."""
 
-    # Missing if the first release created the service, and nobody has changed it since.
+    # Missing if the first release has defined the service, until the next `up`.
     spec: NotRequired[ServiceSpec]
     parts: NotRequired[dict[str, str]]
     file_digest: NotRequired[str]

@@ -23,7 +23,7 @@ from components.services.docker_spec import (
     service_spec,
 )
 from components.services.early_start import EarlyStart, EarlyStarts, may_start_early
-from components.services.fingerprints import first_spec_digest, spec_digest, spec_parts
+from components.services.fingerprints import spec_digest, spec_parts
 from components.services.ports import server_ports
 from components.services.service_args import IGNORED, REPLACING, service_args
 from components.services.stack_order import in_dependency_order
@@ -203,9 +203,6 @@ class StackServices:
             late_texts=self._late_texts(service),
             file_digest=digest,
             restart_inputs=rollout_restarts.inputs(restarting),
-            first_digest=resolved.apply(
-                lambda values: first_spec_digest(replace(values[0], image=values[1]), values[2:])
-            ),
             parts=pulumi.Output.all(filled, *contents).apply(
                 lambda values: spec_parts(values[0], values[1:], scope.secret_values)
             ),

@@ -7,16 +7,18 @@ from http import HTTPStatus
 from itertools import chain
 from typing import Any
 
-from components.compose.identifiers import NAMESPACE_LABEL
+from components.compose.identifiers import LEAVES_VOLUME_LABEL, NAMESPACE_LABEL
 from components.compose.report import one_line
+from components.compose.storage import leaves_volume
 from components.project.hints import hint
 from components.project.polling import clock
-from components.remote import shell, streams
+from components.remote import host_cache, shell, streams
 from components.remote.engine_api import Engine, engine, suppress_status
 from components.remote.ssh import Host, PhoneError, connect
 from components.remote.swarm_api import inspect_service, name_of, nodes_by_id, update_spec
 from components.remote.swarm_objects import ServiceSpec
 from components.services.disk_marks import mounts_of
+from components.services.drift import changed_keys, touches
 from components.services.stopping import drain
 from components.services.unnamed_data import UnnamedData, advice, can_be_kept, parse
 
@@ -41,6 +43,34 @@ def refuse_stop(
     ):
         if spec.get("Labels", {}).get(NAMESPACE_LABEL) in stacks and can_be_kept(spec):
             _refuse(_of_task(manager, hosts, spec["Name"])[1])
+
+
+def refuse_upgrade(manager: Engine, running: ServiceSpec, new: ServiceSpec) -> None:
+    """Raises PhoneError if the spec ``new``, for which no edit has asked, would delete data that
+    :func:`carry_over` cannot move, because the service has several tasks."""
+    changed = changed_keys(new, running)
+    is_replaced = touches(changed, "TaskTemplate") or "ports" in changed
+    is_kept = can_be_kept(running) and can_be_kept(new)
+    if not is_replaced or is_kept or leaves_volume(new.get("Labels") or {}):
+        return
+    name = new["Name"]
+    tasks = manager.get("/tasks", filters={"service": [name], "desired-state": ["running"]})
+    hosts = host_cache.ready_hosts(manager)
+    places = {
+        f"{data.path} on {hosts[node].name}"
+        for node in hosts.keys() & {task.get("NodeID") for task in tasks}
+        for data in _on_phone(hosts[node], name)
+        if data.service == name
+    }
+    if places:
+        raise PhoneError(
+            one_line(
+                f"{name} must restart for the upgrade of cloudlet, which would delete the data in "
+                f"its anonymous volumes: {', '.join(sorted(places))}. Save what you need with "
+                f'`docker cp` on the phone, write {LEAVES_VOLUME_LABEL}: "true" under the '
+                f"service's deploy.labels, and run `{hint('up')}` again"
+            )
+        )
 
 
 # A Docker that updates several services may answer late.

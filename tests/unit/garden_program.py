@@ -60,7 +60,7 @@ def _deciding(made: Made) -> Any:
         return made.inputs["name"]
     if made.type.endswith(":Rollout"):
         # The service's own digest, which the first release called by another name.
-        return made.inputs.get("first_digest") or made.inputs["spec_digest"]
+        return made.inputs.get("file_digest") or made.inputs["spec_digest"]
     return made.inputs if made.type.startswith("docker:") else None
 
 

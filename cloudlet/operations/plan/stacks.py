@@ -7,7 +7,7 @@ from typing import Any, Final, cast
 from cloudlet.pulumi_run.events import section
 from components.compose.data_folders import RELEASE_LABEL
 from components.compose.identifiers import OWNER_STOPPED_LABEL
-from components.project.plan_data import SERVICE_PLAN, ServicePlan
+from components.project.plan_data import FIRST_SPEC, SERVICE_PLAN, ServicePlan
 from components.project.redaction import SECRET
 from components.services.drift import touches
 from components.services.spec_changes import NEW_SECRET, hides_replicas
@@ -124,6 +124,9 @@ def _service(rollout: PreviewStep, item: Item, phones: int) -> Item | None:
 
     remarks = [*plan["remarks"]]
     edited = {*plan["edited"], *rollout.outputs.get("drifted_keys", ())}
+    if "spec" in rollout.new and "spec" not in rollout.outputs:
+        remarks.append(FIRST_SPEC)
+        edited.add("ForceUpdate")
     if "drift" in rollout.outputs:
         remarks.append("is repaired")
     handover = section(rollout.new, "handover")

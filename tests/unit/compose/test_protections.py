@@ -3,7 +3,7 @@
 import pytest
 
 from components.compose import ComposeError, ComposeFile, Port, load_files
-from components.services.fingerprints import first_spec_digest, spec_digest
+from components.services.fingerprints import spec_digest
 from tests.unit.compose_comparison import ours
 
 
@@ -126,10 +126,9 @@ def test_no_new_privileges_is_read_as_docker_reads_it(load, suffix, is_on):
     assert (spec.services["web"].no_new_privileges, spec.warnings) == (is_on, ())
 
 
-@pytest.mark.parametrize("digest", [spec_digest, first_spec_digest])
-def test_an_upgrade_restarts_only_the_service_that_gains_a_protection(load, digest):
+def test_an_upgrade_restarts_only_the_service_that_gains_a_protection(load):
     plain, weaker, guarded = (
-        digest(load(f"security_opt: [{option}]").services["web"], [])
+        spec_digest(load(f"security_opt: [{option}]").services["web"], [])
         for option in ("", "'seccomp:unconfined'", "no-new-privileges")
     )
     assert plain == weaker != guarded

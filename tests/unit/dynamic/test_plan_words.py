@@ -8,7 +8,7 @@ from pulumi.runtime import rpc
 
 from components.compose import Service
 from components.dynamic import plan_words
-from components.services.fingerprints import is_digest, spec_digest, spec_parts
+from components.services.fingerprints import spec_parts
 
 WEB = Service(
     name="shop_web",
@@ -47,8 +47,3 @@ def test_a_secret_in_a_part_cannot_be_tried_out_fast_nor_read() -> None:
     assert with_secret != spec_parts(WEB, [], frozenset())["environment"]
     named = replace(WEB, image='registry/hun"ter2:1')
     assert "hun" not in spec_parts(named, [], SECRETS)["image"]
-
-
-def test_a_digest_is_reported_from_what_a_refresh_writes_in_its_place() -> None:
-    assert is_digest(spec_digest(WEB, []))
-    assert not is_digest("shop_web: 1 of 2 tasks run")

@@ -66,7 +66,7 @@ def test_only_the_hostname_of_another_service_counts_as_called(tmp_path):
 
 def test_a_service_follows_its_names_to_a_new_address_once(tmp_path):
     def checked(olds, service):
-        news = {"spec": sent(service), "file_digest": spec_digest(service, []), "first_digest": ""}
+        news = {"spec": sent(service), "file_digest": spec_digest(service, [])}
         return RolloutProvider().check(olds, news | {"service": "wiki_web"}).inputs
 
     before, after = web(tmp_path), web(tmp_path, floatingAddress="10.0.0.200")

@@ -10,7 +10,7 @@ from components.dynamic import plan_words
 from components.placement import diagnostics, writers
 from components.placement.constraints import Node
 from components.placement.pipeline import Ingress, add_guards, place
-from components.services.fingerprints import first_spec_digest, spec_parts
+from components.services.fingerprints import spec_digest, spec_parts
 
 VOLUMES = """
 volumes:
@@ -185,6 +185,6 @@ def test_no_guard_takes_a_port_that_something_else_needs():
 def test_an_upgrade_adds_the_guard_and_its_plan_names_the_restart():
     spec = stack(db=DATA)
     old, new = spec.services["db"], add_guards({"s": spec})["s"].services["db"]
-    assert first_spec_digest(old, []) != first_spec_digest(new, [])
+    assert spec_digest(old, []) != spec_digest(new, [])
     (words,) = plan_words.service_changes(spec_parts(old, [], []), spec_parts(new, [], []))
     assert words.startswith("restarts once")

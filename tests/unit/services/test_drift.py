@@ -6,8 +6,7 @@ from typing import Any
 
 import pytest
 
-from components.services.docker_spec import PAUSE
-from components.services.drift import changed_keys, changed_since_first_release, touches
+from components.services.drift import changed_keys, touches
 
 SENT: dict[str, Any] = {
     "Name": "shop_web",
@@ -72,28 +71,6 @@ def test_what_somebody_changed_is_named_as_in_the_file(changes: dict[str, Any], 
 def test_ports_replicas_and_labels_are_compared_too() -> None:
     other = running() | {"EndpointSpec": {"Mode": "vip"}, "Labels": {}, "Mode": {"Global": {}}}
     assert changed_keys(SENT, other) == ["ports", "deploy.labels", "deploy.mode"]
-
-
-def test_what_the_first_release_made_of_the_same_file_is_no_change() -> None:
-    """It could not set everything, spelt the rest out, and kept no order."""
-    asked = running()
-    asked["TaskTemplate"]["ContainerSpec"] |= {
-        "TTY": True,
-        "Ulimits": [{"Name": "nofile", "Soft": 1, "Hard": 1}],
-        "DNSConfig": {"Search": ["lan"]},
-    }
-    asked["UpdateConfig"] = {"Parallelism": 1, "Delay": PAUSE}
-    made = running(
-        Init=False,
-        Env=["B=2", "A=1"],
-        Hosts=["10.0.0.2 two", "10.0.0.1 one"],
-        LogDriver={"Name": "json-file", "Options": {"max-size": "1m"}},
-        Placement={"Constraints": ["node.role == worker"], "Platforms": [{"OS": "linux"}]},
-    )
-    assert changed_since_first_release(asked, made) == []
-    assert changed_keys(asked, made) != []
-    made["TaskTemplate"]["ContainerSpec"]["Env"] = ["A=1"]
-    assert changed_since_first_release(asked, made) == ["environment"]
 
 
 def test_only_the_changed_part_of_a_spec_is_sent_again() -> None:

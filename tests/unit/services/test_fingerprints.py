@@ -6,7 +6,7 @@ is in use. The values here are those of the first release.
 
 from __future__ import annotations
 
-from dataclasses import field, make_dataclass, replace
+from dataclasses import field, make_dataclass
 
 import pytest
 
@@ -22,12 +22,10 @@ from components.compose.model import (
     Port,
     Resources,
     RestartPolicy,
-    Ulimit,
     UpdatePolicy,
 )
 from components.services.fingerprints import (
     content_name,
-    first_spec_digest,
     network_suffix,
     spec_digest,
     spec_parts,
@@ -159,20 +157,3 @@ def test_a_later_field_counts_only_where_a_file_sets_it() -> None:
     assert network_suffix(later(**vars(known))) == network_suffix(known)
     assert network_suffix(later(**vars(known), scope="local")) != network_suffix(known)
     assert network_suffix(later(**vars(known), more={"a": "b"})) != network_suffix(known)
-
-
-def test_a_service_of_the_first_release_is_known_by_what_that_release_read() -> None:
-    """Its digest is in the state; what this release reads better is no change of the file."""
-    read_then = replace(FULL, logging=Logging(driver="json-file", options={"max-file": "3"}))
-    read_now = replace(
-        FULL,
-        logging=Logging(driver="", options={"max-file": "3"}),
-        update=replace(FULL.update, max_failure_ratio=0.04),
-        resources=replace(FULL.resources, limit_pids=100),
-        ulimits=(Ulimit(name="nofile", soft=1, hard=1),),
-        depends_on_done=("db",),
-        tty=True,
-    )
-    assert first_spec_digest(read_now, []) == spec_digest(read_then, [])
-    assert spec_digest(read_now, []) != spec_digest(read_then, [])
-    assert first_spec_digest(FULL, []) == spec_digest(FULL, [])

@@ -17,7 +17,7 @@ from tests.unit.stacks.test_rollout_upgrade import OLD, SPEC, manager  # noqa: F
 CONDITIONS = ["service_started", "service_healthy", "service_completed_successfully"]
 RESTART = {"condition": "service_started", "restart": True}
 # As releases without the feature stored a service.
-RELEASED = OLD | {"spec": SPEC, "file_digest": OLD["spec_digest"], "first_digest": "0" * 16}
+RELEASED = OLD | {"spec": SPEC, "file_digest": OLD["spec_digest"]}
 
 
 def text_of(needs):

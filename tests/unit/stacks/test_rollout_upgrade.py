@@ -1,17 +1,20 @@
-"""A service of the first release under this one: nothing restarts until somebody edits it."""
+"""A service of the first release under this one: it restarts once, and loses no data."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 from fake_manager import ACCESS, Manager, talking
 
+from components.remote.ssh import PhoneError
 from components.services import verdict
 from components.stacks import rollout
+from components.volumes import anonymous_volumes
 
-FIRST, NOW, EDITED = "1" * 16, "2" * 16, "3" * 16
+FIRST, EDITED = "1" * 16, "3" * 16
 # As the docker provider wrote it, and as this release would.
 TEMPLATE = {
     "ContainerSpec": {"Image": "web:1", "Env": ["B=2", "A=1"], "Init": False},
@@ -49,7 +52,12 @@ def manager(monkeypatch: pytest.MonkeyPatch) -> Iterator[Manager]:
 
     def tasks(manager: Manager) -> list[dict[str, Any]]:
         template = now(manager)["Spec"]["TaskTemplate"]
-        running = {"DesiredState": "running", "Status": {"State": "running"}, "Spec": template}
+        running = {
+            "NodeID": "n",
+            "DesiredState": "running",
+            "Status": {"State": "running"},
+            "Spec": template,
+        }
         return [{"ID": str(number), **running} for number in range(wanted(manager))]
 
     def wanted(manager: Manager) -> int:
@@ -63,43 +71,54 @@ def manager(monkeypatch: pytest.MonkeyPatch) -> Iterator[Manager]:
 
 def checked(olds: dict[str, Any], digest: str, **changes: Any) -> dict[str, Any]:
     """What the program asks for now, as Pulumi has it after a check against the state's inputs."""
-    parts = OLD["parts"] | {"tty": "1"}
+    parts = OLD["parts"]
     asked = {key: value for key, value in OLD.items() if key != "spec_digest"}
-    asked |= {"spec": SPEC, "parts": parts, "file_digest": digest, "first_digest": FIRST} | changes
+    asked |= {"spec": SPEC, "parts": parts, "file_digest": digest} | changes
     return rollout.RolloutProvider().check(olds, asked).inputs
 
 
-def plans_a_change(news: dict[str, Any]) -> bool:
-    return bool(rollout.RolloutProvider().diff("s", OLD, news).changes)
+def test_an_unchanged_file_plans_one_restart(manager: Manager, capsys) -> None:
+    provider, news = rollout.RolloutProvider(), checked(OLD, FIRST)
+    assert provider.diff("s", OLD, news).changes
+    printed = capsys.readouterr().out
+    assert "deleting them changes nothing" in printed
+    assert "s: restarts once" in printed
 
-
-def test_an_unchanged_file_plans_nothing_now_and_later(capsys: pytest.CaptureFixture[str]) -> None:
-    first = checked(OLD, NOW)
-    assert not plans_a_change(first)
-    assert "deleting them changes nothing" in capsys.readouterr().out
-    assert not plans_a_change(checked(first, NOW))
+    outs = provider.update("s", OLD, news).outs
+    ((_, sent, _),) = manager.sent
+    assert sent["TaskTemplate"]["ContainerSpec"] == SPEC["TaskTemplate"]["ContainerSpec"]
+    assert not provider.diff("s", outs, checked(news, FIRST)).changes
     assert capsys.readouterr().out == ""
 
 
-def test_an_edit_is_planned_even_of_a_line_that_the_first_release_did_not_read() -> None:
-    assert plans_a_change(checked(checked(OLD, NOW), EDITED))
+def test_that_restart_is_planned_also_after_a_later_release_has_left_the_service_alone() -> None:
+    inputs = OLD | {"spec": SPEC, "file_digest": EDITED}
+    assert rollout.RolloutProvider().diff("s", OLD, checked(inputs, EDITED)).changes
 
 
-def test_a_scale_keeps_the_tasks_definition_as_the_provider_wrote_it(manager: Manager) -> None:
-    spec = SPEC | {"Mode": {"Replicated": {"Replicas": 2.0}}}
-    news = checked(OLD, NOW, replicas=2, spec=spec, parts=OLD["parts"])
-    outs = rollout.RolloutProvider().update("s", OLD, news).outs
-    ((_, sent, _),) = manager.sent
-    assert sent["Mode"] == {"Replicated": {"Replicas": 2}}
-    assert sent["TaskTemplate"] == {**TEMPLATE, "ForceUpdate": 0}
-    assert outs is not None
-    assert "spec" not in outs
+@pytest.fixture
+def replicated(manager: Manager, monkeypatch: pytest.MonkeyPatch) -> Manager:
+    """The service has two tasks, with files in an anonymous volume."""
+    manager.answers["/services/s"](manager)["Spec"]["Mode"]["Replicated"]["Replicas"] = 2
+    hosts = {"n": SimpleNamespace(name="phone-2")}
+    monkeypatch.setattr(anonymous_volumes.host_cache, "ready_hosts", lambda _: hosts)
+    lines = "unnamed s image volume /data\nunnamed other image volume /other"
+    monkeypatch.setattr(anonymous_volumes.on_phones, "run", lambda *_: lines)
+    return manager
 
 
-def test_an_edited_service_is_sent_whole(manager: Manager) -> None:
-    news = checked(checked(OLD, NOW), EDITED, parts=OLD["parts"] | {"environment": "2"})
-    outs = rollout.RolloutProvider().update("s", OLD, news).outs
-    ((_, sent, _),) = manager.sent
-    assert sent["TaskTemplate"]["ContainerSpec"] == SPEC["TaskTemplate"]["ContainerSpec"]
-    assert outs is not None
-    assert outs["spec"] == SPEC
+def update_replicated(**labels: str) -> None:
+    spec = SPEC | {"Mode": {"Replicated": {"Replicas": 2.0}}, "Labels": labels}
+    olds = OLD | {"replicas": 2.0}
+    rollout.RolloutProvider().update("s", olds, checked(olds, FIRST, replicas=2, spec=spec))
+
+
+def test_tasks_whose_anonymous_volumes_cannot_be_kept_do_not_restart(replicated: Manager) -> None:
+    with pytest.raises(PhoneError, match=r"volumes: /data on phone-2\. Save .*leaves-volume"):
+        update_replicated()
+    assert replicated.sent == []
+
+
+def test_the_advised_label_lets_them_restart(replicated: Manager) -> None:
+    update_replicated(**{"cloudlet.leaves-volume": "true"})
+    assert len(replicated.sent) == 1

@@ -15,7 +15,7 @@ def version(image="web:1", replicas=1, digest="same"):
         (version(), version(), False),
         (version(), version(replicas=9), False),
         (version(), version(digest="other"), False),
-        ({"spec_digest": "same"}, version(), False),
+        ({"spec_digest": "same"}, version(), True),
         (version(), version("web:2"), True),
         (version(), version("web:2", digest="other"), True),
     ],

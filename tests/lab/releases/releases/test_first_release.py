@@ -1,4 +1,4 @@
-"""A lab of the first release under today's code: nothing is made anew, no task restarts.
+"""A lab of the first release under today's code: nothing is made anew.
 
 `git pull && make up` is the upgrade. The release's own code comes out of git's history and fills
 phones of its own; what follows is what its owner would do.
@@ -7,6 +7,7 @@ phones of its own; what follows is what its owner would do.
 from __future__ import annotations
 
 import json
+import re
 import shutil
 import subprocess
 import sys
@@ -16,8 +17,7 @@ from typing import Any
 
 import pytest
 
-from tests.lab.support import released
-from tests.lab.support.deployments import tasks_of
+from tests.lab.support import marker_stack, released
 from tests.lab.support.harness import ROOT, Lab
 from tests.lab.support.phones import docker_inventory, snapshot
 from tests.lab.support.released import KINDS
@@ -52,6 +52,7 @@ def upgrade(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Upgrade]:
         found = state_of_phones(lab)
         with released.at_work(code):
             released.first_up(lab)
+        allow_two_writers(lab)
         before = in_swarm(lab)
         plan = planned(lab)
         printed = lab.up().ok().output
@@ -62,17 +63,24 @@ def upgrade(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Upgrade]:
         lab.lab("down", "--keep-images").ok()
 
 
+def allow_two_writers(lab: Lab) -> None:
+    """The manual's upgrade step for `well`, whose two replicas write to one volume."""
+    file = shutil.copytree(ROOT / released.GARDEN, lab.folder / "garden") / "garden.yml"
+    replicas, label = "      replicas: 2\n", '      labels: {cloudlet.one-writer: "false"}\n'
+    file.write_text(file.read_text().replace(replicas, replicas + label))
+    with marker_stack.editing(lab, "stacks") as stacks:
+        stacks["garden"]["file"] = str(file)
+
+
 def state_of_phones(lab: Lab) -> dict[str, dict[str, str]]:
     return {phone: {**docker_inventory(lab, phone), **snapshot(lab, phone)} for phone in KINDS}
 
 
 def in_swarm(lab: Lab) -> dict[str, Any]:
-    """Every task that runs, and every object's id, by its kind. Portainer's server may restart
-    once, because its volume gets a home."""
+    """Every object's id, by its kind."""
     ids = {kind: sorted(lab.on("phone-1", f"docker {kind} ls -q").split()) for kind in OBJECTS[1:]}
     services = lab.on("phone-1", "docker service ls --format '{{.ID}} {{.Name}}'").splitlines()
-    tasks = sorted({*lab.tasks()} - {*tasks_of(lab, "portainer_portainer")})
-    return {"tasks": tasks, "service": sorted(services), **ids}
+    return {"service": sorted(services), **ids}
 
 
 def planned(lab: Lab) -> list[dict[str, Any]]:
@@ -85,8 +93,9 @@ def test_an_upgrade_replaces_no_resource(upgrade: Upgrade) -> None:
     assert [step["urn"] for step in upgrade.plan if "replace" in step["op"]] == []
 
 
-def test_an_upgrade_restarts_no_task(upgrade: Upgrade) -> None:
-    assert upgrade.after["tasks"] == upgrade.before["tasks"]
+def test_an_upgrade_names_the_restart_of_each_service(upgrade: Upgrade) -> None:
+    services = {line.split()[1] for line in upgrade.before["service"]}
+    assert {*re.findall(r"(\w+): restarts once", upgrade.printed)} == services
 
 
 @pytest.mark.parametrize("kind", OBJECTS)

@@ -73,7 +73,7 @@ def inputs(lines, secrets=(), *, stopped=False):
         "spec": service_spec(service, f"{service.image}@sha256:{'0' * 64}", [], around),
         "parts": parts,
         "legend": spec_changes.legend(service, around, names, secrets),
-        **dict.fromkeys(("file_digest", "first_digest", "spec_digest"), digest(parts)),
+        **dict.fromkeys(("file_digest", "spec_digest"), digest(parts)),
     }
     return json.loads(json.dumps(props), parse_int=float)
 
@@ -356,3 +356,16 @@ def test_a_stopped_service_does_not_pause_for_a_backup():
     olds, news = (inputs(it, stopped=True) for it in ("", "image: web:2"))
     (service,) = plan_of(olds, news | {"backed_up": ["shop_data"]}).of_kind(ItemKind.SERVICE)
     assert Effect.PAUSE not in service.effects
+
+
+def test_the_plan_names_the_restart_of_an_unchanged_service_of_the_first_release():
+    same = inputs("image: web:1")
+    stack = step("cloudlet:index:Stack", "shop", "same", {}, {})
+    parent = stack["resourcePreEvent"]["metadata"]["urn"]
+    kind = "pulumi-python:dynamic/cloudlet:Rollout"
+    rollout = step(kind, "shop-web-rollout", "update", same, same, parent)
+    del rollout["resourcePreEvent"]["metadata"]["old"]["outputs"]["spec"]
+    plan = preview.from_events("school", [*map(parse, (stack, rollout))])
+    (service,) = plan.of_kind(ItemKind.SERVICE)
+    assert service.effects == (Effect.PAUSE,)
+    assert "restarts once" in service.remarks[0]
