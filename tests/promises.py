@@ -98,7 +98,7 @@ PROMISES = {
     "proxy-update": "An owner updates the proxy without a new release",
     "old-backups": "Backups of earlier releases can be restored",
     "old-states": "The stored states and lock files of earlier releases still work",
-    "released-names": "Released commands, variables, settings, outputs and classes keep working",
+    "released-names": "What the last release's manual shows keeps working",
 }
 
 

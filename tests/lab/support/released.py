@@ -40,6 +40,8 @@ SEVENTH = "f74ab273a849ad18d6ce61f4b091f1e1524e4c83"
 EIGHTH = "c323d354c445532153fccec7a08c0cc17563c018"
 NINTH = "c0df62a3701d8217aa2396238be8fcd61dfe9e82"
 TENTH = "95eb24303d7a8ecc2cd58ddf2099e8b8ea3d9bc2"
+ELEVENTH = "ffff8742f1226437c18ae473aa4c925139b33f8f"
+ALL = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH, TENTH, ELEVENTH)
 # The images of the releases' proxy and registry, by the setting that needs them.
 _OWN_IMAGES = {
     "cloudlet:names": replace(CADDY, reference="docker.io/library/caddy:2.11.2-alpine"),

@@ -5,20 +5,22 @@ from __future__ import annotations
 import base64
 import importlib
 import pickle
-import pickletools
 import re
+import subprocess
+import sys
 from pathlib import Path
 
 import dill
 import pytest
 from pulumi.dynamic import Resource, ResourceProvider
-from pulumi.dynamic.dynamic import serialize_provider
 
 import components
-from components import moved
+from components.state.names import MODULES
+from tests.lab.support import released
 
-# By module and class in `components`, the resource's name in its type. Never rename one: Pulumi
-# cannot delete a resource whose module it cannot import.
+# By stored module and class in `components`, the resource's name in its type. Never rename one:
+# Pulumi cannot delete a resource whose class it cannot import. A new provider joins it, and the
+# table of stored names, with the name of its module.
 PROVIDERS = {
     ("names.acme", "AcmeProvider"): "Acme",
     ("built_image", "BuiltImageProvider"): "BuiltImage",
@@ -68,6 +70,7 @@ PROVIDERS = {
     ("wifi", "WifiProvider"): "WifiJoined",
 }
 
+ROOT = Path(components.__file__).parents[1]
 NOT_MADE_ANY_MORE = ("Scale", "LostVolumes", "DeliveredImage", "PortHandover", "KeptNetwork")
 
 
@@ -78,18 +81,57 @@ def stored(module: str, name: str) -> str:
     return base64.b64encode(made).decode()
 
 
-def _module(file: Path) -> str:
-    return ".".join(["components", *file.with_suffix("").parts]).replace(".old_names", "")
+def git(*words: str) -> str:
+    done = subprocess.run(["git", *words], cwd=ROOT, capture_output=True, text=True, check=False)
+    return done.stdout
+
+
+def stored_by(commit: str) -> set[tuple[str, str]]:
+    """The providers in a commit's source, by the names that it stores. Up to 0.11.0, its
+    `moved.py` gave a moved module its first name."""
+    rows = re.findall(r'"(\w+)": "([\w.]+)",', git("show", f"{commit}:components/moved.py"))
+    first_names = {present: first for first, present in rows}
+    lines = git("grep", "-E", r"^class \w+Provider\(", commit, "--", "components/*.py")
+    found = re.findall(r":components/(?:old_names/)?([\w/]+)\.py:class (\w+)", lines)
+    assert found
+    modules = ((path.replace("/", "."), name) for path, name in found)
+    return {(first_names.get(module, module), name) for module, name in modules}
+
+
+@pytest.mark.integration
+@pytest.mark.promise("old-states")
+def test_the_list_has_each_provider_that_a_release_could_have_stored() -> None:
+    if reason := released.missing():
+        pytest.skip(reason)
+    assert {provider for commit in released.ALL for provider in stored_by(commit)} <= {*PROVIDERS}
 
 
 def test_all_providers_are_in_the_list() -> None:
-    folder = Path(components.__file__).parent
     found = {
-        (moved.stored_name(_module(file.relative_to(folder))).removeprefix("components."), name)
-        for file in folder.rglob("*.py")
+        name
+        for file in (ROOT / "components").rglob("*.py")
         for name in re.findall(r"^class (\w+Provider)\(", file.read_text("utf-8"), re.MULTILINE)
     }
-    assert found == PROVIDERS.keys()
+    assert found == {name for _, name in PROVIDERS}
+
+
+def test_each_stored_module_has_a_row_that_names_a_file() -> None:
+    assert MODULES.keys() == {module for module, _ in PROVIDERS}
+    files = (ROOT / f"{module.replace('.', '/')}.py" for module in MODULES.values())
+    assert [file for file in files if not file.is_file()] == []
+
+
+def test_a_stored_provider_opens_although_its_package_is_gone(monkeypatch) -> None:
+    monkeypatch.setitem(MODULES, "gone.inner.counting", MODULES["scale"])
+    try:
+        opened = dill.loads(base64.b64decode(stored("gone.inner.counting", "ScaleProvider")))
+        assert type(opened).__module__ == MODULES["scale"]
+        with pytest.raises(ModuleNotFoundError):
+            importlib.import_module("components.gone.other")
+    finally:
+        for name in ("gone", "gone.inner", "gone.inner.counting"):
+            sys.modules.pop(f"components.{name}", None)
+        vars(components).pop("gone", None)
 
 
 @pytest.mark.parametrize(("module", "name"), PROVIDERS)
@@ -100,16 +142,6 @@ def test_a_stored_provider_opens_and_needs_no_arguments(module: str, name: str) 
     assert type(opened) is type(getattr(importlib.import_module(f"components.{module}"), name)())
 
 
-@pytest.mark.parametrize(("module", "name"), PROVIDERS)
-def test_a_provider_is_stored_under_the_name_that_older_releases_import(module, name) -> None:
-    provider = getattr(importlib.import_module(f"components.{module}"), name)()
-    written = pickletools.genops(base64.b64decode(serialize_provider(provider)))
-    assert [text for _, text, _ in written if isinstance(text, str)] == [
-        f"components.{module}",
-        name,
-    ]
-
-
 @pytest.mark.parametrize(
     ("module", "noun"),
     [(key[0], noun) for key, noun in PROVIDERS.items() if noun not in NOT_MADE_ANY_MORE],
@@ -118,28 +150,6 @@ def test_a_stored_resource_has_the_type_that_the_program_gives_it(module: str, n
     resource = getattr(importlib.import_module(f"components.{module}"), noun)
     assert issubclass(resource, Resource)
     assert resource._resource_type_name == f"dynamic/cloudlet:{noun}"
-
-
-@pytest.mark.parametrize(
-    ("module", "name"),
-    [
-        ("phone", "Phone PhoneArgs Wifi"),
-        ("swarm", "Swarm SwarmArgs Member"),
-        ("stack", "Stack StackArgs"),
-        ("registry", "Registry RegistryArgs"),
-        ("roll_call", "RollCall"),
-        ("docker_host", "provider"),
-        ("dynamic", "Provider run_script tell"),
-        ("lab_edge", "read LabArgs"),
-        ("outputs", "pages phone facts"),
-        ("mocks", "Mocks MockedResource"),
-        ("interruption", "end_quietly told_once"),
-    ],
-)
-@pytest.mark.promise("released-names")
-def test_users_programs_import_what_a_release_had(module: str, name: str) -> None:
-    imported = importlib.import_module(f"components.{module}")
-    assert [each for each in name.split() if not hasattr(imported, each)] == []
 
 
 @pytest.mark.promise("released-names")

@@ -5,11 +5,14 @@ Their phones do not exist, and a plan needs none.
 
 from __future__ import annotations
 
+import base64
 import json
 import re
 from pathlib import Path
 
+import dill
 import pytest
+from pulumi.dynamic.dynamic import serialize_provider
 
 from cloudlet.operations.backup import archive
 from tests.lab.support import harness, old_states
@@ -73,6 +76,13 @@ def test_the_first_releases_state_file_and_lock_plan_nothing_new_and_no_end_of_w
     lab.pulumi("config", "set", "--secret", "--path", greeting, "hello").ok()
     output = assert_nothing_is_replaced(lab, services=5, contents=3)
     assert {*re.findall("did not treat (.*?) as secret", output)} == {"environment.GREETING"}
+    services = {"portainer_agent", "portainer_portainer"}
+    services |= {"garden_page", "garden_well", "garden_bird"}
+    assert {*re.findall(r"(\w+): restarts once", output)} == services
+    printed = lab.operations("preview", "--json").output
+    items = json.JSONDecoder().raw_decode(printed, printed.index("{\n"))[0]["items"]
+    restarted = (item for item in items if item["kind"] == "service" and item["effects"])
+    assert {f"{item['stack']}_{item['name']}" for item in restarted} == services
 
 
 @pytest.mark.promise("old-states")
@@ -95,3 +105,35 @@ def test_the_seventh_releases_state_with_an_own_stack_restarts_no_service(tmp_pa
     lab.environment["PYTHONPATH"] = str(harness.ROOT)
     monkeypatch.setattr(harness, "ROOT", lab.folder)
     assert_nothing_is_replaced(lab, services=6, contents=4)
+
+
+def rename_providers(lab):
+    """Gives each provider in the state its present module name. Returns how many had another."""
+    file = lab.folder / "renamed.json"
+    lab.pulumi("stack", "export", "--show-secrets", "--file", str(file)).ok()
+    state, renamed = json.loads(file.read_text()), 0
+    for resource in state["deployment"]["resources"]:
+        for side in ("inputs", "outputs"):
+            if secret := resource.get(side, {}).get("__provider"):
+                provider = dill.loads(base64.b64decode(json.loads(secret["plaintext"])))
+                present = json.dumps(serialize_provider(provider))
+                renamed += present != secret["plaintext"]
+                secret["plaintext"] = present
+    file.write_text(json.dumps(state))
+    lab.pulumi("stack", "import", "--file", str(file)).ok()
+    return renamed
+
+
+@pytest.mark.promise("old-states")
+def test_a_providers_former_module_name_changes_no_plan(tmp_path):
+    def planned():
+        output = lab.pulumi("preview", "--json", "--show-sames").ok().output
+        steps = json.loads(output[output.index("{\n") :])["steps"]
+        return sorted((step["urn"], step["op"]) for step in steps), lab.preview("--json").stdout
+
+    lab = School(tmp_path)
+    steps, plan = planned()
+    assert {op for urn, op in steps if "cloudlet:Rollout::" in urn} == {"same"}
+    assert json.loads(plan)["errors"] == []
+    assert rename_providers(lab)
+    assert planned() == (steps, plan)
