@@ -40,10 +40,7 @@ from components.services import allocation, filled_folders, leftovers, one_time,
 from components.services.adoption import keep_equivalent_parts
 from components.services.convergence import is_kept_ended, without_recovered_failures
 from components.services.disk_marks import mounts_of
-from components.services.drift import (
-    changed_keys,
-    touches,
-)
+from components.services.drift import changed_keys, touches
 from components.services.early_start import EARLY_LABEL
 from components.services.explanation import explain
 from components.services.sending import create_service, replicas_of, update_service

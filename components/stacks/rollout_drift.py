@@ -8,10 +8,7 @@ from components.remote.engine_api import suppress_status
 from components.remote.swarm_api import inspect_service, manager_of
 from components.remote.swarm_objects import ServiceSpec
 from components.services.convergence import is_kept_ended
-from components.services.drift import (
-    changed_keys,
-    differ_in_default_check,
-)
+from components.services.drift import changed_keys, differ_in_default_check
 from components.services.sending import replicas_of
 
 from .rollout_props import DRIFTED_KEYS, RolloutInputs, RolloutOutputs, has_spec

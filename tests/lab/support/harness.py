@@ -276,7 +276,7 @@ def _reset_sigint() -> None:
 
 def cloudlet(*words: str) -> list[str]:
     """What a user types. The first release had no command `cloudlet` yet."""
-    if (ROOT / "cloudlet").is_dir():
+    if (ROOT / "cloudlet").is_dir() or not (ROOT / "operations").is_dir():
         return [sys.executable, "-m", "cloudlet", *words]
     old = {"lab": ["lab"], "pulumi": ["toolchain", "pulumi", "--"]}
     return [sys.executable, "-m", *old.get(words[0], ["operations", words[0]]), *words[1:]]
