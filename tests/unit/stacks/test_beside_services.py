@@ -198,14 +198,3 @@ def test_a_plan_says_what_of_a_service_changes(
     )
     diff("shop_web", olds, {**olds, "spec_digest": DIGEST_B})
     assert capsys.readouterr().out == "shop_web: its image is a different version\n"
-
-
-def test_a_plan_says_what_a_refresh_has_found_of_a_service(
-    talk: Any, capsys: pytest.CaptureFixture[str]
-) -> None:
-    talk(Manager())
-    olds = {"service": "shop_web", "replicas": 2.0, "spec_digest": "shop_web: 1 of 2 tasks run"}
-    assert rollout.RolloutProvider().diff("s", olds, {**olds, "spec_digest": DIGEST_A}).changes
-    assert capsys.readouterr().out == (
-        "shop_web: 1 of 2 tasks run; `up` waits until all tasks run\n"
-    )

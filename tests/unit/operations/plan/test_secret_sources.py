@@ -381,8 +381,7 @@ def test_an_upgrade_from_the_first_release_names_them_too(tmp_path, capsys, monk
     news = deploy(tmp_path, "file", lines, encrypted={"PW": "sesame"}).rollout
     env = {"A": "sesame", "C": {"ciphertext": "v1:x"}, "D": "d"}
     saved = [{"id": "s1", "inputs": {"taskSpec": {"containerSpec": {"env": env}}}}]
-    monkeypatch.setattr("components.dynamic.targeting.state_of", lambda _: saved)
-    monkeypatch.setattr("components.pulumi_compat.current_call", lambda: (None, mock.Mock()))
+    monkeypatch.setattr("components.dynamic.targeting.state", lambda: saved)
     RolloutProvider().check({"service_id": "s1", "spec_digest": news["file_digest"]}, news)
     assert "did not treat environment.A as secret" in capsys.readouterr().out
 
