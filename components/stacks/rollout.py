@@ -18,7 +18,7 @@ from pulumi.dynamic import CheckResult, CreateResult, DiffResult, ReadResult, Re
 
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.units import whole_numbers
-from components.dynamic import Provider, echo, echo_once, plan_words, show
+from components.dynamic import Provider, echo, echo_once, plan_words, show, targeting
 from components.dynamic.props import DRIFT, UNSETTLED
 from components.handover import unfinished
 from components.handover.name_plan import becomes_job
@@ -29,7 +29,7 @@ from components.mounted_folders import mirror_undo
 from components.mounted_folders.last_deployment import image_record_in
 from components.project import run_log
 from components.project.errors import CloudletError
-from components.project.plan_data import SERVICE_PLAN
+from components.project.plan_data import FIRST_SPEC, SERVICE_PLAN
 from components.pulumi_compat import recorded_inputs
 from components.remote import host_cache
 from components.remote.engine_api import Engine, EngineError
@@ -40,14 +40,9 @@ from components.services import allocation, filled_folders, leftovers, one_time,
 from components.services.adoption import keep_equivalent_parts
 from components.services.convergence import is_kept_ended, without_recovered_failures
 from components.services.disk_marks import mounts_of
-from components.services.drift import (
-    changed_keys,
-    changed_since_first_release,
-    touches,
-)
+from components.services.drift import changed_keys, touches
 from components.services.early_start import EARLY_LABEL
 from components.services.explanation import explain
-from components.services.fingerprints import is_digest
 from components.services.sending import create_service, replicas_of, update_service
 from components.services.spec_changes import (
     KNOWN_SECRETS,
@@ -58,6 +53,7 @@ from components.services.spec_changes import (
 from components.services.waiting import (
     progress_of,
 )
+from components.state.secrets import rotation_warning
 from components.updates.swarm_lab import Site
 from components.updates.trial import Trial, taking_part
 from components.volumes import anonymous_volumes, image_records, renewal
@@ -117,7 +113,7 @@ class RolloutProvider(Provider):
                 echo_once(f"{news['service']}: {rollout_restarts.reason(changed)}")
 
         if has_spec(news):
-            if _olds and (warning := rollout_plan.rotation_warning(_olds, news)):
+            if _olds and (warning := rotation_warning(_olds, news, targeting.state)):
                 echo_once(warning)
             run_log.hide(news.get("known_secrets", ()))
         if not plan_words.is_for_plan():
@@ -129,6 +125,10 @@ class RolloutProvider(Provider):
         and reverts services without recording that in Pulumi's state."""
         diff = super().diff(_id, _olds, _news)
         diff.changes = diff.changes or rollout_changes.is_new_attempt(_olds, _news)
+        if rollout_changes.is_first_spec(_olds, _news):
+            diff.changes = True
+            if not plan_words.is_for_plan():
+                echo_once(f"{_news['service']}: {FIRST_SPEC}")
         if "hostname_ports" in _news and rollout_plan.gets_hostname_port(recorded_inputs(), _news):
             diff.changes = True
         diff.changes = rollout_plan.follows_update(_olds, _news) or diff.changes
@@ -161,10 +161,7 @@ class RolloutProvider(Provider):
         yield from rollout_drift.plan_lines(olds, news)
         if olds["spec_digest"] == news["spec_digest"]:
             return
-        if not is_digest(olds["spec_digest"]):
-            # A refresh by the first release stored its finding in place of the digest.
-            yield f"{olds['spec_digest']}; `up` waits until all tasks run"
-        elif "file_digest" in olds and olds["file_digest"] == news["file_digest"]:
+        if "file_digest" in olds and olds["file_digest"] == news["file_digest"]:
             yield f"{name}: the names of its stack lead to a different address"
         elif "parts" in olds and not plan_words.is_for_plan():
             # Only the state's inputs are certain to match their legend.
@@ -180,9 +177,6 @@ class RolloutProvider(Provider):
                 outs["docker_id"] = _own_job(manager, spec, props.get("login", ""))
             with handover.own_turn() as running:
                 changed = changed_keys(spec, running["Spec"])
-                if changed and not changed_since_first_release(spec, running["Spec"]):
-                    del outs["spec"]
-                    changed = []
                 was_running = bool(changed) and rollout_wait.was_healthy(manager, running, trial)
                 if was_running:
                     words = rollout_drift.format_keys(changed)
@@ -196,7 +190,7 @@ class RolloutProvider(Provider):
                 restarts = rollout_changes.changes_default_check(props, running)
                 if changed or restarts or renewal.wanted(spec):
                     rolls_back &= _send(manager, props, spec, running, handover, restarts=restarts)
-                elif "spec" in outs and rollout_changes.needs_login(props, running):
+                elif rollout_changes.needs_login(props, running):
                     same = keep_equivalent_parts(spec, running["Spec"])
                     update_service(manager, props["service"], same, props.get("login", ""))
                 else:
@@ -261,7 +255,7 @@ class RolloutProvider(Provider):
                 )
                 spec = whole_numbers(_news["spec"])
                 if sent is None:
-                    spec = rollout_changes.keep_legacy_form(spec, running["Spec"], _olds, _news)
+                    anonymous_volumes.refuse_upgrade(manager, running["Spec"], spec)
 
                 renews = bool(renewal.wanted(spec))
                 applies_spec = (
@@ -282,8 +276,7 @@ class RolloutProvider(Provider):
                     rolls_back &= is_edited
                     rollout_wait.resume_update(manager, running, rolls_back=rolls_back)
 
-            keeps_legacy_tasks = spec["TaskTemplate"] is running["Spec"]["TaskTemplate"]
-            if applies_spec and not keeps_legacy_tasks:
+            if applies_spec:
                 sent = _news["spec"]
             rollout_wait.wait_or_roll_back(
                 manager,
