@@ -1,87 +1,30 @@
 """The component ``Stack``: the networks, secrets, configs and services of one compose file."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from functools import partial
-from typing import Any, Unpack, overload
+from typing import Any, Unpack, cast, overload
 
 import pulumi
-import pulumi_docker as docker
 
 from .compose import StackSpec
-from .compose.build import users_by_build
-from .images import build_secrets, image_lock
-from .images.build_context import Context
-from .images.image_lock import Lock
-from .images.registry import Registry
-from .placement.pipeline import add_guards
-from .project.argument_errors import ArgumentValueError
-from .project.arguments import check_one_form, check_plain
+from .images import build_secrets
+from .project.arguments import check_one_form
 from .pulumi_compat import pass_on_aliases
 from .services.early_start import EarlyStarts
 from .services.stack_order import in_dependency_order
-from .stacks.keywords import StackKeywords, stack_fields
+from .stacks import data_guard
+from .stacks.keywords import StackKeywords, read_keywords
 from .stacks.lost_transforms import record_transforms
-from .stacks.placeholders import Placeholders
+from .stacks.stack_args import StackArgs
 from .stacks.stack_checks import StackChecks
 from .stacks.stack_images import Images
-from .stacks.stack_links import StackLinks
 from .stacks.stack_objects import StackObjects
 from .stacks.stack_scope import StackScope
 from .stacks.stack_services import StackServices
 from .storage.gates import Gate
-from .swarm import Swarm
 
 __all__ = ["Gate", "Stack", "StackArgs", "in_dependency_order"]
-
-
-@dataclass(frozen=True, kw_only=True)
-class StackArgs:
-    """The arguments of :class:`Stack`. Raises ValueError if a service's ``build:`` is unusable."""
-
-    spec: StackSpec
-    """The compose file, from :func:`compose.load`."""
-    swarm: Swarm
-    """The swarm to deploy to. The stack starts when all phones have joined."""
-    docker_provider: docker.Provider | None = None
-    """The provider for pulumi-docker's resources; by default, ``swarm.docker_provider``."""
-    secret_values: frozenset[str] = frozenset()
-    """Secrets as plain text. Every text that contains one becomes a Pulumi secret."""
-    lock: Lock = field(default_factory=dict[str, image_lock.Locked])
-    """The image digests from a lock file. A manager looks up the digests of all other images."""
-    registry: Registry | None = None
-    """The lab's registry, which stores built images and caches images from Docker Hub."""
-    contexts: Mapping[str, Context] = field(default_factory=dict[str, Context])
-    """The build context of each service with ``build``."""
-    registry_auth: Mapping[str, pulumi.Input[str]] = field(
-        default_factory=dict[str, pulumi.Input[str]]
-    )
-    """The header ``X-Registry-Auth`` for each private registry, by its host."""
-    links: StackLinks = field(default_factory=StackLinks)
-    """Pass the same object to all stacks that share networks, secrets or configs."""
-    sent_images: pulumi.CustomResource | None = None
-    """The resource that sends images to the phones. Without it, each phone pulls them."""
-    volume_labels: pulumi.Input[pulumi.Resource] | None = None
-    """The resource that labels the phone of each volume. Without it, no service is pinned to the
-    phone that has its data."""
-    gate: Gate | None = None
-    """A function that receives each service's image reference, and returns a resource for which
-    each service must wait. Both mappings use the services' names in Swarm."""
-    guard_data: bool = False
-    """Whether the swarm ties each volume to a phone, backs it up for a new image, and refuses an
-    image that is older than its data. It then supplies ``volume_labels`` and ``gate``."""
-    placeholders: Placeholders = field(default_factory=Placeholders)
-    """The Outputs for which ``spec`` has placeholders."""
-    source: Mapping[str, Any] | None = None
-    """The files and folders from which ``spec`` was read. `backup` finds them in the state."""
-
-    def __post_init__(self) -> None:
-        check_plain("StackArgs", vars(self), "volume_labels")
-        for key in users_by_build(self.spec.services):
-            if self.registry is None or key not in self.contexts:
-                raise ArgumentValueError(
-                    f"services.{key} has build; give StackArgs registry and contexts"
-                )
 
 
 class Stack(pulumi.ComponentResource):
@@ -123,16 +66,18 @@ class Stack(pulumi.ComponentResource):
         **keywords: Any,
     ) -> None:
         check_one_form(args, StackArgs, keywords)
-        args = args or StackArgs(**stack_fields(name, keywords))
+        args = args or read_keywords(name, cast("StackKeywords", keywords))
         # A spec that a program has loaded itself has passed no such check.
         if refused := build_secrets.problems(args.spec, args.secret_values):
             raise pulumi.RunError("\n".join(refused))
         super().__init__("cloudlet:index:Stack", name, None, opts)
         pass_on_aliases(self)
         record_transforms(self, opts)
-        args = self._with_storage(args)
-        spec = args.spec
-        swarm, conceal = args.swarm, partial(_conceal, args.secret_values)
+        spec = args.spec if args.is_placed else data_guard.guarded_spec(name, args)
+        spec = replace(spec, secret_values=args.secret_values | spec.secret_values)
+        swarm = args.swarm
+        swarm.stacks.add(spec)
+        labels, gate = swarm.storage.add(self, spec)
         contents = (*spec.secrets.values(), *spec.configs.values())
         swarm.inventory.add(spec, [one for one in contents if args.placeholders.used_in(one)])
         scope = StackScope(
@@ -142,9 +87,9 @@ class Stack(pulumi.ComponentResource):
             swarm=swarm,
             provider=args.docker_provider or swarm.docker_provider,
             links=args.links,
-            conceal=conceal,
+            conceal=partial(_conceal, spec.secret_values),
             placeholders=args.placeholders,
-            secret_values=args.secret_values,
+            secret_values=spec.secret_values,
         )
         images = Images(scope, args.lock, args.registry, args.contexts, args.registry_auth)
         checks = StackChecks(scope, images)
@@ -155,8 +100,9 @@ class Stack(pulumi.ComponentResource):
             images,
             objects,
             early,
-            gate=args.gate,
-            volume_labels=args.volume_labels,
+            gate=gate,
+            own_gate=args.gate,
+            volume_labels=[labels] if args.volume_labels is None else [labels, args.volume_labels],
         )
 
         self.prerequisites = [*objects.before_services, *objects.networks]
@@ -167,18 +113,6 @@ class Stack(pulumi.ComponentResource):
         self.ports = self.service_ids.apply(lambda _: _published_ports(spec))
         # The rollouts already have the ids and the ports.
         self.register_outputs({"source": args.source} if args.source else {})
-
-    def _with_storage(self, args: StackArgs) -> StackArgs:
-        # Needed only for a spec that has not been through `place`.
-        (spec,) = add_guards({args.spec.name: args.spec}).values()
-        spec = replace(spec, secret_values=args.secret_values | spec.secret_values)
-        args.swarm.stacks.add(spec, guard_data=args.guard_data)
-        if args.guard_data:
-            labels, gate = args.swarm.storage.add(self, spec)
-            args = replace(args, volume_labels=labels, gate=gate)
-        elif args.volume_labels is None:
-            spec = _without_volume_constraints(spec)
-        return replace(args, spec=spec, secret_values=spec.secret_values)
 
 
 def _conceal(secret_values: frozenset[str], text: str) -> pulumi.Input[str]:
@@ -192,19 +126,3 @@ def _published_ports(spec: StackSpec) -> dict[str, list[int]]:
         key: sorted({port.published for port in service.ports if port.published})
         for key, service in spec.services.items()
     }
-
-
-def _without_volume_constraints(spec: StackSpec) -> StackSpec:
-    """Returns the stack without the constraints that pin services to their volumes' phones. No
-    phone satisfies them if ``StackArgs.volume_labels`` is not set."""
-    for key, service in spec.services.items():
-        if (service.pinned_volumes or service.pinned_folders) and not service.placement.constraints:
-            pulumi.warn(
-                f"stacks.{spec.name}: services.{key}: without StackArgs.volume_labels, Swarm may "
-                "move the service away from its volume; write a constraint for its phone"
-            )
-    services = {
-        key: replace(service, pinned_volumes=(), pinned_folders=())
-        for key, service in spec.services.items()
-    }
-    return replace(spec, services=services)

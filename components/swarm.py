@@ -4,7 +4,7 @@ import os
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import Any, Required, TypedDict, Unpack, overload
+from typing import Any, Required, TypedDict, Unpack, cast, overload
 
 import pulumi
 import pulumi_docker as docker
@@ -21,7 +21,7 @@ from .members.layout import Endpoint, SwarmLayout
 from .members.membership import Membership, MembershipArgs
 from .members.swarm_end import SwarmEnd
 from .members.swarm_init import SwarmInit, SwarmSettings
-from .phone import Phone, PhoneArgs
+from .phone import Phone
 from .phones.phones_only import Admitted
 from .placement.constraints import Node
 from .placement.groups import volume_groups
@@ -77,13 +77,15 @@ class SwarmArgs:
     services: Sequence[str] | None = None
     """The names of the program's services. When `up` takes over a running swarm, it prints the
     services that are not in this list."""
+    backup: bool = True
+    """Whether the phones back up each other's volumes, from two phones."""
     storage: StorageArgs | None = None
-    """If set, no member changes before each volume has its phone. So `up` refuses in time a change
-    that would separate a service from its data."""
+    """A lab's settings for volumes and backups, which replace ``backup``."""
 
     def __post_init__(self) -> None:
         check_plain("SwarmArgs", vars(self), "services")
         check_type("SwarmArgs.settings", self.settings, SwarmSettings)
+        check_type("SwarmArgs.backup", self.backup, bool)
         check_type("SwarmArgs.members", self.members, Mapping)
         for name, member in self.members.items():
             check_type(f"SwarmArgs.members[{name!r}]", member, Member)
@@ -132,6 +134,8 @@ class Swarm(pulumi.ComponentResource):
     """The node id of each phone."""
     phones: dict[str, Phone]
     """The members' phones, by name."""
+    proxied_ports: dict[str, set[int]]
+    """The ports that each phone opens to the HTTPS proxy, for the stacks after ``deploy()``."""
     stacks: DeclaredStacks
     """The stacks that the program has declared for this swarm."""
     inventory: Inventory
@@ -161,7 +165,8 @@ class Swarm(pulumi.ComponentResource):
         **keywords: Any,
     ) -> None:
         check_one_form(args, SwarmArgs, keywords)
-        args = args or _from_keywords(keywords)
+        args = args or _from_keywords(cast("SwarmKeywords", keywords))
+        _check_addresses(args.members)
         _check_firewalls(args)
         super().__init__("cloudlet:index:Swarm", name, None, opts)
         pass_on_aliases(self)
@@ -170,6 +175,7 @@ class Swarm(pulumi.ComponentResource):
         self.hosts = {key: phone.host for key, phone in self.phones.items()}
         self.nodes = [_node(key, member) for key, member in args.members.items()]
         self.node_ids = {}
+        self.proxied_ports = {key: set() for key in self.phones}
         self._memberships: list[Membership] = []
         self._managers = [key for key, member in args.members.items() if member.role == "manager"]
         workers = [key for key in args.members if key not in self._managers]
@@ -194,7 +200,7 @@ class Swarm(pulumi.ComponentResource):
             opts=pulumi.ResourceOptions(parent=self),
         )
 
-        storage = args.storage or StorageArgs()
+        storage = args.storage or self._usual_storage()
         self.stacks = DeclaredStacks(storage.plan.order if storage.plan else None)
         # As an Output, so that Pulumi waits for it, and reports its errors.
         pulumi.Output.from_input(self._serve_stacks())
@@ -202,12 +208,12 @@ class Swarm(pulumi.ComponentResource):
 
         # The volumes' phones are chosen first, so that they can refuse a change of a member.
         self.storage = Storage(name, self._cluster(), storage, opts and opts.parent)
-        volumes = [pulumi.Output.from_input(self._volumes())] if args.storage else []
+        volumes = pulumi.Output.from_input(self._volumes())
 
         # Managers first, so that new ones vote before an old one becomes a worker.
-        managers = [self._join(key, [self.init, *volumes]) for key in self._managers]
+        managers = [self._join(key, [self.init, volumes]) for key in self._managers]
         for key in workers:
-            self._join(key, [*managers, *volumes])
+            self._join(key, [*managers, volumes])
         # Commands cannot read an own program, but `status` must know whether it wants backups.
         backup = {"backup": True} if storage.backup_is_default else {}
         self.register_outputs({"swarm_id": self.init.id, **backup})
@@ -246,6 +252,13 @@ class Swarm(pulumi.ComponentResource):
             data_path_port=self.args.settings.data_path_port,
             registry=phones[self._managers[0]].registry,
         )
+
+    def _usual_storage(self) -> StorageArgs:
+        first = self.phones[self._managers[0]].args
+        # The cache of an own registry comes before the mirror.
+        mirrors: Sequence[str] = first.daemon_keys.get("registry-mirrors", ())
+        registries = Registries(mirror=mirrors[-1] if mirrors else None)
+        return StorageArgs(registries=registries, backup_is_default=self.args.backup)
 
     def _close_ports(self) -> None:
         settings = self.args.settings
@@ -311,7 +324,8 @@ class Swarm(pulumi.ComponentResource):
         await self.stacks.complete
         if not self.stacks.may_lack_stacks:
             for node in self.layout.nodes:
-                self.phones[node.name].serve(self.stacks.specs.values(), node)
+                proxied = self.proxied_ports[node.name]
+                self.phones[node.name].serve(self.stacks.specs.values(), node, proxied)
         if file := os.environ.get(DECLARATION):
             groups = volume_groups(self.stacks.specs.values())
             Declaration(nodes=self.layout.nodes, groups=groups).write(file)
@@ -369,14 +383,15 @@ def _node(name: str, member: Member) -> dict[str, pulumi.Input[Any]]:
     }
 
 
-def _from_keywords(given: Mapping[str, Any]) -> SwarmArgs:
+def _from_keywords(given: SwarmKeywords) -> SwarmArgs:
     check_keywords("Swarm", given, SwarmKeywords)
     check_plain("Swarm", given)
     labels, availability = given.get("labels", {}), given.get("availability", {})
     check_setting("Swarm.labels", labels, Mapping[str, Mapping[fields.Label, fields.LabelValue]])
     members: dict[str, Member] = {}
     for role in ("manager", "worker"):
-        check_type(f"Swarm.{role}s", phones := given.get(f"{role}s", ()), Sequence)
+        phones = given["managers"] if role == "manager" else given.get("workers", ())
+        check_type(f"Swarm.{role}s", phones, Sequence)
         for number, phone in enumerate(phones):
             check_type(f"Swarm.{role}s[{number}]", phone, Phone)
             if phone.name in members:
@@ -391,21 +406,15 @@ def _from_keywords(given: Mapping[str, Any]) -> SwarmArgs:
             )
     if not given["managers"]:
         raise ArgumentValueError("Swarm.managers is empty; write at least one phone")
-    for key in ("labels", "availability"):
-        if unknown := sorted(given.get(key, {}).keys() - members):
+    for key, by_phone in (("labels", labels), ("availability", availability)):
+        if unknown := sorted(by_phone.keys() - members):
             raise ArgumentValueError(
                 f"Swarm.{key}: {unknown[0]} is no member; write {' or '.join(members)}"
             )
-    _check_addresses(members)
-    first: PhoneArgs = given["managers"][0].args
-    usual = SwarmSettings(data_path_port=first.data_path_port)
-    # The cache of an own registry comes before the mirror.
-    mirrors: Sequence[str] = first.docker_config.get("registry-mirrors", ())
-    check_type("Swarm.backup", backup := given.get("backup", True), bool)
-    storage = StorageArgs(
-        registries=Registries(mirror=mirrors[-1] if mirrors else None), backup_is_default=backup
-    )
-    return SwarmArgs(members=members, settings=given.get("settings", usual), storage=storage)
+    usual = SwarmSettings(data_path_port=given["managers"][0].args.data_path_port)
+    backup = given.get("backup", True)
+    check_type("Swarm.backup", backup, bool)
+    return SwarmArgs(members=members, settings=given.get("settings", usual), backup=backup)
 
 
 def _check_firewalls(args: SwarmArgs) -> None:

@@ -30,12 +30,12 @@ from components.phone import FirewallPorts, PhoneArgs, Wifi
 from components.phones import copy_places, ssh_login
 from components.phones.admission import Admission
 from components.phones.copy_places import ssh_place
-from components.phones.keywords import phone_fields
 from components.phones.wifi import Static
 from components.placement import dns_port
 from components.project.errors import CloudletError
 from components.project.own_program import Form, record_form
 from components.pulumi_compat import is_mocked
+from components.remote.ssh import Host
 from components.storage import planning
 from components.volumes.copies import CopiesArgs
 
@@ -44,8 +44,6 @@ from .stack_files import LabStacks, hostnames_of, read_stacks, text_of
 
 # Secrets with this prefix are credentials for an S3 bucket that stores volume backups.
 _BUCKET_SECRET_PREFIX = "AWS_"
-# These settings of a phone go to the swarm. Each other one is an argument of the Phone.
-_OF_MEMBER = ("name", "role", "labels", "availability")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -198,32 +196,35 @@ def _phones(lab: config.LabConfig, root: Path, stacks: LabStacks) -> dict[str, P
     specs, ssh = stacks.specs, lab.ssh
     admission = Admission(cable_only=ssh.allow_passwords == "cable", admins=ssh.admins)
     ssh_login.check(ssh.private_key_file, admission)
-    common: dict[str, Any] = {
-        **dict(lab.engine),
-        **dict(lab.battery),
-        "admission": admission,
-        "key_file": portable(ssh.private_key_file, root),
-        "routing": lab.routing,
-        "registry": registry_place(lab),
-        "data_path_port": lab.swarm.data_path_port,
-        "cleanup": tuple(sorted(lab.cleanup)),
-        "dns_port": dns_port.SPARE_PORT if dns_port.is_wanted(specs.values()) else 0,
-        "closed_to_tunnels": public.closed_to_tunnels(lab, specs),
-    }
-
-    def keywords(phone: config.PhoneConfig) -> dict[str, Any]:
-        return {key: setting for key, setting in vars(phone).items() if key not in _OF_MEMBER} | {
-            "host_key": phone.host_key or "",
-            "password": _password(phone.password),
-            "wifi": _wifi(phone.wifi, phone.address),
-            "open_ports": FirewallPorts(
+    return {
+        name: PhoneArgs(
+            host=Host(
+                name=name,
+                host=phone.ssh_host,
+                port=phone.ssh_port,
+                user=phone.user,
+                key_file=portable(ssh.private_key_file, root),
+                host_key=phone.host_key or "",
+            ),
+            address=phone.address,
+            password=_password(phone.password),
+            admission=admission,
+            wifi=_wifi(phone.wifi, phone.address),
+            graphical_interface=phone.graphical_interface,
+            routing=lab.routing,
+            registry=registry_place(lab),
+            data_path_port=lab.swarm.data_path_port,
+            cleanup=tuple(sorted(lab.cleanup)),
+            dns_port=dns_port.SPARE_PORT if dns_port.is_wanted(specs.values()) else 0,
+            closed_to_tunnels=public.closed_to_tunnels(lab, specs),
+            open_ports=FirewallPorts(
                 proxied=host_routes.proxied_ports(stacks.routes, phone.address),
                 proxies=tuple(manager.address for manager in lab.managers),
             ),
-        }
-
-    return {
-        name: PhoneArgs(**phone_fields(name, **common, **keywords(phone)))
+            # Each of these settings is the field of the same name.
+            **dict(lab.engine),
+            **dict(lab.battery),
+        )
         for name, phone in lab.phones.items()
     }
 

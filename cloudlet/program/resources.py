@@ -148,6 +148,7 @@ def stacks(
             name,
             StackArgs(
                 spec=lab.stacks[name],
+                is_placed=True,
                 swarm=swarm,
                 docker_provider=docker_provider,
                 secret_values=lab.secret_values,
@@ -157,7 +158,6 @@ def stacks(
                 registry_auth=lab.registry_auth,
                 links=links,
                 sent_images=images,
-                guard_data=True,
             ),
             pulumi.ResourceOptions(depends_on=[swarm, *waits.get(name, ()), *gates.turn_of(name)]),
         )

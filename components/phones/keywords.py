@@ -1,17 +1,15 @@
-"""The keyword arguments of ``Phone``, and the defaults that they share with a lab's config file."""
+"""The keyword arguments of ``Phone``, and their conversion to ``PhoneArgs``."""
 
-import threading
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Literal, Required, TypedDict
+from typing import Any, Literal, Required, TypedDict, cast
 
 import pulumi
 
 from components.config import addresses, fields
 from components.config.admins import AdminName, PublicKey
 from components.config.keywords import check_setting
-from components.config.model import Battery, Cleanup, Routing, WrittenEngine
-from components.dynamic import interruption
+from components.config.model import Cleanup, Routing
 from components.images.registry_place import RegistryPlace
 from components.project.argument_errors import ArgumentTypeError
 from components.project.arguments import check_keywords, check_plain, is_output
@@ -19,12 +17,14 @@ from components.project.program_terms import reading_keywords
 from components.pulumi_compat import is_mocked
 from components.remote.ssh import Host
 
-from . import daemon_json, ssh_login
+from . import ssh_login
 from .admission import Admission
-from .battery import drains
+from .phone_args import PhoneArgs
 from .wifi import Wifi
 
 AllowPasswords = Literal["cable", "anywhere"]
+# A keyword with the name of one of these fields needs no conversion.
+_UNCHANGED = PhoneArgs.__annotations__.keys() - {"address", "password", "admission"}
 
 
 class PhoneKeywords(TypedDict, total=False):
@@ -51,13 +51,10 @@ class PhoneKeywords(TypedDict, total=False):
     """The public keys that log in, by name. Yours must be among them."""
     routing: Routing
     """``mesh`` by default. If one phone has ``host``, no stack of its swarm needs ip_vs."""
-    registry_mirror: str
-    """The URL of a mirror of Docker Hub."""
-    registry: RegistryPlace
-    """The place of your ``Registry``, from which the phone pulls built images."""
-    docker_config: Mapping[str, Any]
-    """Keys for ``daemon.json``. They replace cloudlet's own, such as the limits of logs."""
     wifi: Wifi | None
+    registry_mirror: str
+    registry: RegistryPlace
+    docker_config: Mapping[str, Any]
     data_path_port: int
     cleanup: tuple[Cleanup, ...]
     exchange_names: bool
@@ -71,61 +68,35 @@ class PhoneKeywords(TypedDict, total=False):
     graphical_interface: bool
 
 
-def read_keywords(name: str, given: Mapping[str, Any]) -> dict[str, Any]:
-    """Checks a program's keyword arguments, and returns the fields of ``PhoneArgs``."""
+def read_keywords(name: str, given: PhoneKeywords) -> PhoneArgs:
+    """Checks a program's keyword arguments, and returns them as ``PhoneArgs``."""
     _check(name, given)
-    if interruption.owns_process() and threading.current_thread() is threading.main_thread():
-        interruption.end_quietly()
-    # A coroutine can be awaited only once.
-    rest: dict[str, Any] = {
-        key: pulumi.Output.from_input(argument) if is_output(argument) else argument
-        for key, argument in given.items()
-    }
-    # A phone's password is usually a PIN, and SSH takes only text.
-    if isinstance(rest.get("password"), int):
-        rest["password"] = str(rest["password"])
-    admins = check_setting("Phone.admins", {**rest.pop("admins", {})}, dict[AdminName, PublicKey])
-    admission = Admission(cable_only=rest.pop("allow_passwords", "cable") == "cable", admins=admins)
-    file = Path(rest.setdefault("key_file", "~/.ssh/id_ed25519")).expanduser()
-    with reading_keywords("Phone"):
-        ssh_login.check(
-            # A test must not depend on the developer's own key, or record it.
-            None if is_mocked() else file,
-            rest.setdefault("admission", admission),
-        )
-    return phone_fields(name, **rest)
-
-
-def phone_fields(name: str, **given: Any) -> dict[str, Any]:
-    """Returns the fields of ``PhoneArgs``, for a lab's file and for a program alike. ``given``
-    has valid keyword arguments. Those that are fields of ``PhoneArgs`` pass unchanged."""
-    rest: dict[str, Any] = {"routing": "mesh", **dict(WrittenEngine()), **dict(Battery()), **given}
+    address = _awaited_once(given["address"])
     host = Host(
         name=name,
-        host=rest.pop("ssh_host", rest["address"]),
-        port=rest.pop("ssh_port", 22),
-        user=rest.pop("user", "user"),
-        key_file=str(rest.pop("key_file")),
-        host_key=" ".join(rest.pop("host_key", "").split()[:2]),
+        host=cast("str", _awaited_once(given.get("ssh_host", address))),
+        port=given.get("ssh_port", 22),
+        user=given.get("user", "user"),
+        key_file=str(given.get("key_file", "~/.ssh/id_ed25519")),
+        host_key=" ".join(given.get("host_key", "").split()[:2]),
     )
-    is_drained = drains(rest["drain_below"], rest["drain_above"])
-    daemon = daemon_json.wanted(
-        registry_mirror=rest.pop("registry_mirror"),
-        log_max_size=rest.pop("log_max_size"),
-        log_max_files=rest.pop("log_max_files"),
-        registry=rest.get("registry"),
-        diagnostic_port=rest["exchange_names"] or rest["watchdog"] or is_drained,
+    admins = check_setting("Phone.admins", {**given.get("admins", {})}, dict[AdminName, PublicKey])
+    admission = given.get("admission") or Admission(
+        cable_only=given.get("allow_passwords", "cable") == "cable", admins=admins
     )
-    user_config: Mapping[str, Any] = rest.get("docker_config", {})
-    if user_config.get("log-driver", "local") not in ("local", "json-file"):
-        # Docker does not start if its log driver gets an option that it does not know.
-        del daemon["log-opts"]
-    return {
-        **rest,
-        "host": host,
-        "password": pulumi.Output.secret(rest.get("password", "")),
-        "docker_config": {**daemon, **user_config},
-    }
+    with reading_keywords("Phone"):
+        # A test must not depend on the developer's own key, or record it.
+        ssh_login.check(None if is_mocked() else Path(host.key_file).expanduser(), admission)
+    password = given.get("password", "")
+    # A phone's password is usually a PIN, and SSH takes only text.
+    secret = pulumi.Output.secret(str(password) if isinstance(password, int) else password)
+    unchanged: dict[str, Any] = {key: value for key, value in given.items() if key in _UNCHANGED}
+    return PhoneArgs(host=host, address=address, password=secret, admission=admission, **unchanged)
+
+
+def _awaited_once(text: pulumi.Input[str]) -> pulumi.Input[str]:
+    """Returns an Output for a coroutine, which can be awaited only once."""
+    return pulumi.Output.from_input(text) if is_output(text) else text
 
 
 def _check(name: str, given: Mapping[str, Any]) -> None:

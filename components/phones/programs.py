@@ -1,70 +1,60 @@
 """Chooses and configures the programs of ``scripts/programs/`` that stay on a phone."""
 
-from dataclasses import dataclass
 from typing import Any
 
 import pulumi
 
 from . import battery
+from .phone_args import PhoneArgs
 from .step import Script
 
 
-@dataclass(frozen=True, kw_only=True)
-class Programs:
-    """The settings of a phone's programs. ``PhoneArgs`` has the same fields, and describes them."""
+def script(args: PhoneArgs) -> Script:
+    """Returns the step that installs the enabled programs, and removes the others."""
+    return Script(
+        name="programs.sh",
+        arguments=[str(args.ceiling), str(args.drain_below), str(args.drain_above)],
+        programs=_enabled(args),
+        variables={
+            "UNTRIED_SWITCHES": "yes" if args.untried_switches else "",
+            "DNS_PORT": str(args.dns_port),
+            "CLOSED_TO_TUNNELS": " ".join(sorted(args.closed_to_tunnels)),
+        },
+    )
 
-    exchange_names: bool
-    watchdog: bool | None
-    ceiling: int
-    untried_switches: bool
-    drain_below: int
-    drain_above: int
-    dns_port: int
-    closed_to_tunnels: tuple[str, ...]
 
-    def script(self) -> Script:
-        """Returns the step that installs the enabled programs, and removes the others."""
-        return Script(
-            name="programs.sh",
-            arguments=[str(self.ceiling), str(self.drain_below), str(self.drain_above)],
-            programs=self._enabled(),
-            variables={
-                "UNTRIED_SWITCHES": "yes" if self.untried_switches else "",
-                "DNS_PORT": str(self.dns_port),
-                "CLOSED_TO_TUNNELS": " ".join(sorted(self.closed_to_tunnels)),
-            },
-        )
+def settings(args: PhoneArgs) -> dict[str, Any]:
+    """Returns the settings by the words with which the plan names their changes."""
+    return {
+        "engine.exchangeNames": args.exchange_names,
+        "engine.watchdog": args.watchdog,
+        "battery.ceiling": args.ceiling,
+        "battery.drainBelow": args.drain_below,
+        "battery.drainAbove": args.drain_above,
+        # Older states lack this key, and their plan must not name it as a change.
+        **({"battery.untriedSwitches": True} if args.untried_switches else {}),
+        **({"a name server on port 53": True} if args.dns_port else {}),
+        **({"a tunnel": True} if args.closed_to_tunnels else {}),
+    }
 
-    def settings(self) -> dict[str, Any]:
-        """Returns the settings by the words with which the plan names their changes."""
-        return {
-            "engine.exchangeNames": self.exchange_names,
-            "engine.watchdog": self.watchdog,
-            "battery.ceiling": self.ceiling,
-            "battery.drainBelow": self.drain_below,
-            "battery.drainAbove": self.drain_above,
-            # Older states lack this key, and their plan must not name it as a change.
-            **({"battery.untriedSwitches": True} if self.untried_switches else {}),
-            **({"a name server on port 53": True} if self.dns_port else {}),
-            **({"a tunnel": True} if self.closed_to_tunnels else {}),
-        }
 
-    def warn_of_battery(self, phone: str, printed: str | None) -> None:
-        """Warns if the step has ``printed`` that the phone cannot limit its charge."""
-        if battery.CHARGES_IN_FULL in (printed or ""):
-            pulumi.warn(battery.warning(phone))
-        elif battery.HAS_UNTRIED_SWITCH in (printed or ""):
-            pulumi.warn(battery.untried_warning(phone, used=self.untried_switches))
+def warn_of_battery(phone: str, args: PhoneArgs, printed: str | None) -> None:
+    """Warns if the step has ``printed`` that the phone cannot limit its charge."""
+    if battery.CHARGES_IN_FULL in (printed or ""):
+        pulumi.warn(battery.warning(phone))
+    elif battery.HAS_UNTRIED_SWITCH in (printed or ""):
+        pulumi.warn(battery.untried_warning(phone, used=args.untried_switches))
 
-    def _enabled(self) -> list[str]:
-        watchdog = self.exchange_names if self.watchdog is None else self.watchdog
-        switches = {
-            "exchange_names": self.exchange_names,
-            "watchdog": watchdog,
-            "keep_reserves": watchdog,
-            "limit_charging": self.ceiling < battery.FULL,
-            "share_dns_port": bool(self.dns_port),
-            "confine_tunnels": bool(self.closed_to_tunnels),
-            "drain_phones": battery.drains(self.drain_below, self.drain_above),
-        }
-        return [name for name, on in switches.items() if on]
+
+def _enabled(args: PhoneArgs) -> list[str]:
+    watchdog = args.exchange_names if args.watchdog is None else args.watchdog
+    switches = {
+        "exchange_names": args.exchange_names,
+        "watchdog": watchdog,
+        "keep_reserves": watchdog,
+        "limit_charging": args.ceiling < battery.FULL,
+        "share_dns_port": bool(args.dns_port),
+        "confine_tunnels": bool(args.closed_to_tunnels),
+        "drain_phones": battery.drains(args.drain_below, args.drain_above),
+    }
+    return [name for name, on in switches.items() if on]

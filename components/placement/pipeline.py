@@ -64,6 +64,15 @@ def place(
     return add_guards(_with_services(stacks, services), reserved_ports)
 
 
+def tie_to_data(stack: StackSpec) -> StackSpec:
+    """Returns the stack after steps 3 and 4 alone, which leave its ports and constraints."""
+    services = {
+        key: _pin_to_data(service, service.placement.constraints)
+        for key, service in stack.services.items()
+    }
+    return add_guards({stack.name: replace(stack, services=services)})[stack.name]
+
+
 def _free_host_ports_first(stack: StackSpec) -> StackSpec:
     """Replaces ``start-first`` for each service with a fixed host port. On the same phone, the new
     task would wait forever for the old task's port."""

@@ -1,6 +1,6 @@
 """Gives a ``Stack`` that follows ``deploy()`` the hostnames that the lab's file has for it."""
 
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
 from components.names import host_routes
 from components.names.hostnames import Hostnames, hosts
@@ -26,11 +26,9 @@ class BesideLab:
         self.joined.append(stack)
         if not self.swarm:
             return
-        for phone in self.swarm.phones.values():
-            ports = phone.args.open_ports
-            stack_ports = host_routes.proxied_ports(stack.routes, str(phone.args.address))
-            ports = replace(ports, proxied=tuple(sorted({*ports.proxied, *stack_ports})))
-            phone.args = replace(phone.args, open_ports=ports)
+        for name, phone in self.swarm.phones.items():
+            ports = host_routes.proxied_ports(stack.routes, str(phone.args.address))
+            self.swarm.proxied_ports[name].update(ports)
 
 
 def offer_for(swarm: Swarm, stack: str) -> BesideLab:

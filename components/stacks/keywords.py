@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import Any, Required, TypedDict
+from typing import Any, Required, TypedDict, cast
 
 import pulumi
 
@@ -16,7 +16,6 @@ from components.dynamic import program_state
 from components.images import lab_images, registry_login
 from components.images.registry import Registry
 from components.mounted_folders.app_folder import AppFolder
-from components.mounted_folders.image_mounts import ImageMounts, Lookup
 from components.mounted_folders.stack_paths import StackPaths
 from components.mounted_folders.stack_source import StackSource
 from components.names import name_variables
@@ -26,13 +25,13 @@ from components.project.arguments import check_keywords, check_plain, check_type
 from components.project.own_program import record_in_code
 from components.project.program_terms import reading_keywords
 from components.project.saved_state import of_type
-from components.storage import planning
-from components.storage.swarm_storage import StorageArgs
 from components.swarm import Swarm
 
+from . import data_guard
 from .beside_lab import offer_for
 from .loading import Surroundings, WantedStack, load_stacks
 from .placeholders import Placeholders, as_text
+from .stack_args import StackArgs
 
 Paths = str | Path | Sequence[str | Path]
 
@@ -59,8 +58,8 @@ class StackKeywords(TypedDict, total=False):
     """Changes each service after the files are read, as with ``dataclasses.replace``."""
 
 
-def stack_fields(name: str, given: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns the fields of ``StackArgs`` for the keyword arguments of the stack ``name``.
+def read_keywords(name: str, given: StackKeywords) -> StackArgs:
+    """Checks the keyword arguments of the stack ``name``, and returns them as ``StackArgs``.
 
     Raises:
         pulumi.RunError: with one line for each mistake in the compose files.
@@ -75,13 +74,13 @@ def stack_fields(name: str, given: Mapping[str, Any]) -> dict[str, Any]:
     check_type("Stack.swarm", swarm := given["swarm"], Swarm)
     try:
         with reading_keywords("Stack"):
-            return _fields(name, swarm, given)
+            return _read(name, swarm, given)
     except Exception:
         swarm.stacks.has_invalid_stack = True
         raise
 
 
-def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str, Any]:
+def _read(component: str, swarm: Swarm, given: StackKeywords) -> StackArgs:
     name = given.get("stack_name", component)
     check_setting(f"Stack({name!r})", name, fields.StackName)
     if name in swarm.stacks.specs:
@@ -94,7 +93,13 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
     entry = swarm.phones[layout.ingress.entry_phone].args.address
     usual = {"ENTRY_ADDRESS": entry, **{key: value for key, (value, _) in of_lab.items()}}
     source = _source(name, given, usual, placeholders)
-    mounts = _image_mounts(component, given, placeholders)
+    logins = given.get("logins", {})
+    plain_logins = {
+        host: cast("tuple[str, str]", login)
+        for host, login in logins.items()
+        if not any(map(is_output, login))
+    }
+    mounts = data_guard.image_mounts(component, swarm, plain_logins, placeholders)
     if registry := given.get("registry"):
         check_type("Stack.registry", registry, Registry)
         layout = replace(layout, registry=registry.place)
@@ -105,7 +110,7 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
     )
     secrets = frozenset(source.variables[key] for key in given.get("secrets", ()))
     keys = (phone.args.host.key_file for phone in swarm.phones.values())
-    private = lab_images.private_files(source.root, (key for key in keys if not is_output(key)))
+    private = lab_images.private_files(source.root, keys)
     around = Surroundings(
         root=source.root,
         layout=layout,
@@ -125,20 +130,18 @@ def _fields(component: str, swarm: Swarm, given: Mapping[str, Any]) -> dict[str,
     record_in_code([name])
     for line in (*loaded.warnings, *lab_images.warnings(contexts)):
         pulumi.warn(placeholders.in_words(line))
-    return {
-        "spec": spec,
-        "swarm": swarm,
-        "links": lab.links,
-        "guard_data": True,
-        "source": _for_state(source, spec),
-        "placeholders": placeholders,
-        "secret_values": secrets,
-        "registry": registry,
-        "contexts": contexts.get(name, {}),
-        "registry_auth": {
-            host: _header(host, *login) for host, login in given.get("logins", {}).items()
-        },
-    }
+    return StackArgs(
+        spec=spec,
+        is_placed=True,
+        swarm=swarm,
+        links=lab.links,
+        source=_for_state(source, spec),
+        placeholders=placeholders,
+        secret_values=secrets,
+        registry=registry,
+        contexts=contexts.get(name, {}),
+        registry_auth={host: _header(host, *login) for host, login in logins.items()},
+    )
 
 
 def _for_state(source: StackSource, spec: StackSpec) -> dict[str, Any]:
@@ -151,8 +154,8 @@ def _for_state(source: StackSource, spec: StackSpec) -> dict[str, Any]:
     }
 
 
-def _load(source: StackSource, given: Mapping[str, Any], placeholders: Placeholders) -> StackSpec:
-    registry: Registry | None = given.get("registry")
+def _load(source: StackSource, given: StackKeywords, placeholders: Placeholders) -> StackSpec:
+    registry = given.get("registry")
     spec = source.load(builds=registry is not None)
     if transform := given.get("transform_service"):
         spec = replace(
@@ -171,9 +174,7 @@ def _check_pulls(spec: StackSpec, swarm: Swarm, registry: Registry) -> None:
     lacking = [
         name
         for name, phone in swarm.phones.items()
-        if not any(
-            map(registry.place.is_in, phone.args.docker_config.get("insecure-registries", ()))
-        )
+        if not any(map(registry.place.is_in, phone.args.daemon_keys.get("insecure-registries", ())))
     ]
     if not lacking:
         return
@@ -221,29 +222,6 @@ def _source(
         folder=AppFolder(files[0].parent, root),
         root=root,
     )
-
-
-def _image_mounts(
-    component: str, given: Mapping[str, Any], placeholders: Placeholders
-) -> ImageMounts:
-    logins = {
-        host: login
-        for host, login in given.get("logins", {}).items()
-        if not any(map(is_output, login))
-    }
-    storage: StorageArgs = given["swarm"].args.storage or StorageArgs()
-    mounts = planning.image_mounts(
-        Path.cwd(),
-        storage.registries.mirror,
-        lambda image: logins.get(registry_login.host_of(image)),
-        component,
-    )
-
-    def if_known(query: Lookup) -> Lookup:
-        return lambda image: None if placeholders.used_in(image) else query(image)
-
-    query_unread = mounts.query_unread and if_known(mounts.query_unread)
-    return replace(mounts, query=if_known(mounts.query), query_unread=query_unread)
 
 
 def _files(given: Mapping[str, Any]) -> list[Path]:

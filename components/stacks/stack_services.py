@@ -1,6 +1,6 @@
 """Creates two resources for each service: an idle ``docker.Service``, and its rollout."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any, cast
@@ -48,7 +48,8 @@ _Dependency = pulumi.Input[pulumi.Resource]
 
 class StackServices:
     """A stack's services, each after those that it depends on. ``rollouts`` has them by compose
-    key. ``StackArgs`` describes the keyword arguments."""
+    key. Each waits for the swarm's ``gate`` and the program's ``own_gate``, and one with local data
+    also for ``volume_labels``."""
 
     def __init__(
         self,
@@ -58,7 +59,8 @@ class StackServices:
         early: EarlyStarts,
         *,
         gate: Gate | None,
-        volume_labels: _Dependency | None,
+        own_gate: Gate | None,
+        volume_labels: Sequence[_Dependency],
     ) -> None:
         self._scope, self._images, self._objects, self._early = scope, images, objects, early
         self._volume_labels = volume_labels
@@ -66,6 +68,8 @@ class StackServices:
         self._network_names = {key: network.name for key, network in spec.networks.items()}
         references = {f"{spec.name}_{key}": image for key, image in images.references.items()}
         self._gates = {key: [guard] for key, guard in gate(references).items()} if gate else {}
+        own: Mapping[str, _Dependency] = own_gate(references) if own_gate else {}
+        self._own_gates = {key: [resource] for key, resource in own.items()}
         self._backed_up = downgrade_inputs.pinned_data(spec) if gate else []
         self._known_secrets = sorted((scope.secret_values | secret_marks.searchable(spec)) - {""})
         self._started: dict[str, _Dependency] = {}
@@ -77,7 +81,8 @@ class StackServices:
 
     def _deploy(self, service: Service) -> None:
         scope, full = self._scope, self._swarm_name(service)
-        needs, gate = self._needs(service), self._gates.get(full, ())
+        needs = self._needs(service)
+        gate = [*self._gates.get(full, ()), *self._own_gates.get(full, ())]
         if full in run_options.current().long_starts.split():
             service = updating.with_long_start_period(service)
         # The docker provider waits for two seconds after it creates a network or a service. So both
@@ -106,10 +111,9 @@ class StackServices:
             )
 
     def _needs(self, service: Service) -> list[_Dependency]:
-        labels = self._volume_labels if service.pinned_volumes or service.pinned_folders else None
         return [
             *self._images.cached(service, self._objects.before_services),
-            *([] if labels is None else [labels]),
+            *(self._volume_labels if service.pinned_volumes or service.pinned_folders else ()),
             *(
                 (self._started if needed in service.depends_on_started else self.rollouts)[needed]
                 for needed in service.depends_on

@@ -37,7 +37,7 @@ class DeclaredStacks:
             return True
         return self._program is not None and has_raised(self._program)
 
-    def add(self, spec: StackSpec, *, guard_data: bool) -> None:
+    def add(self, spec: StackSpec) -> None:
         """Raises ValueError if the stack comes too late for its volumes."""
         self.specs[spec.name] = spec
         # Only a module that a test with mocks imports runs outside a task.
@@ -48,9 +48,7 @@ class DeclaredStacks:
             "that waits for the swarm. Its arguments may be Outputs"
         )
         services, late = spec.services.values(), f"the stack {spec.name} is created too late"
-        if guard_data and any(
-            service.pinned_volumes or service.pinned_folders for service in services
-        ):
+        if any(service.pinned_volumes or service.pinned_folders for service in services):
             raise ArgumentValueError(f"{late} to tie its volumes to phones; {advice}")
         if any(service.schedule or service.host_ports for service in services):
             pulumi.warn(f"{late} to schedule its jobs, or open its ports; {advice}")

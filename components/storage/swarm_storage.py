@@ -66,6 +66,7 @@ class Storage:
     ) -> None:
         self._prefix = f"{name}-" if args.prefix is None else args.prefix
         self._swarm, self._args, self._parent = swarm, args, parent
+        self.registries = args.registries
         self._specs: dict[str, StackSpec] = {}
         self._folder_labels: list[FolderLabels] = []
         self.homes = asyncio.ensure_future(self._create())
@@ -74,7 +75,7 @@ class Storage:
     def add(
         self, stack: GatedStack, spec: StackSpec
     ) -> tuple[pulumi.Output[pulumi.Resource], Gate | None]:
-        """Registers a stack. Returns its ``volume_labels`` and ``gate``, as in ``StackArgs``."""
+        """Registers a stack. Returns the resource that labels its volumes' phones, and its gate."""
         self._specs[spec.name], self.gates.stacks[spec.name] = spec, stack
 
         async def labels() -> pulumi.Resource:

@@ -58,7 +58,7 @@ def on_phones(lab, noun):
         phones = {name: Phone(name, args) for name, args in lab.phones.items()}
         swarm = resources.swarm(lab, arrange(lab.stacks), phones)
         for spec in lab.stacks.values():
-            swarm.stacks.add(spec, guard_data=False)
+            swarm.stacks.add(spec)
 
     made = {it.inputs["phone"]["name"]: it.inputs for it in run(program)[0].of(noun)}
     return [made.get(name, {}) for name in lab.phones]

@@ -20,12 +20,14 @@ SETTINGS = SwarmSettings(
     data_path_port=4789,
     token_epoch=0,
 )
+# The phones of one swarm need different addresses.
+_ADDRESSES = {"two": "10.0.0.2", "three": "10.0.0.3"}
 
 
 def phone_args(name: str = "phone-1", **changes: Any) -> PhoneArgs:
     args = PhoneArgs(
         host=Host(name=name, host="127.0.0.1", port=2201, user="cloudlet", key_file="~/.ssh/id"),
-        address="10.0.0.1",
+        address=_ADDRESSES.get(name, "10.0.0.1"),
         password=pulumi.Output.secret(PASSWORD),
         private_key=pulumi.Output.secret("PRIVATE KEY"),
         docker_config={"log-driver": "local"},

@@ -71,7 +71,7 @@ def why_none(lab: LabConfig) -> str:
     if lab.declines_backup:
         return by_form(
             lab="the lab's file has cloudlet:backup: false",
-            program="the deployed Swarm has backup=False, or is made from SwarmArgs",
+            program="the deployed Swarm has backup=False",
         )
     return f"`{hint('up')}` schedules them only when the lab has a volume and two phones"
 

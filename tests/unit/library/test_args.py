@@ -1,6 +1,8 @@
 """A user's own program gets checked arguments, defaults and outputs."""
 
+import asyncio
 from dataclasses import replace
+from pathlib import Path
 
 import pulumi
 import pytest
@@ -8,14 +10,18 @@ from phone_samples import phone_args
 from recorder import ANSWERS, run
 
 from components import compose
+from components.compose.storage import home_constraint
 from components.compose.units import parse_duration
 from components.config import model
 from components.images.registry_place import RegistryPlace
 from components.members.swarm_init import SwarmSettings
-from components.phone import Phone
-from components.placement.pipeline import Ingress, place
+from components.mounted_folders.image_mounts import ImageMounts
+from components.phone import Phone, PhoneArgs
+from components.placement.pipeline import tie_to_data
 from components.registry import RegistryArgs
+from components.remote.ssh import Host
 from components.stack import Stack, StackArgs
+from components.storage import planning
 from components.swarm import Member, Swarm, SwarmArgs
 
 
@@ -24,14 +30,17 @@ def load(services):
     return compose.load(text, source="s.yml", stack="s", variables={}, read=str, builds=True)
 
 
-def deployed(spec):
+def swarm():
+    member = Member(phone=Phone("one", phone_args("one")), role="manager")
+    return Swarm("swarm", SwarmArgs(members={"one": member}))
+
+
+def deployed(spec, **more):
     """What the program registered, and the outputs of its stack."""
     outputs = {}
 
     def program():
-        member = Member(phone=Phone("one", phone_args("one")), role="manager")
-        swarm = Swarm("swarm", SwarmArgs(members={"one": member}))
-        stack = Stack("s", StackArgs(spec=spec, swarm=swarm))
+        stack = Stack("s", StackArgs(spec=spec, swarm=swarm(), **more))
         pulumi.Output.all(ids=stack.service_ids, ports=stack.ports).apply(outputs.update)
 
     return run(program)[0], outputs
@@ -95,12 +104,71 @@ def test_a_stack_without_services_has_empty_outputs():
     }
 
 
-def test_a_service_with_a_volume_can_start_in_a_program_that_labels_no_home(monkeypatch):
-    warnings = []
-    monkeypatch.setattr(pulumi, "warn", warnings.append)
-    made, _ = deployed(
-        place({"s": load("{db: {image: db, volumes: ['data:/d']}}")}, Ingress())["s"]
-    )
-    assert "cloudlet.volume." not in str(made.one("s-db-rollout").inputs["spec"])
-    (line,) = warnings
-    assert "services.db: without StackArgs.volume_labels, Swarm may move" in line
+DATABASE = "{db: {image: db, volumes: ['data:/d']}}"
+
+
+def test_the_args_give_each_resource_the_inputs_that_the_keywords_give_it(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    # The keywords would also choose how other services reach this one.
+    services = """{db: {
+        image: db, volumes: ['data:/d'], deploy: {endpoint_mode: dnsrr},
+        sysctls: {net.ipv4.tcp_keepalive_time: 1, net.ipv4.tcp_retries2: 1}}}"""
+    Path("s.yml").write_text(f"services: {services}\nvolumes: {{data: {{}}}}")
+    addresses = {"one": "10.0.0.1", "two": "10.0.0.2"}
+
+    def with_keywords():
+        phones = [Phone(name, address=at, key_file="key") for name, at in addresses.items()]
+        Stack("s", swarm=Swarm("swarm", managers=phones), file="s.yml")
+
+    def with_args():
+        members = {}
+        for name, at in addresses.items():
+            host = Host(name=name, host=at, port=22, user="user", key_file="key")
+            phone = Phone(name, PhoneArgs(host=host, address=at))
+            members[name] = Member(phone=phone, role="manager")
+        swarm = Swarm("swarm", SwarmArgs(members=members))
+        Stack("s", StackArgs(spec=load(services), swarm=swarm))
+
+    def inputs(program):
+        return {made.name: (made.inputs, made.secret) for made in run(program)[0].made}
+
+    given = inputs(with_args)
+    assert given == inputs(with_keywords)
+    assert {"one-copies", "swarm-volumes", "swarm-volume-labels"} <= given.keys()
+
+
+@pytest.mark.parametrize("more", [{}, {"guard_data": True}, {"guard_data": False}])
+def test_a_service_always_stays_with_its_volume(more):
+    made, _ = deployed(load(DATABASE), **more)
+    constraints = made.service("s_db")["TaskTemplate"]["Placement"]["Constraints"]
+    assert constraints == ["node.labels.cloudlet.volume.s_data == true"]
+    assert [*made.one("swarm-volumes").inputs["groups"][0]["volumes"]] == ["s_data"]
+
+
+def test_a_folder_that_the_image_declares_gets_a_volume_and_a_phone(monkeypatch):
+    mounts = ImageMounts(query=lambda _: ["/state"])
+    monkeypatch.setattr(planning, "image_mounts", lambda *_: mounts)
+    task = deployed(load("{db: {image: db}}"))[0].service("s_db")["TaskTemplate"]
+    (mount,) = task["ContainerSpec"]["Mounts"]
+    assert mount["Target"] == "/state"
+    assert task["Placement"]["Constraints"] == [home_constraint(mount["Source"])]
+
+
+def test_a_service_without_data_runs_as_its_file_says():
+    spec = load("{web: {image: web, ports: ['8080:80']}}")
+    assert tie_to_data(spec) == spec
+
+
+@pytest.mark.parametrize("field", ["gate", "volume_labels"])
+def test_a_service_also_waits_for_the_programs_own_resource(field):
+    async def late():
+        await asyncio.sleep(0.3)
+        return pulumi.CustomResource("test:index:Own", "own")
+
+    def program():
+        own = pulumi.Output.from_input(late())
+        given = {"gate": lambda images: dict.fromkeys(images, own), "volume_labels": own}
+        Stack("s", StackArgs(spec=load(DATABASE), swarm=swarm(), **{field: given[field]}))
+
+    names = [made.name for made in run(program)[0].made]
+    assert names.index("own") < names.index("s-db-rollout")

@@ -255,7 +255,7 @@ def test_two_stacks_cannot_publish_one_port():
 
 def test_a_log_driver_gets_no_option_that_it_refuses():
     _, made = run(lambda: phone(docker_config={"log-driver": "syslog"}))
-    assert "log-opts" not in made.args.docker_config
+    assert "log-opts" not in made.args.daemon_keys
 
 
 @pytest.mark.parametrize(

@@ -8,10 +8,8 @@ import pytest
 from pulumi.runtime.stack import run_pulumi_func
 from recorder import run
 
-from components import compose
 from components.dynamic import program_state
 from components.project import run_options
-from components.stack import Stack, StackArgs
 from tests.unit.library.test_keywords import DATABASE, folder, stack, swarm  # noqa: F401
 
 LEFT = ["the volume shop_data is no longer used; its data stays on one"]
@@ -67,14 +65,6 @@ def test_a_stack_with_a_mistake_does_not_count_as_removed(preview):
 def test_cloudlets_own_plan_gets_no_second_line(preview, monkeypatch):
     monkeypatch.setenv(run_options.VARIABLE, '{"for_plan": true}')
     assert preview(swarm) == []
-
-
-def test_a_stack_that_stops_guarding_its_data_still_uses_its_volume(preview):
-    def program():
-        spec = compose.load(DATABASE, source="shop.yml", stack="shop", variables={}, read=str)
-        Stack("shop", StackArgs(spec=spec, swarm=swarm(), guard_data=False))
-
-    assert preview(program) == []
 
 
 @pytest.mark.parametrize(("statement", "expected"), [(int, LEFT), (lambda: {}["typo"], [])])

@@ -21,8 +21,10 @@ def test_all_managers_join_together_and_then_all_workers(monkeypatch):
 
     def program():
         members = {
-            name: swarm.Member(phone=Phone(name, phone_args(name)), role=role)
-            for name, role in ROLES.items()
+            name: swarm.Member(
+                phone=Phone(name, phone_args(name, address=f"10.0.0.{number}")), role=role
+            )
+            for number, (name, role) in enumerate(ROLES.items(), 1)
         }
         swarm.Swarm("swarm", swarm.SwarmArgs(members=members, settings=SETTINGS))
 

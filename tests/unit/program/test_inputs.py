@@ -356,11 +356,11 @@ def test_a_registry_is_one_of_the_phones_and_all_of_them_trust_it(root: Path) ->
     assert (lab.registry.images, lab.cache_mb) == ("10.0.0.1:5080", 4096)
     assert lab.upstream == "http://10.0.0.9:5000"
     for phone in lab.phones.values():
-        assert phone.docker_config["registry-mirrors"] == [
+        assert phone.daemon_keys["registry-mirrors"] == [
             "http://10.0.0.1:5082",
             "http://10.0.0.9:5000",
         ]
-        assert phone.docker_config["insecure-registries"] == [
+        assert phone.daemon_keys["insecure-registries"] == [
             "10.0.0.1:5080",
             "10.0.0.1:5082",
             "10.0.0.9:5000",

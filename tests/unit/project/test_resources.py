@@ -94,6 +94,7 @@ def test_a_phone_is_contacted_then_put_on_wifi_then_given_docker(made: Recorder)
         "one-facts",
         "one-condition",
         "one-phones-only",
+        "one-copies",
     }
 
 
@@ -112,7 +113,8 @@ def test_a_phone_that_cannot_stop_charging_is_named(monkeypatch: pytest.MonkeyPa
     monkeypatch.setitem(ANSWERS, "Step", {"stdout": f"started\n{battery.CHARGES_IN_FULL}\n"})
     made, _ = run(lambda: Phone("one", replace(phone_args("one"), ceiling=80)))
     script = made.one("one-programs").inputs["script"]
-    assert (script["programs"], script["arguments"][0]) == (["limit_charging"], "80")
+    assert "limit_charging" in script["programs"]
+    assert script["arguments"][0] == "80"
     assert warnings == [battery.warning("one")]
 
 
@@ -189,7 +191,11 @@ def test_a_phones_condition_is_said_in_words_that_a_plan_can_show(made: Recorder
     condition = made.one("one-condition").inputs
     assert condition["wifi"] == "cloudlet, priority 100"
     assert condition["docker"] == "running"
-    assert condition["daemon_json"] == {"log-driver": "local"}
+    assert condition["daemon_json"] == {
+        "log-driver": "local",
+        "log-opts": {"max-size": "5m", "max-file": "2"},
+        "network-diagnostic-port": 7945,
+    }
 
 
 def test_each_phone_has_one_membership_with_its_labels(made: Recorder) -> None:
