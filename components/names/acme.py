@@ -40,10 +40,10 @@ class AcmeProvider(installed.Installer):
         yield from super().reasons(olds, news)
         yield from plan_words.differences(olds["settings"], news["settings"], "acme: ")
 
+    def digest(self) -> str:
+        return shell.digest(shell.program(PROGRAM))
+
     def call(self, action: str, props: Any, seconds: float = COMMAND_TIMEOUT_SECONDS) -> str:
-        # The phone has the program of a different release, and the next `up` replaces it anyway.
-        if action == "state" and props["script"] != shell.digest(shell.program(PROGRAM)):
-            return ""
         values = dict(sorted(props["settings"].items()), TOKEN=props["token"])
         if secret := props.get("secret_environment"):
             values["ENVIRONMENT"] += f"\n{secret}"
@@ -63,9 +63,10 @@ class Acme(Resource, module="cloudlet", name="Acme"):
         props = {"phone": phone, "token": pulumi.Output.secret(plain.pop("TOKEN"))}
         if secret := plain.pop("SECRET_ENVIRONMENT", ""):
             props["secret_environment"] = pulumi.Output.secret(secret)
-        props |= {"settings": plain, "script": shell.digest(shell.program(PROGRAM))}
+        provider = AcmeProvider()
+        props |= {"settings": plain, "script": provider.digest()}
         opts = pulumi.ResourceOptions(depends_on=after)
-        super().__init__(AcmeProvider(), f"{name}-acme", props, opts)
+        super().__init__(provider, f"{name}-acme", props, opts)
 
 
 def settings(lab: LabConfig) -> dict[str, str] | None:

@@ -6,14 +6,13 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import Resource
 
-from components.dynamic import echo, echo_once
+from components.dynamic import echo
 from components.project.program_terms import phone_setting
 from components.remote import shell
 from components.remote.scripts import run_script
 from components.remote.ssh import (
     COMMAND_TIMEOUT_SECONDS,
     Host,
-    PhoneError,
     Session,
     UnreachableError,
     connect,
@@ -33,6 +32,8 @@ class GraphicalInterfaceProvider(installed.Installer):
     """Turns a phone's GUI off. SSH is then the only access, so it first tests a key login."""
 
     script, installs = SCRIPT, "its graphical interface switched off"
+    removes_with_arguments = True
+    remains = "keeps its graphical interface switched off"
     updates = ("phone", "address", "script", *installed.INCOMPLETE)
 
     def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:
@@ -50,15 +51,6 @@ class GraphicalInterfaceProvider(installed.Installer):
             for line in printed.splitlines():
                 echo(f"{host.name}: {line}")
         return printed
-
-    def delete(self, _id: str, _props: _Props) -> None:
-        try:
-            self.call("remove", _props)
-        except PhoneError as error:
-            # A phone that is off must not block its removal.
-            echo_once(str(error))
-            name = _props["phone"]["name"]
-            echo(f"{name} keeps its graphical interface switched off")
 
 
 class GraphicalInterface(Resource, module="cloudlet", name="GraphicalInterface"):

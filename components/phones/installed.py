@@ -5,7 +5,7 @@ from typing import Any, ClassVar, NotRequired, TypedDict
 
 from pulumi.dynamic import CreateResult, ReadResult, UpdateResult
 
-from components.dynamic import Provider, echo, echo_once, repair_hint, reporting_phone_errors
+from components.dynamic import Provider, echo, echo_once, repair_hint
 from components.dynamic.props import DRIFT, UNSETTLED, HostProps
 from components.project.hints import hint
 from components.remote.scripts import run_script
@@ -38,10 +38,18 @@ class Installer(Provider):
 
     script: ClassVar[str]
     installs: ClassVar[str]
+    removes_with_arguments: ClassVar[bool] = False
+    """Whether ``remove`` needs the arguments that :meth:`call` gives the script."""
+    remains: ClassVar[str] = ""
+    """The words after a phone's name that say what it keeps if ``remove`` fails."""
     identified_by = "phone"
 
     def call(self, action: str, props: Any, seconds: float = COMMAND_TIMEOUT_SECONDS) -> str:
         return run(props, self.script, action, seconds=seconds)
+
+    def digest(self) -> str | None:
+        """Returns this release's input ``script``, if ``state`` can check no other release."""
+        return None
 
     def reasons(self, olds: Any, news: Any) -> Iterable[str]:
         yield from super().reasons(olds, news)
@@ -51,7 +59,9 @@ class Installer(Provider):
             yield f"{olds['phone']['name']}: gets {self.installs} again"
 
     def read(self, id_: str, props: Any) -> ReadResult:
-        return read(id_, props, lambda: self.call("state", props))
+        # The next `up` replaces what a different release has installed.
+        is_checked = self.digest() in (None, props.get("script"))
+        return read(id_, props, lambda: self.call("state", props) if is_checked else "")
 
     def create(self, props: Any) -> CreateResult:
         outs = dict(props) if self._serve(props) else {**props, "script": ""}
@@ -69,7 +79,16 @@ class Installer(Provider):
         return True
 
     def delete(self, _id: str, _props: Any) -> None:
-        uninstall(_props, self.script)
+        try:
+            if self.removes_with_arguments:
+                self.call("remove", _props)
+            else:
+                uninstall(_props, self.script)
+        except PhoneError as error:
+            # A phone that is off must not block its removal.
+            echo_once(str(error))
+            if self.remains:
+                echo(f"{_props['phone']['name']} {self.remains}")
 
 
 def read(id_: str, props: Any, faults: Callable[[], str]) -> ReadResult:
@@ -94,8 +113,6 @@ def run(props: InstalledProps, script: str, *arguments: str, **options: Any) -> 
 
 
 def uninstall(props: InstalledProps, script: str) -> None:
-    """Runs ``script`` on the phone with the argument ``remove``. Errors are printed, not raised, so
-    that a dead phone can be removed from the lab."""
-    with reporting_phone_errors():
-        for line in run(props, script, "remove").splitlines():
-            echo(f"{props['phone']['name']}: {line}")
+    """Runs ``script`` on the phone with the argument ``remove``, and prints its output."""
+    for line in run(props, script, "remove").splitlines():
+        echo(f"{props['phone']['name']}: {line}")

@@ -9,11 +9,11 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import Resource
 
-from components.dynamic import echo, echo_once, plan_words
+from components.dynamic import plan_words
 from components.project import ranges
 from components.project.arguments import check_range
 from components.remote import shell
-from components.remote.ssh import COMMAND_TIMEOUT_SECONDS, PhoneError
+from components.remote.ssh import COMMAND_TIMEOUT_SECONDS
 
 from . import installed
 
@@ -54,6 +54,8 @@ class OpenPortsProvider(installed.Installer):
     """Adds the rules to a firewall like postmarketOS's. A phone without one stays as it is."""
 
     script, installs = SCRIPT, "its open ports"
+    removes_with_arguments = True
+    remains = "keeps the ports in /etc/nftables.d/64_cloudlet-ports.nft open"
     updates = ("phone", "address", "ports", "proxied", "proxies", "script", *installed.INCOMPLETE)
 
     def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:
@@ -65,15 +67,6 @@ class OpenPortsProvider(installed.Installer):
         lists = (" ".join(props["ports"]), ",".join(props["proxied"]), ",".join(props["proxies"]))
         arguments = (action, props["phone"]["name"], props["address"], *lists)
         return installed.run(props, SCRIPT, *arguments, seconds=seconds)
-
-    def delete(self, _id: str, _props: _Props) -> None:
-        try:
-            self.call("remove", _props)
-        except PhoneError as error:
-            # A phone that is off must not block its removal.
-            echo_once(str(error))
-            name = _props["phone"]["name"]
-            echo(f"{name} keeps the ports in /etc/nftables.d/64_cloudlet-ports.nft open")
 
 
 class OpenPorts(Resource, module="cloudlet", name="OpenPorts"):

@@ -8,10 +8,10 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import Resource
 
-from components.dynamic import echo, echo_once, plan_words
+from components.dynamic import plan_words
 from components.images.registry_place import RegistryPlace
 from components.remote import shell
-from components.remote.ssh import COMMAND_TIMEOUT_SECONDS, PhoneError
+from components.remote.ssh import COMMAND_TIMEOUT_SECONDS
 
 from . import installed
 
@@ -43,6 +43,12 @@ class PhonesOnlyProvider(installed.Installer):
     """Installs the rules, and the program that loads them at boot."""
 
     script, installs = SCRIPT, "its firewall rules for Swarm's ports"
+    removes_with_arguments = True
+    remains = (
+        "may still close Swarm's ports to other machines. For a swarm without cloudlet, disable "
+        "its service cloudlet-phones-only, delete /etc/nftables.d/59_cloudlet-phones.nft, and "
+        "reboot it"
+    )
     updates = (
         *("phone", "address", "phones", "others", "data_path_port", "pull_ports", "push_port"),
         *("script", *installed.INCOMPLETE),
@@ -52,10 +58,10 @@ class PhonesOnlyProvider(installed.Installer):
         yield from super().reasons(olds, news)
         yield from plan_words.difference("swarm.admit", olds["others"], news["others"])
 
+    def digest(self) -> str:
+        return shell.digest(shell.script(SCRIPT, _program()))
+
     def call(self, action: str, props: _Props, seconds: float = COMMAND_TIMEOUT_SECONDS) -> str:
-        # The phone has the rules of a different release, which the next `up` replaces.
-        if action == "state" and props["script"] != _digest():
-            return ""
         arguments = (
             *(action, props["phone"]["name"], props["address"]),
             _as_set(props["phones"]),
@@ -65,18 +71,6 @@ class PhonesOnlyProvider(installed.Installer):
             props["push_port"],
         )
         return installed.run(props, SCRIPT, *arguments, settings=_program(), seconds=seconds)
-
-    def delete(self, _id: str, _props: _Props) -> None:
-        try:
-            self.call("remove", _props)
-        except PhoneError as error:
-            # A phone that is off must not block its removal.
-            echo_once(str(error))
-            echo(
-                f"{_props['phone']['name']} may still close Swarm's ports to other machines. "
-                "For a swarm without cloudlet, disable its service cloudlet-phones-only, delete "
-                "/etc/nftables.d/59_cloudlet-phones.nft, and reboot it"
-            )
 
 
 class PhonesOnly(Resource, module="cloudlet", name="PhonesOnly"):
@@ -92,6 +86,7 @@ class PhonesOnly(Resource, module="cloudlet", name="PhonesOnly"):
         admitted: Admitted,
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
+        provider = PhonesOnlyProvider()
         # All phones close the registry's ports, so that they are closed while the registry moves.
         registry = admitted.registry
         props = {
@@ -102,9 +97,9 @@ class PhonesOnly(Resource, module="cloudlet", name="PhonesOnly"):
             "data_path_port": admitted.data_path_port,
             "pull_ports": [str(registry.port), str(registry.cache_port)] if registry else [],
             "push_port": str(registry.push_port) if registry else "",
-            "script": _digest(),
+            "script": provider.digest(),
         }
-        super().__init__(PhonesOnlyProvider(), name, props, opts)
+        super().__init__(provider, name, props, opts)
 
 
 def _as_set(addresses: Iterable[str]) -> str:
@@ -114,7 +109,3 @@ def _as_set(addresses: Iterable[str]) -> str:
 
 def _program() -> dict[str, str]:
     return {"KEEP_RULES": shell.program("keep_rules.sh")}
-
-
-def _digest() -> str:
-    return shell.digest(shell.script(SCRIPT, _program()))

@@ -6,7 +6,6 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import Resource
 
-from components.dynamic import reporting_phone_errors
 from components.remote import shell
 from components.remote.ssh import COMMAND_TIMEOUT_SECONDS
 
@@ -24,18 +23,15 @@ class SchedulerProvider(installed.Installer):
     """Installs ``run_jobs.sh``, and the time zones of the lab's jobs."""
 
     script, installs = SCRIPT, "the scheduler for jobs"
+    removes_with_arguments = True
     updates = ("phone", "zones", "script", *installed.INCOMPLETE)
 
+    def digest(self) -> str:
+        return shell.digest(shell.script(SCRIPT, _program()))
+
     def call(self, action: str, props: _Props, seconds: float = COMMAND_TIMEOUT_SECONDS) -> str:
-        # The phone has the program of a different release, which the next `up` replaces.
-        if action == "state" and props["script"] != _digest():
-            return ""
         arguments = (action, props["phone"]["name"], *props["zones"])
         return installed.run(props, SCRIPT, *arguments, settings=_program(), seconds=seconds)
-
-    def delete(self, _id: str, _props: _Props) -> None:
-        with reporting_phone_errors():
-            self.call("remove", _props)
 
 
 class Scheduler(Resource, module="cloudlet", name="Scheduler"):
@@ -49,13 +45,10 @@ class Scheduler(Resource, module="cloudlet", name="Scheduler"):
         zones: Iterable[str],
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
-        props = {"phone": phone, "zones": sorted(zones), "script": _digest()}
-        super().__init__(SchedulerProvider(), name, props, opts)
+        provider = SchedulerProvider()
+        props = {"phone": phone, "zones": sorted(zones), "script": provider.digest()}
+        super().__init__(provider, name, props, opts)
 
 
 def _program() -> dict[str, str]:
     return {"RUN_JOBS": shell.program("run_jobs.sh")}
-
-
-def _digest() -> str:
-    return shell.digest(shell.script(SCRIPT, _program()))

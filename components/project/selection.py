@@ -13,7 +13,8 @@ DEFAULT_STACK: Final = "dev"
 SELECTION_FILE: Final = "CLOUDLET_SELECTION_FILE"
 # Pulumi's own environment variables that name a stack, the stronger one first.
 PULUMI_VARIABLES: Final = ("PULUMI_OPTION_STACK", "PULUMI_STACK")
-# The simulator's network for the lab dev, and the one that its replaced router has.
+# The simulator's network for the lab dev, and the one that its replaced router has. Not those of
+# all simulated labs: a lab in these is removed without a question, so the rule must be narrow.
 SIMULATED_NETWORKS: Final = ("10.213.1.", "10.214.1.")
 
 
