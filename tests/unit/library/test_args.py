@@ -13,12 +13,12 @@ from components import compose
 from components.compose.storage import home_constraint
 from components.compose.units import parse_duration
 from components.config import model
+from components.images.registry import RegistryArgs
 from components.images.registry_place import RegistryPlace
 from components.members.swarm_init import SwarmSettings
 from components.mounted_folders.image_mounts import ImageMounts
 from components.phone import Phone, PhoneArgs
 from components.placement.pipeline import tie_to_data
-from components.registry import RegistryArgs
 from components.remote.ssh import Host
 from components.stack import Stack, StackArgs
 from components.storage import planning
