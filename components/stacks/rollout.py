@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterable
 from contextlib import contextmanager
-from copy import deepcopy
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -66,6 +65,7 @@ from . import attempts, rollout_changes, rollout_drift, rollout_plan, rollout_re
 from .drain import Drain
 from .external import look_up
 from .rollout_args import RolloutArgs, inputs_of
+from .rollout_changes import Resume, Running, Send, decide
 from .rollout_props import (
     DRIFTED_KEYS,
     HANDOVER,
@@ -190,7 +190,9 @@ class RolloutProvider(Provider):
                 ports = rollout_wait.choose_ports(
                     manager, props, handover, trial, rolls_back=rolls_back
                 )
-                restarts = rollout_changes.changes_default_check(props, running)
+                restarts = rollout_changes.changes_default_check(
+                    props, running["Spec"], is_in_doubt=attempts.is_in_doubt(props)
+                )
                 if changed or restarts or renewal.wanted(spec):
                     rolls_back &= _send(manager, props, spec, running, handover, restarts=restarts)
                 elif rollout_changes.needs_login(props, running):
@@ -239,48 +241,25 @@ class RolloutProvider(Provider):
         return ReadResult(id_, {**known, "replicas": replicas})
 
     def update(self, _id: str, _olds: RolloutOutputs, _news: RolloutInputs) -> UpdateResult:
-        # The spec that was sent last; ``None`` if the first release created the service.
-        sent: ServiceSpec | None = _olds.get("spec")
         with _deploying(_news) as (manager, handover, trial):
-            job_id = _olds.get("docker_id", "")
-            is_edited = _olds["spec_digest"] != _news["spec_digest"]
-            if _news.get("job") and (is_edited or _news.get(HANDOVER, {}).get("is_forced")):
-                # A run that was to make it a service may have deleted it.
-                job_id = _own_job(manager, whole_numbers(_news["spec"]), _news.get("login", ""))
-            with handover.own_turn() as running:
-                rolls_back = rollout_changes.is_new_version(
-                    _olds, _news
-                ) and rollout_wait.should_roll_back(manager, _news, running, trial)
+            job_id = _job_id(manager, _olds, _news)
+            with handover.own_turn() as service:
+                action = decide(_olds, _news, _observe(manager, _news, service, handover, trial))
                 may_end = bool(_news.get("may_end"))
-                was_running = may_end and rollout_wait.was_healthy(manager, running, trial)
+                was_running = may_end and rollout_wait.was_healthy(manager, service, trial)
                 ports = rollout_wait.choose_ports(
-                    manager, _news, handover, trial, _olds, rolls_back=rolls_back
+                    manager, _news, handover, trial, _olds, rolls_back=action.rolls_back
                 )
-                spec = whole_numbers(_news["spec"])
-                if sent is None:
-                    anonymous_volumes.refuse_upgrade(manager, running["Spec"], spec)
-
-                renews = bool(renewal.wanted(spec))
-                applies_spec = (
-                    renews
-                    or handover.was_stopped
-                    or rollout_changes.applies_spec(_olds, _news, running)
-                )
-                has_new_login = _news.get("login", "") != _olds.get("login", "")
-                restarts = rollout_changes.needs_restart(_olds, _news, running)
-                is_forced = renews or has_new_login or restarts
-                if not is_forced and _stays_ended(manager, _olds, _news, running):
-                    spec = deepcopy(spec)
-                    one_time.mark_ended(spec)
-                if applies_spec and (is_forced or changed_keys(spec, running["Spec"])):
-                    rolls_back &= _send(manager, _news, spec, running, handover, restarts=restarts)
-                else:
-                    # Unless the file has changed, Swarm's previous spec is from an older update.
-                    rolls_back &= is_edited
-                    rollout_wait.resume_update(manager, running, rolls_back=rolls_back)
-
-            if applies_spec:
-                sent = _news["spec"]
+                if rollout_changes.is_first_spec(_olds, _news):
+                    spec = whole_numbers(_news["spec"])
+                    anonymous_volumes.refuse_upgrade(manager, service["Spec"], spec)
+                match action:
+                    case Send(spec=spec, restarts=restarts, rolls_back=rolls_back):
+                        rolls_back &= _send(
+                            manager, _news, spec, service, handover, restarts=restarts
+                        )
+                    case Resume(rolls_back=rolls_back):
+                        rollout_wait.resume_update(manager, service, rolls_back=rolls_back)
             rollout_wait.wait_or_roll_back(
                 manager,
                 _news,
@@ -290,10 +269,10 @@ class RolloutProvider(Provider):
                 rolls_back=rolls_back,
                 was_running=was_running,
             )
-        outs = {key: value for key, value in _outputs_of(_news).items() if key != "spec"}
-        if sent is not None:
-            outs["spec"] = sent
-        return UpdateResult({**outs, "docker_id": job_id})
+        outs = {**_outputs_of(_news), "docker_id": job_id}
+        if isinstance(action, Resume) and not action.has_new_spec:
+            outs["spec"] = _olds.get("spec")
+        return UpdateResult(outs)
 
     def delete(self, _id: str, _props: RolloutOutputs) -> None:
         # The states of older releases have no ``Drain``, which would stop the tasks.
@@ -397,14 +376,32 @@ def _outputs_of(props: RolloutInputs) -> dict[str, Any]:
     return outputs
 
 
-def _stays_ended(
-    manager: Engine, olds: RolloutOutputs, news: RolloutInputs, running: ServiceObject
-) -> bool:
-    """Returns whether the service has completed, as a migration does, and need not run again."""
-    if not rollout_changes.gets_only_new_networks(olds, news, running):
-        return False
-    return is_kept_ended(running) or one_time.has_completed(
-        running["Spec"], manager.get("/tasks", filters={"service": [news["service"]]})
+def _job_id(manager: Engine, olds: RolloutOutputs, news: RolloutInputs) -> str:
+    """Returns the id of a job, or "" for a service."""
+    is_edited = olds["spec_digest"] != news["spec_digest"]
+    if news.get("job") and (is_edited or rollout_changes.is_forced(news)):
+        # A run that was to make it a service may have deleted it.
+        return _own_job(manager, whole_numbers(news["spec"]), news.get("login", ""))
+    return olds.get("docker_id", "")
+
+
+def _observe(
+    manager: Engine,
+    props: RolloutInputs,
+    service: ServiceObject,
+    handover: ServiceHandover,
+    trial: Trial | None,
+) -> Running:
+    has_completed = rollout_changes.is_forced(props) and one_time.has_completed(
+        service["Spec"], manager.get("/tasks", filters={"service": [props["service"]]})
+    )
+    return Running(
+        service=service,
+        can_roll_back=rollout_wait.should_roll_back(manager, props, service, trial),
+        has_completed=has_completed,
+        was_stopped=handover.was_stopped,
+        is_in_doubt=attempts.is_in_doubt(props),
+        is_renewed=bool(renewal.wanted(props["spec"])),
     )
 
 

@@ -1,12 +1,15 @@
 """Decides from a rollout's old and new inputs what it must send. Does no I/O."""
 
 from collections.abc import Mapping
+from copy import deepcopy
+from dataclasses import dataclass
 from typing import Any
 
 from components.compose.identifiers import ROLLED_BACK_LABEL
 from components.compose.units import whole_numbers
 from components.dynamic.props import DRIFT
-from components.remote.swarm_objects import ServiceObject
+from components.remote.swarm_objects import ServiceObject, ServiceSpec
+from components.services import one_time
 from components.services.convergence import is_kept_ended
 from components.services.drift import (
     changed_keys,
@@ -15,7 +18,7 @@ from components.services.drift import (
 )
 from components.services.fingerprints import digest_at
 
-from . import attempts, rollout_restarts
+from . import rollout_restarts
 from .rollout_props import (
     HANDOVER,
     RolloutInputs,
@@ -23,6 +26,62 @@ from .rollout_props import (
     has_spec,
     trial_of,
 )
+
+
+@dataclass(frozen=True, kw_only=True)
+class Running:
+    """What is known of the service, besides its rollout's properties."""
+
+    service: ServiceObject
+    can_roll_back: bool = False
+    """Whether its present version may return if a new one fails."""
+    has_completed: bool = False
+    """Whether its tasks have completed, as a migration's do. Needed only for a forced rollout."""
+    was_stopped: bool = False
+    """Whether a handover has stopped it."""
+    is_in_doubt: bool = False
+    """Whether an unfinished run may have sent it a spec that the state lacks."""
+    is_renewed: bool = False
+    """Whether this run renews its anonymous volumes."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Send:
+    """Send ``spec``. With ``restarts``, the tasks are replaced even if theirs is unchanged."""
+
+    spec: ServiceSpec
+    restarts: bool
+    rolls_back: bool
+
+
+@dataclass(frozen=True, kw_only=True)
+class Resume:
+    """Send no spec, and only resume a paused update. With ``has_new_spec``, the service is known
+    to match the new inputs, so the state may record their spec."""
+
+    has_new_spec: bool
+    rolls_back: bool
+
+
+def decide(old: RolloutOutputs, new: RolloutInputs, running: Running) -> Send | Resume:
+    """Returns the action for a rollout whose last outputs are ``old``."""
+    spec, present = whole_numbers(new["spec"]), running.service["Spec"]
+    rolls_back = running.can_roll_back and is_new_version(old, new)
+    restarts = rollout_restarts.is_due(old, new) or changes_default_check(
+        new, present, is_in_doubt=running.is_in_doubt
+    )
+    # The spec shows none of these.
+    must_send = restarts or running.is_renewed or new.get("login", "") != old.get("login", "")
+    if not must_send and _stays_ended(old, new, running):
+        spec = deepcopy(spec)
+        one_time.mark_ended(spec)
+
+    applies_spec = _applies_spec(old, new, running)
+    if applies_spec and (must_send or changed_keys(spec, present)):
+        return Send(spec=spec, restarts=restarts, rolls_back=rolls_back)
+    # Unless the file has changed, Swarm's previous spec is from an older update.
+    is_edited = old["spec_digest"] != new["spec_digest"]
+    return Resume(has_new_spec=applies_spec, rolls_back=rolls_back and is_edited)
 
 
 def new_digest(olds: Mapping[str, Any], news: RolloutInputs) -> str | None:
@@ -58,53 +117,21 @@ def is_new_version(olds: RolloutOutputs, news: RolloutInputs) -> bool:
     and is forced. Swarm cannot roll back a new number of replicas."""
     if olds["spec_digest"] != news["spec_digest"] or is_first_spec(olds, news):
         return olds.get("spec") != news["spec"]
-    if "spec" not in olds or not news.get(HANDOVER, {}).get("is_forced"):
+    if "spec" not in olds or not is_forced(news):
         return False
     return olds["spec"]["TaskTemplate"] != news["spec"]["TaskTemplate"]
 
 
-def applies_spec(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObject) -> bool:
-    """Returns whether an update makes the service match its spec. Otherwise it only waits for the
-    tasks, as after a restore or a change of the managers."""
-    if any(olds.get(key) != news.get(key) for key in ("spec_digest", "replicas", "login", DRIFT)):
-        return True
-    if rollout_restarts.is_due(olds, news) or news.get(HANDOVER, {}).get("is_forced"):
-        return True
-    if is_first_spec(olds, news):
-        return True
-    if attempts.is_in_doubt(news) and not is_kept_ended(running):
-        return True
-    if "attempt" not in trial_of(news):
-        return False
-    # An update changes services behind Pulumi's back. A completed one must not run again.
-    return not is_kept_ended(running) or ROLLED_BACK_LABEL in running["Spec"].get("Labels", {})
-
-
-def gets_only_new_networks(
-    olds: RolloutOutputs, news: RolloutInputs, running: ServiceObject
-) -> bool:
-    """Returns whether a handover or a removed network forces the rollout, and the service changes
-    in nothing but its networks. That is no reason to repeat a completed task."""
-    if "spec" not in olds or not news.get(HANDOVER, {}).get("is_forced"):
-        return False
-    spec = whole_numbers(news["spec"])
-    if "attempt" in trial_of(news) or "Replicated" not in spec["Mode"]:
-        return False
-    # A stop takes the service's replicas and ports, and adds labels.
-    differences = {*changed_keys(spec, running["Spec"])} - {"deploy.mode", "ports", "deploy.labels"}
-    return differences.union(changed_keys(spec, whole_numbers(olds["spec"]))) <= {"networks"}
-
-
-def needs_restart(olds: RolloutOutputs, news: RolloutInputs, running: ServiceObject) -> bool:
-    """Returns whether the tasks are replaced even if their spec counts as unchanged."""
-    return changes_default_check(news, running) or rollout_restarts.is_due(olds, news)
-
-
-def changes_default_check(news: RolloutInputs, running: ServiceObject) -> bool:
+def changes_default_check(news: RolloutInputs, running: ServiceSpec, *, is_in_doubt: bool) -> bool:
     """Returns whether the stack has changed between ``file:`` and ``compose:``, or may have in an
     unfinished run. Only under ``compose:`` does an unhealthy container keep running."""
-    is_converted = news.get(HANDOVER, {}).get("is_converted") or attempts.is_in_doubt(news)
-    return is_converted and differ_in_default_check(news["spec"], running["Spec"])
+    is_converted = news.get(HANDOVER, {}).get("is_converted") or is_in_doubt
+    return is_converted and differ_in_default_check(news["spec"], running)
+
+
+def is_forced(news: RolloutInputs) -> bool:
+    """Returns whether a handover or a removed network demands a rollout, even without an edit."""
+    return bool(news.get(HANDOVER, {}).get("is_forced"))
 
 
 def is_new_attempt(olds: RolloutOutputs, news: RolloutInputs) -> bool:
@@ -112,3 +139,35 @@ def is_new_attempt(olds: RolloutOutputs, news: RolloutInputs) -> bool:
     false in a Pulumi refresh, which passes the inputs from its state as ``news``."""
     attempts = {"attempt": news.get("attempt"), "trial_attempt": trial_of(news).get("attempt")}
     return any(value and value != olds.get(key) for key, value in attempts.items())
+
+
+def _applies_spec(old: RolloutOutputs, new: RolloutInputs, running: Running) -> bool:
+    """Returns whether an update makes the service match its spec. Otherwise it only waits for the
+    tasks, as after a restore or a change of the managers."""
+    if running.is_renewed or running.was_stopped or is_first_spec(old, new):
+        return True
+    if any(old.get(key) != new.get(key) for key in ("spec_digest", "replicas", "login", DRIFT)):
+        return True
+    if rollout_restarts.is_due(old, new) or is_forced(new):
+        return True
+    has_ended = is_kept_ended(running.service)
+    if running.is_in_doubt and not has_ended:
+        return True
+    if "attempt" not in trial_of(new):
+        return False
+    # An update changes services behind Pulumi's back. A completed one must not run again.
+    return not has_ended or ROLLED_BACK_LABEL in running.service["Spec"].get("Labels", {})
+
+
+def _stays_ended(old: RolloutOutputs, new: RolloutInputs, running: Running) -> bool:
+    """Returns whether the service has completed, and a forced rollout changes nothing but its
+    networks. That is no reason to repeat its task."""
+    has_ended = running.has_completed or is_kept_ended(running.service)
+    if not has_ended or "spec" not in old or not is_forced(new):
+        return False
+    spec, present = whole_numbers(new["spec"]), running.service["Spec"]
+    if "attempt" in trial_of(new) or "Replicated" not in spec["Mode"]:
+        return False
+    # A stop takes the service's replicas and ports, and adds labels.
+    differences = {*changed_keys(spec, present)} - {"deploy.mode", "ports", "deploy.labels"}
+    return differences.union(changed_keys(spec, whole_numbers(old["spec"]))) <= {"networks"}
