@@ -18,9 +18,6 @@ from .admission import Admission
 from .open_ports import FirewallPorts
 from .wifi import Wifi
 
-# The defaults of a lab's file.
-_ENGINE, _BATTERY = WrittenEngine(), Battery()
-
 
 @dataclass(frozen=True, kw_only=True)
 class PhoneArgs:
@@ -37,11 +34,11 @@ class PhoneArgs:
     password: pulumi.Input[str] = ""
     """The user's password for the first login (secret). Empty if the SSH key is already installed,
     and sudo or doas needs no password."""
-    registry_mirror: str | None = _ENGINE.registry_mirror
+    registry_mirror: str | None = WrittenEngine().registry_mirror
     """The URL of a mirror of Docker Hub."""
-    log_max_size: str = _ENGINE.log_max_size
+    log_max_size: str = WrittenEngine().log_max_size
     """The largest size of a container's log file, in Docker's spelling."""
-    log_max_files: int = _ENGINE.log_max_files
+    log_max_files: int = WrittenEngine().log_max_files
     """How many log files a container keeps."""
     docker_config: Mapping[str, Any] = field(default_factory=dict[str, Any])
     """Keys for ``daemon.json``. They replace cloudlet's own, such as the limits of logs."""
@@ -54,19 +51,19 @@ class PhoneArgs:
     cleanup: tuple[Cleanup, ...] = ()
     """What `cloudlet down` also removes: unused ``images``, and the ``volumes`` of stacks. Plain
     `pulumi` deletes volumes only if the variable ``CLOUDLET_CLEANUP`` names the phone."""
-    exchange_names: bool = _ENGINE.exchange_names
+    exchange_names: bool = WrittenEngine().exchange_names
     """Whether phones resynchronize Swarm's DNS records as soon as one of them reconnects."""
-    watchdog: bool | None = _ENGINE.watchdog
+    watchdog: bool | None = WrittenEngine().watchdog
     """Whether the phone restarts a Docker engine that cannot rejoin the swarm, reconnects wifi
     after a failed handshake, and reserves memory and disk for SSH and Docker. ``None`` means the
     value of ``exchange_names``."""
-    ceiling: int = _BATTERY.ceiling
+    ceiling: int = Battery().ceiling
     """The percentage at which the battery stops charging, if the kernel can do that."""
-    untried_switches: bool = _BATTERY.untried_switches
+    untried_switches: bool = Battery().untried_switches
     """Whether ``ceiling`` may use charger controls that are untested on real phones."""
-    drain_below: int = _BATTERY.drain_below
+    drain_below: int = Battery().drain_below
     """The percentage of charge below which the phone is drained; 0 means never."""
-    drain_above: int = _BATTERY.drain_above
+    drain_above: int = Battery().drain_above
     """The battery's temperature in °C above which the phone is drained; 100 means never."""
     dns_port: int = 0
     """The published port to which the phone redirects DNS queries for port 53; 0 means none."""
