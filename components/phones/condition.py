@@ -106,10 +106,7 @@ class ConditionProvider(Provider):
             actual, expected = _olds.get(aspect), _news.get(aspect)
             if actual == configured.get(aspect):
                 # Nobody changed the phone: the configuration has a new value.
-                words = "; ".join(plan_words.aspect_changes(aspect, actual, expected))
-                same = daemon_json.reloaded(actual, expected) if aspect == "daemon_json" else ""
-                if same or words:
-                    echo_once(f"daemon.json of the phones: {same}" if same else f"{name}: {words}")
+                _announce(name, aspect, actual, expected)
                 continue
             words = settings_text.describe(aspect, actual, expected)
             echo_once(f"{name}: {words}; {settings_text.advise(aspect, actual) or repair_hint()}")
@@ -188,6 +185,16 @@ class Condition(Resource, module="cloudlet", name="Condition"):
             "wifi_password": pulumi.Output.secret(args.wifi.password if args.wifi else ""),
         }
         super().__init__(ConditionProvider(), name, inputs, opts)
+
+
+def _announce(phone: str, aspect: str, old: Any, new: Any) -> None:
+    """Prints how a setting of the phone changes, and whether Docker restarts for that."""
+    is_docker = aspect == "daemon_json"
+    if is_docker and not daemon_json.needs_restart(old, new):
+        echo_once(f"daemon.json of the phones: {daemon_json.without_restart(old, new)}")
+    elif words := "; ".join(plan_words.aspect_changes(aspect, old, new)):
+        effect = "; Docker restarts, and so do its tasks" if is_docker else ""
+        echo_once(f"{phone}: {words}{effect}")
 
 
 def _without_secrets(props: Mapping[str, Any]) -> dict[str, Any]:

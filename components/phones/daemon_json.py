@@ -14,6 +14,9 @@ _REGISTRY_LISTS = ("registry-mirrors", "insecure-registries")
 _DIAGNOSTIC_PORT = "network-diagnostic-port"
 # The port accepts only local connections. include/dockerd.sh reads its number from daemon.json.
 _DIAGNOSTIC_PORT_NUMBER = 7945
+# These log drivers take the options of :func:`wanted`. Docker does not start if its driver gets an
+# option that it does not know.
+LIMITED_DRIVERS = ("local", "json-file")
 # Keys that a reload corrupts in Docker 29, each with the release that fixes it:
 # https://github.com/moby/moby/commit/e30b1d5495, and the release notes of 29.8.2.
 _DAMAGED_BY_RELOAD = {"dns": (29, 3, 0), "default-address-pools": (29, 8, 2)}
@@ -39,6 +42,9 @@ def wanted(
         "log-driver": "local",
         "log-opts": {"max-size": log_max_size, "max-file": str(log_max_files)},
     }
+    if log_max_files == 1:
+        # Otherwise the driver refuses to start any container.
+        keys["log-opts"]["compress"] = "false"
     mirrors = [f"http://{registry.cache}"] if registry else []
     if registry_mirror:
         mirrors.append(registry_mirror)
@@ -69,15 +75,26 @@ def is_reloaded(current: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
     return _differing(current, new) <= (new.keys() & _REGISTRY_LISTS) | {_DIAGNOSTIC_PORT}
 
 
-def reloaded(current: Any, new: Any) -> str:
-    """Returns a preview line for ``daemon.json`` changes that need no Docker restart, or ""."""
-    if not isinstance(current, Mapping) or not isinstance(new, Mapping):
-        return ""
-    one, other = cast("Mapping[str, Any]", current), cast("Mapping[str, Any]", new)
-    if not is_reloaded(one, other):
-        return ""
-    keys = ", ".join(sorted(_differing(one, other)))
-    return f"new {keys}; Docker reads them without a restart"
+def adds_log_limits(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
+    """Returns whether cloudlet's settings ``new`` need a restart only for the first limits of logs.
+    These wait for the phone's next boot, because a restart empties the tasks' anonymous volumes."""
+    if "log-opts" in old or new.get("log-driver") not in LIMITED_DRIVERS:
+        return False
+    limits = {key: new[key] for key in ("log-driver", "log-opts") if key in new}
+    return "log-opts" in new and is_reloaded({**limits, **old}, new)
+
+
+def needs_restart(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
+    """Returns whether `up` restarts Docker for this change of cloudlet's settings."""
+    return not is_reloaded(old, new) and not adds_log_limits(old, new)
+
+
+def without_restart(old: Mapping[str, Any], new: Mapping[str, Any]) -> str:
+    """Returns the preview's words for a change of cloudlet's settings that restarts nothing."""
+    start = f"new {', '.join(sorted(_differing(old, new)))}; Docker"
+    if adds_log_limits(old, new):
+        return f"{start} does not restart, so the settings for logs apply after a phone's next boot"
+    return f"{start} reads them without a restart"
 
 
 def reload_warnings(config: Mapping[str, Any], version: str) -> Iterator[str]:

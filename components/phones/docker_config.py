@@ -79,7 +79,9 @@ class DockerConfigProvider(Provider):
                 if _olds.get("late"):
                     _remove_registry(session)
                 without = daemon_json.unmerge(parse_file(session, current), _olds["keys"], original)
-                _write(session, current, daemon_json.merge(without, _news["keys"]))
+                defers_restart = daemon_json.adds_log_limits(_olds["keys"], _news["keys"])
+                wanted = daemon_json.merge(without, _news["keys"])
+                _write(session, current, wanted, "reload" if defers_restart else "")
         except UnreachableError as error:
             if changed_keys(_olds, _news, self.updates) != ["keys"]:
                 raise

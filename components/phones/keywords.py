@@ -91,6 +91,8 @@ def read_keywords(name: str, given: PhoneKeywords) -> PhoneArgs:
     # A phone's password is usually a PIN, and SSH takes only text.
     secret = pulumi.Output.secret(str(password) if isinstance(password, int) else password)
     unchanged: dict[str, Any] = {key: value for key, value in given.items() if key in _UNCHANGED}
+    if "log-opts" in (config := given.get("docker_config", {})):
+        unchanged["docker_config"] = {"log-driver": "local", **config}
     return PhoneArgs(host=host, address=address, password=secret, admission=admission, **unchanged)
 
 

@@ -7,6 +7,8 @@ from typing import Any
 
 import pulumi
 
+from components.config.fields import LogSize
+from components.config.keywords import check_setting
 from components.config.model import Battery, Cleanup, Routing, WrittenEngine
 from components.images.registry_place import RegistryPlace
 from components.project import ranges
@@ -41,7 +43,8 @@ class PhoneArgs:
     log_max_files: int = WrittenEngine().log_max_files
     """How many log files a container keeps."""
     docker_config: Mapping[str, Any] = field(default_factory=dict[str, Any])
-    """Keys for ``daemon.json``. They replace cloudlet's own, such as the limits of logs."""
+    """Keys for ``daemon.json``. They replace cloudlet's own, such as the limits of logs. With
+    ``log-opts`` alone, the phone keeps its log driver; the keyword of this name sets ``local``."""
     routing: Routing = "mesh"
     """With ``mesh``, the preflight check also requires the kernel module ip_vs."""
     data_path_port: int = 4789
@@ -91,6 +94,8 @@ class PhoneArgs:
         check_plain("PhoneArgs.host", vars(self.host), "host")
         if self.wifi is not None:
             check_type("PhoneArgs.wifi", self.wifi, Wifi)
+        check_setting("PhoneArgs.log_max_size", self.log_max_size, LogSize)
+        check_range("PhoneArgs.log_max_files", self.log_max_files, 1, 100)
         check_choice("PhoneArgs.routing", self.routing, Routing)
         for choice in self.cleanup:
             check_choice("PhoneArgs.cleanup", choice, Cleanup)
@@ -115,7 +120,9 @@ class PhoneArgs:
             registry=self.registry,
             diagnostic_port=self.exchange_names or self.watchdog or is_drained,
         )
-        if self.docker_config.get("log-driver", "local") not in ("local", "json-file"):
-            # Docker does not start if its log driver gets an option that it does not know.
+        if "log-opts" in self.docker_config:
+            # They may not suit cloudlet's driver.
+            del own["log-driver"]
+        elif self.docker_config.get("log-driver", "local") not in daemon_json.LIMITED_DRIVERS:
             del own["log-opts"]
         return {**own, **self.docker_config}

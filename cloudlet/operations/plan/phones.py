@@ -235,7 +235,7 @@ def _effects(changes: Sequence[ValueChange], parts: Mapping[str, PreviewStep]) -
         yield Effect.DRAIN
     if (config := parts.get("docker-config")) and config.action is PlanAction.CHANGE:
         old, wanted = section(config.outputs, "keys"), section(config.new, "keys")
-        if old != wanted and not daemon_json.is_reloaded(old, wanted):
+        if daemon_json.needs_restart(old, wanted):
             yield Effect.DOCKER_RESTART
     if new.get("wifi.ssid") or "wifi.static" in new or "wifiPassword" in new:
         yield Effect.RECONNECT

@@ -189,7 +189,19 @@ def test_a_change_of_the_configuration_is_not_reported_as_drift(
     assert ConditionProvider().diff("phone-7", PROPS, news).changes
     assert capsys.readouterr().out == (
         "phone-7: wifi cloudlet, priority 100 → attic, priority 100\n"
-        "phone-7: daemon.json: registry-mirrors http://m:5000 → none\n"
+        "phone-7: daemon.json: registry-mirrors http://m:5000 → none; Docker restarts, and so do "
+        "its tasks\n"
+    )
+
+
+def test_the_plan_says_when_the_first_limits_of_logs_apply(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    limits = {"log-driver": "local", "log-opts": {"max-size": "5m"}}
+    olds, news = ({**PROPS, "daemon_json": keys, "daemon_keys": keys} for keys in ({}, limits))
+    assert ConditionProvider().diff("phone-7", olds, news).changes
+    assert capsys.readouterr().out.endswith(
+        "Docker does not restart, so the settings for logs apply after a phone's next boot\n"
     )
 
 

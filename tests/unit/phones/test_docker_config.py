@@ -147,3 +147,27 @@ def test_the_owner_is_warned_of_keys_that_a_reload_damages(version, keys, monkey
     monkeypatch.setattr(docker_config, "run_script", lambda *_, **__: owners)
     DockerConfigProvider().create(PROPS | {"found": owners})
     assert [line.split('"')[1] for line in capsys.readouterr().out.splitlines()] == keys
+
+
+LIMITS = {"log-driver": "local", "log-opts": {"max-size": "5m", "max-file": "2"}}
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "action"),
+    [
+        ({}, {**LIMITS, "network-diagnostic-port": 7945}, "reload"),
+        ({"log-driver": "json-file"}, {**LIMITS, "log-driver": "json-file"}, "reload"),
+        # Only a restart shows whether Docker starts with these, and can undo them.
+        ({"log-driver": "syslog"}, {**LIMITS, "log-driver": "syslog"}, "write"),
+        ({"log-driver": "syslog"}, LIMITS, "write"),
+        ({}, {**LIMITS, "mtu": 1400}, "write"),
+        (LIMITS, {**LIMITS, "log-opts": {"max-size": "9m"}}, "write"),
+    ],
+)
+def test_the_first_limits_of_logs_restart_no_task(old, new, action, monkeypatch):
+    ran = list[str]()
+    monkeypatch.setattr(docker_config, "connect", lambda _: nullcontext(SimpleNamespace(host=HOST)))
+    monkeypatch.setattr(docker_config, "_read", lambda _: json.dumps(old))
+    monkeypatch.setattr(docker_config, "run_script", lambda *words, **_: ran.extend(words[3:]))
+    DockerConfigProvider().update("", PROPS | {"keys": old}, PROPS | {"keys": new})
+    assert ran == [action]
