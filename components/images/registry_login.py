@@ -53,11 +53,11 @@ def header_for_cache(
 
 
 def read(text: str) -> tuple[str, str] | None:
-    """Decodes user and password from an ``X-Registry-Auth`` header; ``None`` if it is empty."""
+    """Decodes user and password from an ``X-Registry-Auth`` header; ``None`` if it has none."""
     if not text:
         return None
     login: dict[str, str] = json.loads(base64.urlsafe_b64decode(text))
-    return login["username"], login["password"]
+    return (login["username"], login["password"]) if "password" in login else None
 
 
 def login_for(image: str, logins: Mapping[str, RegistryLogin]) -> tuple[str, str] | None:

@@ -7,6 +7,7 @@ from pathlib import Path
 import pulumi
 
 from components.compose import StackSpec
+from components.compose.identifiers import LEAVES_VOLUME_LABEL
 from components.images import registry_login
 from components.mounted_folders.image_mounts import ImageMounts, Lookup
 from components.placement.pipeline import tie_to_data
@@ -19,6 +20,11 @@ from .stack_args import StackArgs
 
 def guarded_spec(component: str, args: StackArgs) -> StackSpec:
     """Returns a spec that the program has loaded itself, with its images' volumes and its pins."""
+    if not args.guard_data:
+        pulumi.warn(
+            f"stacks.{args.spec.name}: guard_data=False has no effect; remove it. To let a service "
+            f'move without its data, write {LEAVES_VOLUME_LABEL}: "true" under its deploy.labels'
+        )
     logins = {
         host: registry_login.read(header)
         for host, header in args.registry_auth.items()

@@ -57,8 +57,8 @@ class StackArgs:
     """A function that receives each service's image reference, and returns a further resource for
     which each service waits. Both mappings use the services' names in Swarm."""
     guard_data: bool = True
-    """Ignored: the swarm always ties each volume to a phone, backs it up for a new image, and
-    refuses an image that is older than its data."""
+    """``False`` only prints a warning: the swarm always ties each volume to a phone, backs it up
+    for a new image, and refuses an image that is older than its data."""
     placeholders: Placeholders = field(default_factory=Placeholders)
     """The Outputs for which ``spec`` has placeholders."""
     source: Mapping[str, Any] | None = None

@@ -45,7 +45,7 @@ class DeclaredStacks:
             return
         advice = (
             "create it together with the swarm: not in `apply`, after `await`, or after a call "
-            "that waits for the swarm. Its arguments may be Outputs"
+            "that waits for the swarm. Its keywords variables and secrets take Outputs"
         )
         services, late = spec.services.values(), f"the stack {spec.name} is created too late"
         if any(service.pinned_volumes or service.pinned_folders for service in services):

@@ -1,6 +1,7 @@
 """A user's own program gets checked arguments, defaults and outputs."""
 
 import asyncio
+import base64
 from dataclasses import replace
 from pathlib import Path
 
@@ -172,3 +173,37 @@ def test_a_service_also_waits_for_the_programs_own_resource(field):
 
     names = [made.name for made in run(program)[0].made]
     assert names.index("own") < names.index("s-db-rollout")
+
+
+@pytest.mark.parametrize(("more", "count"), [({}, 0), ({"guard_data": False}, 1)])
+def test_a_program_that_declines_the_guard_is_told_that_it_stays(more, count, monkeypatch):
+    warnings = []
+    monkeypatch.setattr(pulumi, "warn", warnings.append)
+    deployed(load(DATABASE), **more)
+    assert sum("guard_data=False has no effect" in line for line in warnings) == count
+
+
+@pytest.mark.parametrize("login", [b'{"identitytoken": "t"}', b"{}"])
+def test_a_registrys_header_needs_no_user_and_password(login):
+    header = base64.urlsafe_b64encode(login).decode()
+    made, _ = deployed(load(DATABASE), registry_auth={"registry.example": header})
+    assert made.service("s_db")
+
+
+@pytest.mark.parametrize("wrong", [{"log_max_size": "much"}, {"log_max_files": 0}])
+def test_a_limit_of_logs_that_docker_would_refuse_is_refused_at_once(wrong):
+    with pytest.raises(ValueError, match=f"PhoneArgs.{next(iter(wrong))}"):
+        phone_args(**wrong)
+
+
+def test_own_options_for_logs_keep_the_driver_for_which_they_were_written():
+    own = {"log-opts": {"max-file": "1", "labels": "team"}}
+    keys = phone_args(docker_config=own).daemon_keys
+    assert (keys.get("log-driver"), keys["log-opts"]) == (None, own["log-opts"])
+
+    made, _ = run(lambda: Phone("one", address="10.0.0.1", docker_config=own))
+    assert made.one("one-docker-config").inputs["keys"]["log-driver"] == "local"
+
+
+def test_a_single_log_file_is_not_compressed_because_no_container_would_start():
+    assert phone_args(log_max_files=1).daemon_keys["log-opts"]["compress"] == "false"
