@@ -13,7 +13,7 @@ from .compose import StackSpec
 from .dynamic import interruption
 from .phones import programs, stored_key_file, wifi
 from .phones.commands import PhoneCommands
-from .phones.condition import Condition, ConditionArgs
+from .phones.condition import Condition
 from .phones.contact import Contact
 from .phones.docker_config import DockerConfig
 from .phones.facts import Facts
@@ -126,7 +126,14 @@ class Phone(pulumi.ComponentResource):
                 opts=pulumi.ResourceOptions(parent=self, depends_on=[engine]),
             )
         self._set_up = [engine, network, installed]
-        self._condition([network, installed, facts])
+        Condition(
+            f"{name}-condition",
+            args,
+            phone=self.host,
+            steps=self._steps,
+            programs=programs.settings(args),
+            opts=pulumi.ResourceOptions(parent=self, depends_on=[network, installed, facts]),
+        )
         self.facts = facts.facts
         self.address = pulumi.Output.from_input(args.address)
         self.register_outputs(
@@ -179,24 +186,6 @@ class Phone(pulumi.ComponentResource):
             wifi=wanted,
             ordered=switch.stdout,
             opts=pulumi.ResourceOptions(parent=self, depends_on=[switch]),
-        )
-
-    def _condition(self, steps: list[pulumi.Resource]) -> Condition:
-        args = self.args
-        return Condition(
-            f"{self.name}-condition",
-            ConditionArgs(
-                phone=self.host,
-                address=args.address,
-                data_path_port=args.data_path_port,
-                daemon=args.daemon_keys,
-                password=args.password,
-                wifi=args.wifi,
-                steps=self._steps,
-                admission=args.admission,
-                programs=programs.settings(args),
-            ),
-            pulumi.ResourceOptions(parent=self, depends_on=steps),
         )
 
     def _command(

@@ -36,7 +36,7 @@ def roll_call(lab: inputs.LabArgs) -> RollCall:
         hosts=[args.host for args in lab.phones.values()],
         password=lab.password,
         passwords={name: args.password for name, args in lab.phones.items()},
-        managers=[name for name, role in lab.roles.items() if role == "manager"],
+        managers=[name for name, member in lab.members.items() if member.role == "manager"],
         # cloudlet's own plans are never applied.
         checksums=None if plan_words.is_for_plan() else plan_guard.checksums(lab),
     )

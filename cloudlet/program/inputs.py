@@ -14,7 +14,6 @@ from pydantic import SecretStr
 from components import config
 from components.compose import StackSpec, secret_places
 from components.compose.units import parse_duration
-from components.config.model import Availability, Role
 from components.config.paths import portable
 from components.images import lab_images, lock_file, registry_login
 from components.images.build_context import Context
@@ -37,6 +36,7 @@ from components.project.own_program import Form, record_form
 from components.pulumi_compat import is_mocked
 from components.remote.ssh import Host
 from components.storage import planning
+from components.storage.swarm_storage import StorageArgs
 from components.volumes.copies import CopiesArgs
 
 from . import applications, host_names, key_in_git, public_passwords, stack_variables
@@ -51,31 +51,21 @@ class LabArgs:
     """The validated arguments of all components. Per-phone mappings are keyed by phone name.
 
     ``stacks`` are ready to deploy. ``contexts`` has the build contexts by stack and service.
-    ``upstream`` is the registry behind the pull-through cache, or ``None`` for Docker Hub.
     ``registry_auth`` has Docker's auth header for each private registry. ``secret_values`` are
-    plain text: never print one. ``backup`` has each phone's settings for scheduled backups, if any.
-    ``ssh_places`` are the phones' SSH endpoints as ``known_hosts`` has them. ``address_holders``
-    has the static IP of each manager that may hold the virtual IP ``floating_address``, preferred
-    ones first. ``stores`` has the size in MB of each failover stack's btrfs disk image.
+    plain text: never print one. ``address_holders`` has the static IP of each manager that may hold
+    the virtual IP ``floating_address``, preferred ones first.
     """
 
     phones: Mapping[str, PhoneArgs]
     password: pulumi.Output[str]
-    roles: Mapping[str, Role]
-    labels: Mapping[str, Mapping[str, str]]
-    availability: Mapping[str, Availability]
+    members: Mapping[str, config.PhoneConfig]
+    """Has each phone's role, labels and availability."""
     swarm: SwarmSettings
     stacks: Mapping[str, StackSpec]
     contexts: Mapping[str, Mapping[str, Context]]
-    backup: Mapping[str, CopiesArgs]
-    backup_is_default: bool
-    stores: Mapping[str, int]
-    ssh_places: Mapping[str, str]
+    storage: StorageArgs
     registry: RegistryPlace | None
     cache_mb: int
-    upstream: str | None
-    lock: LockFile
-    registries: Registries
     entry_address: str
     floating_address: str | None
     address_holders: Mapping[str, str]
@@ -134,9 +124,7 @@ def read(
     return LabArgs(
         phones=_phones(lab, root, stacks),
         password=_password(lab.password),
-        roles={name: phone.role for name, phone in lab.phones.items()},
-        labels={name: dict(phone.labels) for name, phone in lab.phones.items()},
-        availability={name: phone.availability for name, phone in lab.phones.items()},
+        members=lab.phones,
         swarm=SwarmSettings(
             address_pool=lab.swarm.address_pool,
             address_pool_mask=lab.swarm.address_pool_mask,
@@ -148,15 +136,17 @@ def read(
         ),
         stacks=specs,
         contexts=contexts,
-        backup=backup_args(lab, specs),
-        backup_is_default=bool(lab.backup and lab.backup.is_default),
-        stores=lab.stores,
-        ssh_places={name: ssh_place(phone) for name, phone in lab.phones.items()},
+        storage=StorageArgs(
+            prefix="",
+            lock=lock,
+            registries=Registries(mirror=lab.engine.registry_mirror, logins=lab.logins),
+            backup=backup_args(lab, specs),
+            backup_is_default=bool(lab.backup and lab.backup.is_default),
+            stores=lab.stores,
+            ssh_places={name: ssh_place(phone) for name, phone in lab.phones.items()},
+        ),
         registry=registry_place(lab),
         cache_mb=lab.registry.cache_mb if lab.registry else 0,
-        upstream=lab.engine.registry_mirror,
-        lock=lock,
-        registries=Registries(mirror=lab.engine.registry_mirror, logins=lab.logins),
         entry_address=lab.entry_address,
         at_localhost=stack_variables.is_at_localhost(lab),
         floating_address=lab.floating_address,

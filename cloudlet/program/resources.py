@@ -23,7 +23,6 @@ from components.placement.constraints import Node
 from components.services.stack_order import StackOrder, in_dependency_order
 from components.stack import Stack, StackArgs
 from components.stacks.stack_links import StackLinks
-from components.storage.swarm_storage import StorageArgs
 from components.swarm import Member, Swarm, SwarmArgs
 
 from . import later_stacks
@@ -44,11 +43,11 @@ def phones(lab: LabArgs, after: RollCall) -> dict[str, Phone]:
 def sent_images(lab: LabArgs, plan: StackOrder, phones: Mapping[str, Phone]) -> SentImages | None:
     """Creates the Pulumi resource that sends Docker images to phones while they join the swarm."""
     nodes = [
-        Node(name=name, role=role, labels=lab.labels[name], availability=lab.availability[name])
-        for name, role in lab.roles.items()
+        Node(name=name, role=member.role, labels=member.labels, availability=member.availability)
+        for name, member in lab.members.items()
     ]
     services = [
-        replace(service, image=image_lock.reference(lab.lock.of(name), service.image))
+        replace(service, image=image_lock.reference(lab.storage.lock.of(name), service.image))
         for name in plan.order
         for service in in_dependency_order(lab.stacks[name].services)
         if service.image not in lab.stacks[name].secret_values
@@ -73,7 +72,7 @@ def sent_images(lab: LabArgs, plan: StackOrder, phones: Mapping[str, Phone]) -> 
             pulumi.Output.all(phone.host, phone.facts).apply(lambda known: known[0])
             for phone in phones.values()
         ],
-        mirror=lab.upstream or "",
+        mirror=lab.storage.registries.mirror or "",
     )
 
 
@@ -81,24 +80,15 @@ def swarm(lab: LabArgs, plan: StackOrder, phones: Mapping[str, Phone]) -> Swarm:
     """Joins each phone to the swarm, with the role and the node labels from the lab config."""
     members = {
         name: Member(
-            phone=phone,
-            role=lab.roles[name],
-            labels=lab.labels[name],
-            availability=lab.availability[name],
+            phone=phones[name],
+            role=entry.role,
+            labels=entry.labels,
+            availability=entry.availability,
         )
-        for name, phone in phones.items()
+        for name, entry in lab.members.items()
     }
     services = list(services_by_name(lab.stacks))
-    storage = StorageArgs(
-        prefix="",
-        plan=plan,
-        lock=lab.lock,
-        registries=lab.registries,
-        backup=lab.backup,
-        backup_is_default=lab.backup_is_default,
-        stores=lab.stores,
-        ssh_places=lab.ssh_places,
-    )
+    storage = replace(lab.storage, plan=plan)
     return Swarm(
         "swarm", SwarmArgs(members=members, settings=lab.swarm, services=services, storage=storage)
     )
@@ -113,15 +103,15 @@ def registry(lab: LabArgs, phones: Mapping[str, Phone]) -> Registry | None:
     """Creates the lab's own image registry, if the lab's settings enable one."""
     if lab.registry is None:
         return None
-    holder = phones[lab.registry.phone]
+    holder, upstream = phones[lab.registry.phone], lab.storage.registries.mirror
     return Registry(
         "registry",
         RegistryArgs(
             place=lab.registry,
             phone=holder.host,
             cache_mb=lab.cache_mb,
-            upstream=lab.upstream,
-            login=header_for_cache(lab.upstream, lab.registry_auth),
+            upstream=upstream,
+            login=header_for_cache(upstream, lab.registry_auth),
         ),
         pulumi.ResourceOptions(depends_on=[holder]),
     )
@@ -152,7 +142,7 @@ def stacks(
                 swarm=swarm,
                 docker_provider=docker_provider,
                 secret_values=lab.secret_values,
-                lock=lab.lock.of(name),
+                lock=lab.storage.lock.of(name),
                 registry=registry,
                 contexts=lab.contexts.get(name, {}),
                 registry_auth=lab.registry_auth,

@@ -7,8 +7,7 @@ each phone has a ``Condition`` resource, which shows drift and reruns only the s
 import contextlib
 import time
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
-from typing import Any, Final, NotRequired, TypedDict
+from typing import TYPE_CHECKING, Any, Final, NotRequired, TypedDict
 
 import pulumi
 from pulumi.dynamic import (
@@ -32,7 +31,11 @@ from . import access, admission, daemon_json, docker_config, settings_text, stoc
 from .admission import Admission, AdmissionProps
 from .contact import replace_public_pin
 from .survey import Survey, cached_survey, invalidate_survey, survey
-from .wifi import Wifi, WifiSettings
+from .wifi import WifiSettings
+
+if TYPE_CHECKING:
+    # The provider process would need a tenth of a second to import pydantic.
+    from .phone_args import PhoneArgs
 
 # Secret inputs that a repair needs. They are in no output, so that no read writes them to the
 # state.
@@ -140,45 +143,37 @@ class ConditionProvider(Provider):
         return UpdateResult(outputs)
 
 
-@dataclass(frozen=True, kw_only=True)
-class ConditionArgs:
-    """A phone's desired setup. ``phone`` has its SSH settings, and ``daemon`` has Docker's.
+class Condition(Resource, module="cloudlet", name="Condition"):
+    """The resource for a phone's system settings, such as its firewall. A refresh detects drift.
 
-    ``password`` is the SSH user's password (secret, may be empty), used to restore passwordless
-    root. ``wifi`` is ``None`` if none is configured. ``steps`` has each setup script's digest, and
-    ``programs`` the settings of the phone's background programs, named as in the lab's config file.
+    ``phone`` has its SSH settings, ``steps`` each setup script's digest, and ``programs`` the
+    settings of its background programs, named as in the lab's config file.
     """
 
-    phone: pulumi.Input[dict[str, Any]]
-    address: pulumi.Input[str]
-    data_path_port: int
-    daemon: Mapping[str, Any]
-    password: pulumi.Input[str]
-    wifi: Wifi | None
-    steps: Mapping[str, str]
-    programs: Mapping[str, int | None] = field(default_factory=dict[str, int | None])
-    admission: Admission = field(default_factory=Admission)
-
-
-class Condition(Resource, module="cloudlet", name="Condition"):
-    """The resource for a phone's system settings, such as its firewall. A refresh detects drift."""
-
     def __init__(
-        self, name: str, args: ConditionArgs, opts: pulumi.ResourceOptions | None = None
+        self,
+        name: str,
+        args: "PhoneArgs",
+        *,
+        phone: pulumi.Input[dict[str, Any]],
+        steps: Mapping[str, str],
+        programs: Mapping[str, int | None],
+        opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         # None leaves the input out.
         may_be_public = pulumi.Output.from_input(args.password).apply(
             lambda password: None if stock_pin.is_private(password) else True
         )
+        daemon = args.daemon_keys
         inputs = {
-            **settings_text.wanted(ssid=args.wifi.ssid if args.wifi else None, daemon=args.daemon),
-            "phone": args.phone,
+            **settings_text.wanted(ssid=args.wifi.ssid if args.wifi else None, daemon=daemon),
+            "phone": phone,
             "address": args.address,
             "data_path_port": args.data_path_port,
-            "daemon_keys": dict(args.daemon),
+            "daemon_keys": daemon,
             "wifi_settings": args.wifi.to_inputs() if args.wifi else {},
-            "steps": dict(args.steps),
-            "programs": dict(args.programs),
+            "steps": dict(steps),
+            "programs": dict(programs),
             **args.admission.to_inputs(),
             REPLACES_PIN: pulumi.Output.unsecret(may_be_public),
             "password": pulumi.Output.secret(args.password),

@@ -42,13 +42,14 @@ class Installer(Provider):
     """Whether ``remove`` needs the arguments that :meth:`call` gives the script."""
     remains: ClassVar[str] = ""
     """The words after a phone's name that say what it keeps if ``remove`` fails."""
+    digest_input: ClassVar[str] = "script"
     identified_by = "phone"
 
     def call(self, action: str, props: Any, seconds: float = COMMAND_TIMEOUT_SECONDS) -> str:
         return run(props, self.script, action, seconds=seconds)
 
     def digest(self) -> str | None:
-        """Returns this release's input ``script``, if ``state`` can check no other release."""
+        """Returns this release's ``digest_input``, if ``state`` can check no other release."""
         return None
 
     def reasons(self, olds: Any, news: Any) -> Iterable[str]:
@@ -60,7 +61,7 @@ class Installer(Provider):
 
     def read(self, id_: str, props: Any) -> ReadResult:
         # The next `up` replaces what a different release has installed.
-        is_checked = self.digest() in (None, props.get("script"))
+        is_checked = self.digest() in (None, props.get(self.digest_input))
         return read(id_, props, lambda: self.call("state", props) if is_checked else "")
 
     def create(self, props: Any) -> CreateResult:

@@ -49,6 +49,7 @@ class CopiesProvider(installed.Installer):
     """Installs a phone's backup settings and scripts, and reinstalls them if either changes."""
 
     script, installs = SETUP, "the settings for scheduled backups"
+    digest_input = "scripts"
     updates = (
         "phone",
         "phones",
@@ -83,12 +84,12 @@ class CopiesProvider(installed.Installer):
         previous = old_passwords.earlier(_news["password"], passwords)
         return super().update(_id, _olds, {**_news, "previous_passwords": previous})
 
+    def digest(self) -> str:
+        return shell.digest(shell.script(SETUP, _scripts()))
+
     def call(self, action: str, props: _Props, seconds: float = COMMAND_TIMEOUT_SECONDS) -> str:
         if action == "serve":
             _install(props, seconds)
-            return ""
-        # The phone has the scripts of a different release, which the next `up` replaces.
-        if props["scripts"] != _digest():
             return ""
         return installed.run(props, SETUP, action, settings=_variables(props), seconds=seconds)
 
@@ -134,7 +135,7 @@ class Copies(Resource, module="cloudlet", name="Copies"):
             "password": pulumi.Output.secret(args.password),
             "previous_passwords": pulumi.Output.secret(list(args.previous_passwords)),
             "environment": pulumi.Output.secret(dict(args.environment)),
-            "scripts": _digest(),
+            "scripts": CopiesProvider().digest(),
         }
         secrets = pulumi.ResourceOptions(additional_secret_outputs=["previous_passwords"])
         super().__init__(CopiesProvider(), name, inputs, secrets.merge(opts))
@@ -188,10 +189,6 @@ def install(host: Host, args: CopiesArgs) -> None:
 
 def _scripts() -> dict[str, str]:
     return {"COPIES_SCRIPT": shell.program("copies.sh"), "VOLUME_SCRIPT": shell.script(FILES)}
-
-
-def _digest() -> str:
-    return shell.digest(shell.script(SETUP, _scripts()))
 
 
 def _is_by_ssh_away(places: Sequence[str]) -> bool:

@@ -318,7 +318,7 @@ def test_a_service_stays_with_its_volume_without_a_line_in_its_file(root: Path) 
 def test_a_lab_has_the_digests_that_its_lock_file_has(root: Path) -> None:
     (root / "lock.yml").write_text(f"web:1: {{digest: '{DIGEST}', platforms: [linux/arm64]}}\n")
     lab = read(root, lock="lock.yml")
-    assert lab.lock.of("shop")["web:1"].digest == DIGEST
+    assert lab.storage.lock.of("shop")["web:1"].digest == DIGEST
     assert lab.warnings == ()
 
 
@@ -354,7 +354,7 @@ def test_a_registry_is_one_of_the_phones_and_all_of_them_trust_it(root: Path) ->
     lab = read(root, phones=TWO_PHONES, registry=REGISTRY, engine=engine)
     assert lab.registry is not None
     assert (lab.registry.images, lab.cache_mb) == ("10.0.0.1:5080", 4096)
-    assert lab.upstream == "http://10.0.0.9:5000"
+    assert lab.storage.registries.mirror == "http://10.0.0.9:5000"
     for phone in lab.phones.values():
         assert phone.daemon_keys["registry-mirrors"] == [
             "http://10.0.0.1:5082",

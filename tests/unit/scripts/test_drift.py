@@ -27,7 +27,7 @@ COPIES = {
     "password": "a-second-drawer",
     "environment": {"B": "2", "A": "1"},
     "known_hosts": ["192.168.8.11 ssh-ed25519 AAAA-1"],
-    "scripts": copies._digest(),
+    "scripts": CopiesProvider().digest(),
 }
 SCRIPT = Script(name="programs.sh", arguments=["100", "0", "100"], programs=["keep_reserves"])
 PROGRAMS = {"phone": PHONE, "script": asdict(SCRIPT), "digest": SCRIPT.digest()}

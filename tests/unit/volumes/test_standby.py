@@ -56,8 +56,8 @@ def read(tmp_path):
 
 def test_all_volumes_of_a_protected_stack_have_one_home(read):
     lab = read(DATA, "volumes: ['two:/d']")
-    (group,) = volume_groups(lab.stacks.values(), protected=lab.stores)
-    assert (group.label, group.failover, lab.stores) == ("s_one, s_two", True, {"s": 2048})
+    (group,) = volume_groups(lab.stacks.values(), protected=lab.storage.stores)
+    assert (group.label, group.failover, lab.storage.stores) == ("s_one, s_two", True, {"s": 2048})
 
 
 @pytest.mark.parametrize(
@@ -88,7 +88,7 @@ def test_the_preview_refuses_what_cannot_work(read, service, lab, reason):
 
 def test_a_constraint_on_the_processor_is_no_obstacle(read):
     placed = ", deploy: {placement: {constraints: [node.platform.arch == aarch64]}}"
-    assert read(DATA + placed).stores == {"s": 2048}
+    assert read(DATA + placed).storage.stores == {"s": 2048}
 
 
 def test_the_preview_refuses_a_store_that_is_too_small_for_btrfs(read):
