@@ -72,7 +72,7 @@ def up(
     saved = lab.resources()
     if secrets.has_definitions(saved):
         state = lab.read_state()
-        secrets.remove_definitions(state["deployment"]["resources"])
+        secrets.remove_definitions(state)
         lab.replace_state(state)
     return after_up.show(lab, recorded.parse(saved))
 

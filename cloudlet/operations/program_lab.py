@@ -169,7 +169,7 @@ def _swarm(stored: Mapping[str, Any]) -> WrittenSwarm:
 
 def _battery(saved: Saved) -> Battery:
     """Returns the highest ceiling, so that `status` blames no phone for having its own."""
-    programs = [one.programs for one in DeployedCondition.all(saved) if one.programs]
+    programs = [one.programs or {} for one in DeployedCondition.all(saved)]
     return Battery.model_construct(
         ceiling=max((program.get("battery.ceiling", 100) for program in programs), default=100),
         untried_switches=any("battery.untriedSwitches" in program for program in programs),

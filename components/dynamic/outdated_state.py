@@ -1,7 +1,6 @@
 """Refuses an outdated Pulumi state where no ``RollCall`` runs: in a command, or in a destroy."""
 
-from collections.abc import Callable, Container, Mapping
-from typing import Any
+from collections.abc import Callable
 
 from components.remote.ssh import Host, PhoneError
 from components.run import RunLock, shared
@@ -15,11 +14,6 @@ from .revisions import Revision
 class _Verdict(RunLock):
     is_known = False
     refusal: PhoneError | None = None
-
-
-def lock_hosts(props: Mapping[str, Any], *, among: Container[str]) -> list[Host]:
-    """Returns the phones named in ``among`` that store the lock file against concurrent runs."""
-    return [Host.from_inputs(props["phones"][name]) for name in props["keepers"] if name in among]
 
 
 def refuse(saved: Saved, backend: str = "") -> None:

@@ -11,7 +11,6 @@ from pulumi.dynamic import CheckResult, CreateResult, DiffResult, Resource, Upda
 from pulumi.output import UNKNOWN
 
 from components.dynamic import Provider, echo, lab_lock, memo
-from components.dynamic.outdated_state import lock_hosts
 from components.dynamic.props import PREVIEW, HostProps
 from components.dynamic.revisions import RESTORED, REVISION, Revision, newest
 from components.project import ownership
@@ -66,7 +65,7 @@ class RollCallProvider(Provider):
             before = Revision.from_inputs(stored)
         owner = ownership.own_lab(before.lineage)
         # A new phone does not accept the key yet, and sshd counts failed logins.
-        stamps = lab_lock.acquire(lock_hosts(news, among=_olds["phones"])) if _olds else []
+        stamps = lab_lock.acquire(_lock_hosts(news, among=_olds["phones"])) if _olds else []
         if stored != RESTORED:
             lab_lock.refuse_old_state(before.unknown(stamps))
         revision = before.after(stamps, lab_lock.new_id())
@@ -81,7 +80,7 @@ class RollCallProvider(Provider):
 
     def create(self, props: _Props) -> CreateResult:
         _check_phones(props["phones"], props, is_first=True)
-        stamps = lab_lock.acquire(lock_hosts(props, among=props["phones"]))
+        stamps = lab_lock.acquire(_lock_hosts(props, among=props["phones"]))
         if last := newest(stamps):
             echo(f"{last.who} changed this lab last, at {last.when}")
         lab_lock.begin(Revision.from_inputs(props["revision"]), stamps)
@@ -91,6 +90,11 @@ class RollCallProvider(Provider):
         # An old phone may be off; that must not stop a new one from joining.
         _check_phones(_added_or_changed(_olds["phones"], _news["phones"]), _news)
         return UpdateResult(dict(_news))
+
+
+def _lock_hosts(props: Mapping[str, Any], *, among: Mapping[str, Any]) -> list[Host]:
+    """Returns the phones named in ``among`` that store the lock file against concurrent runs."""
+    return [Host.from_inputs(props["phones"][name]) for name in props["keepers"] if name in among]
 
 
 class RollCall(Resource, module="cloudlet", name="RollCall"):

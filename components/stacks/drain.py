@@ -21,8 +21,8 @@ from components.pulumi_compat import recorded_inputs
 from components.remote.engine_api import suppress_status
 from components.remote.swarm_api import Access, inspect_service, manager_of
 from components.services import stopping
+from components.state.stacks import DockerObject
 from components.unrecorded import sweep
-from components.unrecorded.objects import recorded_in
 
 from . import attempts
 
@@ -95,7 +95,7 @@ class Drain(Resource, module="cloudlet", name="Drain"):
 
 def _has_own_deletion(service_id: str) -> bool:
     """Returns whether the service's resource deletes it, as in the state of an older release."""
-    recorded = recorded_in(targeting.state())
+    recorded = DockerObject.all(targeting.state())
     return any(old.id == service_id and not old.is_retained for old in recorded)
 
 

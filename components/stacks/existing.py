@@ -22,9 +22,10 @@ from components.project.hook_threads import in_thread
 from components.remote.swarm_objects import ServiceSpec
 from components.services import leftovers
 from components.state import identities
-from components.state.records import Record, Saved
+from components.state.records import Saved
+from components.state.stacks import DockerObject
 from components.swarm import Swarm
-from components.unrecorded.objects import Recorded, Wanted, recorded_in
+from components.unrecorded.objects import Wanted
 from components.unrecorded.verdict import Verdict
 
 
@@ -76,14 +77,14 @@ def adoption(spec: StackSpec, swarm: Swarm) -> pulumi.Output[Adoption]:
     return pulumi.Output.from_input(decide())
 
 
-def from_state(saved: Saved, swarm_id: str | None) -> dict[tuple[str, str], Recorded]:
+def from_state(saved: Saved, swarm_id: str | None) -> dict[tuple[str, str], DockerObject]:
     """Returns the objects of one swarm by kind and Docker name."""
-    records = Record.all(identities.of_stacks(saved, swarm_id))
+    objects = DockerObject.all(identities.of_stacks(saved, swarm_id))
     # A failed run may have moved only a part of a stack to a new swarm.
-    recorded = recorded_in([one.resource for one in records if one.swarm_id in (None, swarm_id)])
+    recorded = [old for old in objects if old.swarm_id in (None, swarm_id)]
     # Until a run has succeeded, the state has a missing object beside its adopted successor.
     recorded.sort(key=lambda old: old.is_adopted)
-    return {(old.kind, old.name): old for old in recorded if not old.is_job}
+    return {(old.kind, old.name): old for old in recorded}
 
 
 def others_services(spec: StackSpec, verdict: Verdict) -> list[str]:

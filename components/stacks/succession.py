@@ -26,7 +26,7 @@ from components.state.records import Saved
 from components.state.stacks import ServiceRecord
 from components.swarm import Swarm
 from components.unrecorded.ledger import Ledger
-from components.unrecorded.objects import Found, Wanted, recorded_in
+from components.unrecorded.objects import Found, Wanted
 from components.unrecorded.verdict import Verdict
 
 T = TypeVar("T")
@@ -295,7 +295,7 @@ def _plans_for(saved: Saved, specs: Mapping[str, StackSpec], verdict: Verdict) -
         forced={
             *services.may_be_stopped,
             *converted,
-            *Ledger.read(saved).displaced_jobs(recorded_in(saved)),
+            *Ledger.read(saved).displaced_jobs(saved),
             *network_plan.users(saved, [*of_networks.removed, *emptied]),
             *network_plan.reattached(saved, specs),
         },

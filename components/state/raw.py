@@ -1,7 +1,6 @@
 """Pulumi's JSON form of a resource. Only this package may import this module."""
 
 import json
-from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any, Final, Generic, Never, NewType, Protocol, TypeVar, cast
 
@@ -94,8 +93,3 @@ def _unwrapped(value: Any) -> Any:
 def dynamic(noun: str) -> str:
     """Returns the type of one of cloudlet's dynamic resources, such as ``RollCall``."""
     return f"pulumi-python:dynamic/cloudlet:{noun}"
-
-
-def of_type(resources: Iterable[Any], *nouns: str) -> list[dict[str, Any]]:
-    """Returns cloudlet's dynamic resources of these types, for an edit."""
-    return [resource for resource in resources if resource["type"] in map(dynamic, nouns)]

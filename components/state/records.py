@@ -8,7 +8,7 @@ A record declares where the state has each of its values::
 
 from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, ClassVar, Self
+from typing import Any, ClassVar, Self, cast
 
 from .raw import Always, Maybe, SavedResource, at
 
@@ -42,7 +42,9 @@ class Record:
     @classmethod
     def all(cls, saved: Iterable[SavedResource]) -> list[Self]:
         """Returns the records of this class, in the state's order."""
-        return [cls(one) for one in saved if not cls.TYPES or at(one, "type") in cls.TYPES]
+        # Not through `at`, because a run calls this for each resource of a large lab.
+        types = cls.TYPES
+        return [cls(one) for one in saved if not types or cast("Props", one)["type"] in types]
 
     @property
     def noun(self) -> str:

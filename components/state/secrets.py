@@ -61,15 +61,15 @@ def _exposed_by_service(service_id: str, saved: Sequence[Any], news: Props) -> l
     return [name for name, strings in texts_by_setting(news).values() if strings & secrets]
 
 
-def has_definitions(saved: Sequence[Any]) -> bool:
+def has_definitions(saved: Saved) -> bool:
     """Returns whether :func:`remove_definitions` would change these resources."""
     return any(_with_definition(saved))
 
 
-def remove_definitions(saved: Sequence[Any]) -> None:
-    """Removes the first release's definitions from the resources, in place. Call it after `up`,
+def remove_definitions(state: Props) -> None:
+    """Removes the first release's definitions from a whole state, in place. Call it after `up`,
     which reads them to say which secrets to rotate."""
-    for inputs in _with_definition(saved):
+    for inputs in _with_definition(state["deployment"]["resources"]):
         image = inputs["taskSpec"]["containerSpec"]["image"]
         inputs["taskSpec"] = {"containerSpec": {"image": image}}
         if isinstance(inputs.get("labels"), list):

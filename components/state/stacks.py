@@ -50,6 +50,7 @@ class ServiceRecord(Record):
 
     TYPES = (dynamic("Drain"), dynamic("Rollout"))
 
+    kind = "services"
     name = Always[str]("inputs.service")
     service_id = Maybe[str]("inputs.service_id")
     # A job has one after its first rollout.
@@ -89,7 +90,7 @@ class DeployedService(ServiceRecord):
 
     @property
     def has_spec(self) -> bool:
-        return "Name" in (self.spec or ())
+        return at(self.resource, "inputs.spec.Name") is not None
 
     @property
     def is_compose(self) -> bool:
@@ -106,6 +107,7 @@ class DockerObject(Record):
 
     TYPES = (*_KINDS, dynamic("TakenOver"), dynamic("TemplatedContent"))
 
+    docker_id = Always[str]("id")
     mark = Maybe[str]("inputs.mark")
     data = Maybe[str]("inputs.data")
     driver = Maybe[str]("inputs.driver")

@@ -16,7 +16,7 @@ from components.volumes.scan_model import MOVING
 
 from . import swarms
 from .phones import DeployedPhone, PhoneComponent
-from .raw import SECRET, SavedResource, dynamic, of_type
+from .raw import SECRET, SavedResource, dynamic
 from .saved_state import resources_in
 from .swarms import DeployedMember, DeployedRegistry, DeployedSwarm
 
@@ -24,39 +24,39 @@ from .swarms import DeployedMember, DeployedRegistry, DeployedSwarm
 def replace_phone(state: Mapping[str, Any], phone: str, host_key: str) -> dict[str, Any]:
     """Returns the Pulumi state after another machine, with ``host_key``, has replaced ``phone``."""
     old = host_keys(state).get(phone, "")
-    without = copy.deepcopy(remove_phone(state, phone))
-    for resource in without["deployment"]["resources"]:
+    without = remove_phone(state, phone)
+    for resource in _resources(without):
         if _works_on(resource, phone):
             outputs = resource.setdefault("outputs", {})
             outputs[UNSETTLED] = True
             outputs[REPLACED] = sorted({*outputs.get(REPLACED, ()), phone})
     if not old or old == host_key:
         return without
-    return _with_lost_volumes(renew_key(without, old, host_key), phone)
+    changed = renew_key(without, old, host_key)
+    _mark_lost_volumes(changed, phone)
+    return changed
 
 
 def remove_phone(state: Mapping[str, Any], phone: str) -> dict[str, Any]:
     """Returns the Pulumi state without the phone's resources, its swarm membership, and the lab's
     registry if it was on this phone."""
+    changed = copy.deepcopy(dict(state))
+    resources = _resources(changed)
     removed: set[str] = set()
-    for resource in _resources(state):
+    for resource in resources:
         if resource.get("parent") in removed or _is_of(resource, phone):
             removed.add(resource["urn"])
-    kept = [
-        _without(resource, removed)
-        for resource in _resources(state)
-        if resource["urn"] not in removed
-    ]
-    return _with_resources(state, kept)
+    resources[:] = [_without(one, removed) for one in resources if one["urn"] not in removed]
+    return changed
 
 
 def as_workers(state: Mapping[str, Any], phones: Collection[str]) -> dict[str, Any]:
     """Returns the Pulumi state with these phones as workers, so `up` promotes them again."""
-    changed = [
-        _with(resource, role="worker") if _phone_of(resource) in phones else resource
-        for resource in _resources(state)
-    ]
-    return _with_resources(state, changed)
+    changed = copy.deepcopy(dict(state))
+    for resource in _resources(changed):
+        if _phone_of(resource) in phones:
+            _set(resource, role="worker")
+    return changed
 
 
 def with_known_manager(state: Mapping[str, Any], phone: str) -> dict[str, Any]:
@@ -81,13 +81,10 @@ def manager_addresses(state: Mapping[str, Any]) -> dict[str, str | None]:
 
 def with_images_to_check(state: Mapping[str, Any]) -> dict[str, Any]:
     """Returns a Pulumi state that makes `up` check that the registries still have each image."""
-    changed = [
-        _with(resource, **{RESTORED: True})
-        if resource["type"] in map(dynamic, ("Image", "LockedImages"))
-        else resource
-        for resource in _resources(state)
-    ]
-    return _with_resources(state, changed)
+    changed = copy.deepcopy(dict(state))
+    for resource in _of_type(changed, "Image", "LockedImages"):
+        _set(resource, **{RESTORED: True})
+    return changed
 
 
 def with_services_to_await(state: Mapping[str, Any]) -> dict[str, Any]:
@@ -221,12 +218,8 @@ def _resources(state: Mapping[str, Any]) -> list[dict[str, Any]]:
     return state["deployment"].get("resources") or []
 
 
-def _with_resources(state: Mapping[str, Any], resources: list[dict[str, Any]]) -> dict[str, Any]:
-    return {**state, "deployment": {**state["deployment"], "resources": resources}}
-
-
 def _of_type(state: Mapping[str, Any], *nouns: str) -> list[dict[str, Any]]:
-    return of_type(_resources(state), *nouns)
+    return [resource for resource in _resources(state) if resource["type"] in map(dynamic, nouns)]
 
 
 def _of_volumes(state: Mapping[str, Any]) -> list[dict[str, Any]]:
@@ -250,36 +243,26 @@ def _works_on(resource: Mapping[str, Any], phone: str) -> bool:
     return "phones" in inputs or ("phone" in inputs and resource.get("id") == phone)
 
 
-def _with_lost_volumes(state: Mapping[str, Any], phone: str) -> dict[str, Any]:
-    """Returns a Pulumi state that makes `up` check which volumes were lost with the old ``phone``.
+def _mark_lost_volumes(state: Mapping[str, Any], phone: str) -> None:
+    """Makes `up` check which volumes were lost with the old ``phone``.
     It clears the phone's host key in the volume resources' inputs, so Pulumi sees a change.
     Encrypted inputs need no edit, because their old host key already differs from the new one."""
-
-    def changed(resource: dict[str, Any]) -> dict[str, Any]:
-        is_record = resource["type"] in map(dynamic, ("Volumes", "LostVolumes"))
-        if is_record and SECRET not in json.dumps(resource["inputs"]["phones"]):
-            phones = [
-                {**recorded, "host": {**recorded["host"], "host_key": ""}}
-                if recorded["name"] == phone
-                else recorded
-                for recorded in resource["inputs"]["phones"]
-            ]
-            return _with(resource, phones=phones)
-        return resource
-
-    return _with_resources(state, [*map(changed, _resources(state))])
+    for resource in _of_type(state, "Volumes", "LostVolumes"):
+        phones = resource["inputs"]["phones"]
+        if SECRET not in json.dumps(phones):
+            for recorded in phones:
+                if recorded["name"] == phone:
+                    recorded["host"]["host_key"] = ""
+            _set(resource, phones=phones)
 
 
 def _phone_of(resource: Mapping[str, Any]) -> str:
     return next((member.name for member in DeployedMember.all([SavedResource(resource)])), "")
 
 
-def _with(resource: Mapping[str, Any], **properties: Any) -> dict[str, Any]:
-    return {
-        **resource,
-        "inputs": {**resource["inputs"], **properties},
-        "outputs": {**(resource.get("outputs") or {}), **properties},
-    }
+def _set(resource: dict[str, Any], **properties: Any) -> None:
+    for part in ("inputs", "outputs"):
+        resource[part] = {**(resource.get(part) or {}), **properties}
 
 
 def _without(resource: Mapping[str, Any], removed: Collection[str]) -> dict[str, Any]:

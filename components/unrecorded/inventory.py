@@ -18,7 +18,7 @@ from components.remote.swarm_api import Access, manager_of
 from components.services import marks
 from components.state import identities
 from components.state.records import Saved
-from components.state.stacks import DeployedService
+from components.state.stacks import DeployedService, DockerObject
 from components.storage.declared_stacks import DeclaredStacks
 from components.storage.in_program import logger
 
@@ -90,7 +90,7 @@ class Inventory:
             recorded = recorded_in(identities.stack(saved, swarm_id, stack))
             # An object that has become external is the user's from now on.
             external = {name for one in self._stacks.values() for name in one.external}
-            kept = {old.id for old in recorded if (old.kind, old.name) in external}
+            kept = {old.docker_id for old in recorded if (old.kind, old.name) in external}
             deleted = unshared_ids(saved) - kept
             # Each stack enters all unrecorded objects, because theirs may have left the files.
             ids = Ledger.read(saved).ids_among(recorded, wanted, deleted) | verdict.own
@@ -169,11 +169,10 @@ class Inventory:
 
 def _is_settled(saved: Saved, wanted: Sequence[Wanted]) -> bool:
     """Returns whether the state alone shows that the swarm needs no repair."""
-    recorded = recorded_in(saved)
-    services = {old.id for old in recorded if old.kind == "services" and not old.is_job}
+    services = {old.id for old in DockerObject.all(saved) if old.kind == "services"}
     rolled_out = {one.service_id for one in DeployedService.all(saved) if not one.awaits_successor}
     return (
-        Ledger.read(saved).agrees_with(recorded, wanted)
+        Ledger.read(saved).agrees_with(recorded_in(saved), wanted)
         # A rollout is a service's last resource to be created, and its first to be deleted.
         and services <= rolled_out
         and not undeletable_ids(saved)

@@ -6,7 +6,7 @@ So before a stack changes, its ``Compatibility`` saves the marks that the run ma
 ids that it has. A lost or outdated state lacks those of later runs, and so removes nothing.
 """
 
-from collections.abc import Collection, Container, Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Self, TypedDict
 
@@ -14,7 +14,7 @@ from components.services import marks
 from components.state.records import Saved
 from components.state.stacks import DeployedFixedNames, DeployedStack
 
-from .objects import Found, Recorded, Wanted
+from .objects import Found, Recorded, Wanted, jobs_in
 
 # The input of a ``Compatibility``.
 LEDGER = "ledger"
@@ -68,7 +68,7 @@ class Ledger:
         names = {(old.kind, old.name) for old in recorded}
         return (
             sorted(self.marks) == marks_of(wanted)
-            and self.ids <= {old.id for old in recorded}
+            and self.ids <= {old.docker_id for old in recorded}
             # The first test is only the quicker one.
             and all(
                 (new.kind, new.name) in names or any(new.has_name(*name) for name in names)
@@ -76,30 +76,33 @@ class Ledger:
             )
         )
 
-    def displaced_jobs(self, recorded: Iterable[Recorded]) -> set[str]:
+    def displaced_jobs(self, saved: Saved) -> set[str]:
         """Returns the state's jobs that a run may have deleted, to give a service their name."""
         return {
             old.name
-            for old in recorded
+            for old in jobs_in(saved)
             for mode in ("replicated", "global")
-            if old.is_job and f"services/{marks.of_service(old.name, mode)}" in self.marks
+            if f"services/{marks.of_service(old.name, mode)}" in self.marks
         }
 
     def ids_among(
-        self, recorded: Iterable[Recorded], wanted: Collection[Wanted], deleted: Container[str] = ()
+        self,
+        recorded: Iterable[Recorded],
+        wanted: Collection[Wanted],
+        deleted: Collection[str] = (),
     ) -> set[str]:
         """Returns the ids to enter for a stack. Its user's program may add objects of its own. A
         retained object leaves the ledger with the files, unless its id is among the ``deleted``."""
         announced = {name for mark in self.marks for name in marks.names(mark.partition("/")[2])}
 
         def is_leaving(old: Recorded) -> bool:
-            is_own = old.id in self.ids or old.name in announced
-            return is_own and (not old.is_retained or old.id in deleted)
+            is_own = old.docker_id in self.ids or old.name in announced
+            return is_own and (not old.is_retained or old.docker_id in deleted)
 
         return {
-            old.id
+            old.docker_id
             for old in recorded
-            if old.id
+            if old.docker_id
             if any(new.has_name(old.kind, old.name) for new in wanted) or is_leaving(old)
         }
 

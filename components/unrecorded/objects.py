@@ -21,6 +21,7 @@ from components.state.stacks import (
 
 # As in the paths of Docker's API. Services come first, because they use the others.
 KINDS = ("services", "networks", "secrets", "configs")
+Recorded = DockerObject | ServiceRecord
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -148,44 +149,14 @@ def external_names(spec: StackSpec) -> set[tuple[str, str]]:
     }
 
 
-@dataclass(frozen=True, kw_only=True)
-class Recorded:
-    """An object in the state. ``id`` is empty for a job whose first rollout has not succeeded.
-    Pulumi forgets an object that ``is_retained``, instead of deleting it."""
-
-    kind: str
-    name: str
-    id: str
-    is_job: bool = False
-    is_adopted: bool = False
-    is_retained: bool = False
+def jobs_in(saved: Saved) -> list[ServiceRecord]:
+    """Returns the records of the jobs, which have no resource of their own."""
+    return [old for old in ServiceRecord.all(saved) if not old.service_id]
 
 
 def recorded_in(saved: Saved) -> list[Recorded]:
     """Returns the objects that the ``saved`` resources create and delete."""
-    objects = [
-        Recorded(
-            kind=old.kind,
-            name=old.name,
-            id=old.id,
-            is_adopted=old.is_adopted,
-            is_retained=bool(old.is_retained),
-        )
-        for old in DockerObject.all(saved)
-    ]
-    # A job has no resource of its own.
-    jobs = [
-        Recorded(
-            kind="services",
-            name=old.name,
-            id=old.docker_id or "",
-            is_job=True,
-            is_retained=bool(old.is_retained),
-        )
-        for old in ServiceRecord.all(saved)
-        if not old.service_id
-    ]
-    return objects + jobs
+    return [*DockerObject.all(saved), *jobs_in(saved)]
 
 
 def undeletable_ids(saved: Saved) -> set[str]:
@@ -193,7 +164,7 @@ def undeletable_ids(saved: Saved) -> set[str]:
     before their ``Drain`` or ``SharedObject``."""
     deletable = {drain.service_id for drain in DeployedDrain.all(saved) if drain.service_id}
     deletable |= {shared.id for shared in DeployedSharedObject.all(saved)}
-    return {old.id for old in recorded_in(saved) if old.is_retained and not old.is_job} - deletable
+    return {old.id for old in DockerObject.all(saved) if old.is_retained} - deletable
 
 
 def unshared_ids(saved: Saved) -> set[str]:

@@ -18,7 +18,7 @@ from components.state.records import Saved
 from components.state.stacks import ServiceRecord
 
 from .ledger import Ledger
-from .objects import Found, Wanted, recorded_in, undeletable_ids
+from .objects import Found, Wanted, jobs_in, recorded_in, undeletable_ids
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -75,7 +75,8 @@ def judge(
     unrecorded = _unrecorded(swarm, saved, ledger)
     own = frozenset(old.id for old in unrecorded if ledger.owns(old))
     verdict = Verdict(unrecorded={(old.kind, old.name): old for old in unrecorded}, own=own)
-    strays, ids = verdict.unwanted(wanted, external), {old.id for old in recorded if old.id}
+    strays = verdict.unwanted(wanted, external)
+    ids = {old.docker_id for old in recorded if old.docker_id}
     staying = [old for old in swarm if (old.id in ids or old.id in own) and old not in strays]
     return replace(
         verdict,
@@ -86,12 +87,11 @@ def judge(
 
 
 def _unrecorded(swarm: Sequence[Found], saved: Saved, ledger: Ledger) -> list[Found]:
-    recorded, undeletable = recorded_in(saved), undeletable_ids(saved)
-    ids = {old.id for old in recorded}
+    ids, undeletable = {old.docker_id for old in recorded_in(saved)}, undeletable_ids(saved)
     # A record does not count if its deletion would leave the object behind.
     ids -= {old.id for old in swarm if old.id in undeletable and ledger.owns(old)}
     # The id of a job is known only after its rollout.
-    jobs = {old.name for old in recorded if old.is_job}
+    jobs = {old.name for old in jobs_in(saved)}
     return [old for old in swarm if old.id not in ids and not (old.is_job and old.name in jobs)]
 
 

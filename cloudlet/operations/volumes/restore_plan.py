@@ -104,7 +104,7 @@ def with_external_backups(
 
 def with_defining_stacks(backup: Backup) -> Backup:
     """Corrects the stack of each shared volume. Older releases saved any stack that mounts it."""
-    groups = conflicts.groups_of(conflicts.readable(homes.stored_outputs(backup.state)))
+    groups = conflicts.groups_of(homes.stored_outputs(backup.state))
     labels = {
         name: volume_labels for group in groups for name, volume_labels in group.volumes.items()
     }

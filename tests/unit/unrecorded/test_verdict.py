@@ -199,9 +199,9 @@ def test_a_job_belongs_to_the_state_as_soon_as_its_rollout_begins():
     job.spec["Mode"] = {"ReplicatedJob": {}}
     assert verdict(job, [announced(), drain]) == Verdict(strays=[], unfinished=[])
     assert verdict(made("services"), [announced(), drain]).strays == [made("services")]
-    assert Ledger.read([announced()]).displaced_jobs(recorded_in([drain])) == {"shop_web"}
+    assert Ledger.read([announced()]).displaced_jobs([drain]) == {"shop_web"}
     as_job = ledger(marks_of(wanted_by(stack(SHOP.replace("replicated", "replicated-job")))))
-    assert not Ledger.read([as_job]).displaced_jobs(recorded_in([drain]))
+    assert not Ledger.read([as_job]).displaced_jobs([drain])
 
 
 def test_the_state_of_an_older_release_knows_its_secrets_with_a_fixed_name():

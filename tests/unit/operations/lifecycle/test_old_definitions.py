@@ -20,7 +20,7 @@ def test_only_cloudlets_services_lose_their_definition_and_only_once():
     greeting = next(it for it in services if "GREETING" in json.dumps(it["inputs"]))
     saved.append(users_own := copy.deepcopy(greeting) | {"id": "of-the-user"})
     assert secrets.has_definitions(saved)
-    secrets.remove_definitions(saved)
+    secrets.remove_definitions(state)
     assert not secrets.has_definitions(saved)
     assert {key for it in services for key in it["inputs"]["taskSpec"]["containerSpec"]} == {
         "image"
