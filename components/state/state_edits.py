@@ -41,12 +41,12 @@ def remove_phone(state: Mapping[str, Any], phone: str) -> dict[str, Any]:
     """Returns the Pulumi state without the phone's resources, its swarm membership, and the lab's
     registry if it was on this phone."""
     changed = copy.deepcopy(dict(state))
-    resources = _resources(changed)
     removed: set[str] = set()
-    for resource in resources:
+    for resource in _resources(changed):
         if resource.get("parent") in removed or _is_of(resource, phone):
             removed.add(resource["urn"])
-    resources[:] = [_without(one, removed) for one in resources if one["urn"] not in removed]
+    kept = (resource for resource in _resources(changed) if resource["urn"] not in removed)
+    changed["deployment"]["resources"] = [_without(resource, removed) for resource in kept]
     return changed
 
 

@@ -24,6 +24,7 @@ from components.remote.ssh import PhoneError
 from components.run import begin_run
 from components.stacks import rollout_plan
 from components.state import state_edits
+from components.state.phones import DeployedCondition
 from components.volumes import version_messages
 from tests import library_example
 
@@ -221,3 +222,12 @@ def test_a_key_in_a_scripts_error_becomes_the_argument():
 def test_a_quoted_log_keeps_its_words(capsys):
     dynamic.echo(line := "web printed: cannot open the lab's file ssh.admins")
     assert capsys.readouterr().out == f"{line}\n"
+
+
+def test_a_phone_that_an_older_release_has_set_up_may_charge_fully():
+    kind = DeployedCondition.TYPES[0]
+    saved = [
+        {"type": kind, "inputs": {"programs": {"battery.ceiling": 80}}},
+        {"type": kind, "inputs": {}},
+    ]
+    assert program_lab._battery(saved).ceiling == 100
