@@ -69,7 +69,9 @@ def test_a_refresh_names_each_missing_part_of_copies_and_up_puts_it_back(reached
     provider.create(COPIES)
     assert drift(provider, COPIES | {"environment": {"A": "1", "B": "2"}}) == ""
     made = [it for it in reached.root.rglob("*") if "copies" in str(it.relative_to(reached.root))]
-    parts = [it for it in made if it.is_file()] + [reached.state / "cloudlet-copies.on"]
+    # The program deletes the mark `new-keys` as soon as it has read it.
+    files = [path for path in made if path.is_file() and path.name != "new-keys"]
+    parts = [*files, reached.state / "cloudlet-copies.on"]
     assert len(parts) > 10
     for part in parts:
         part.unlink()
