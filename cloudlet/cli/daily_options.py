@@ -1,6 +1,7 @@
 """Arguments and options of the commands for one service, such as `exec` and `logs`."""
 
 import re
+import sys
 from collections.abc import Callable
 from datetime import datetime
 from typing import Any, Final
@@ -16,6 +17,33 @@ from components.project.selection import default_lab
 from . import completers, options
 
 _DURATION: Final = re.compile(r"([0-9]{1,6}(ms|[hms]))+")
+
+
+class EndsAtCommand(click.Command):
+    """A Click command that passes all words from the argument COMMAND on to the container. Its own
+    options may come before or after the argument SERVICE."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        valued = {
+            name
+            for option in self.params
+            if isinstance(option, click.Option) and not option.is_flag
+            for name in option.opts
+        }
+        before_dashes = args[: args.index("--")] if "--" in args else args
+        plain = [
+            place
+            for place, word in enumerate(before_dashes)
+            if not word.startswith("-") and not (place and before_dashes[place - 1] in valued)
+        ]
+        if len(plain) > 1:
+            if any(word.partition("=")[0] == "--stack" for word in before_dashes[plain[1] :]):
+                raise click.UsageError(
+                    "write --stack before the command that you run. If it is that command's own "
+                    "option, write -- before the command"
+                )
+            args = [*args[: plain[1]], "--", *args[plain[1] :]]
+        return super().parse_args(ctx, args)
 
 
 def lab_settings(context: click.Context) -> dict[str, Any]:
@@ -76,6 +104,22 @@ def ports(text: str) -> str:
     return text
 
 
+def terminal(handler: Callable[..., Any]) -> Callable[..., Any]:
+    """Declares --no-tty. Accepts -it out of habit from Docker, as a terminal is detected anyway."""
+    for letter in "ti":
+        handler = click.option(f"-{letter}", is_flag=True, hidden=True, expose_value=False)(handler)
+    text = "Give the command no terminal."
+    return click.option("-T", "--no-tty", is_flag=True, help=text)(handler)
+
+
+def has_terminal(*, no_tty: bool) -> bool:
+    """Returns whether a container's command gets a pseudo-terminal. That would change the line
+    endings of a dump that is redirected to a file."""
+    return sys.stdin.isatty() and sys.stdout.isatty() and not no_tty
+
+
+command_words = click.argument("cmd", nargs=-1, metavar="[COMMAND]...")
+user = click.option("-u", "--user", default="", help="Run it as this user of the container.")
 wide = click.option("--wide", is_flag=True, help="Show all columns, and wrap no line.")
 as_json = click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 phone = options.phone_option("Use the task on this phone.")

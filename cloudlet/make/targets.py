@@ -152,7 +152,14 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
     "logs": [_SERVICE, _option("SINCE"), _option("TAIL"), _flag("NO_FOLLOW"), _flag("TIMESTAMPS")],
     "exec": [_SERVICE, _option("PHONE"), _option("TASK_USER", "--user"), _flag("NO_TTY")],
     "restart": [_SERVICE],
-    "run": [_SERVICE],
+    "run": [
+        _SERVICE,
+        _option("PHONE", from_environment=False),
+        _option("TASK_USER", "--user", from_environment=False),
+        _flag("READ_ONLY", from_environment=False),
+        _flag("NO_TTY"),
+        _YES,
+    ],
     "forward": [_SERVICE, _argument("PORT"), _option("PHONE")],
     "secret": [_option("GET", "get", from_environment=False), _option("SET", "set")],
     "shell": [_PHONE],
@@ -185,7 +192,7 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
     "lab": [],
 }
 # These targets also take CMD, a line for a shell.
-WITH_SHELL_LINE: Final = ("exec", "shell")
+WITH_SHELL_LINE: Final = ("exec", "run", "shell")
 
 
 def command(target: str, make: MakeCall) -> list[str]:
@@ -213,6 +220,10 @@ def command(target: str, make: MakeCall) -> list[str]:
         if len(words) != 2:
             raise UsageError("write `make secret GET=NAME` or `make secret SET=NAME`")
         return [target, *words, *lab]
+    elif target == "run":
+        # A CMD in the environment must not replace a job. An entrypoint may not run its arguments.
+        if "CMD" in make.given and (line := make.value("FROM_MAKE_CMD")):
+            words += ["--entrypoint=", "--", "sh", "-c", line]
     elif target in WITH_SHELL_LINE and (line := make.value("FROM_MAKE_CMD")):
         words += ["--", "sh", "-c", line]
     return [target, *lab, *words]

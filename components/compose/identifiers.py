@@ -46,6 +46,8 @@ RESULTS_LABEL = "cloudlet.schedule.results"
 # The labels of a service that its file does not have, and that each update keeps.
 KEPT_LABELS = (MARK_LABEL, RESULTS_LABEL)
 RUN_LABEL = "cloudlet.run"
+# The service and the container of a one-off command have this label, with their service's name.
+ONE_OFF_LABEL = "cloudlet.one-off"
 # Marks a job whose runs cannot overlap, because it has a guard port and a pinned volume.
 GUARDED_LABEL = "cloudlet.schedule.guarded"
 # Tells monitoring that the service is healthy during its restart delay (services/periodic.py).

@@ -22,7 +22,7 @@ _ARGUMENTS: Final = {
     "file": ("backup", "report"),
     "from": (),
     "name": ("add",),
-    "phone": ("restore", "drill", "cp"),
+    "phone": ("restore", "drill", "cp", "run"),
     "port": (),
     "service": (),
     "to": (),

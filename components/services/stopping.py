@@ -94,7 +94,7 @@ def _stop_tasks(manager: Engine, service: str) -> None:
     shutdown = _TaskShutdown(manager, service, inspected)
     job_runs.stop(manager, service, _without_tasks)
     missed_stops.repeat(manager, service)
-    if not wait_past_stall(shutdown.advance, _grace_seconds(spec["TaskTemplate"]) + 60, every=0.5):
+    if not wait_past_stall(shutdown.advance, grace_seconds(spec["TaskTemplate"]) + 60, every=0.5):
         echo(
             f"{spec['Name']}: some tasks still run on phones that do not answer; they "
             "stop when those phones are back"
@@ -169,7 +169,7 @@ def await_no_tasks(
         )
 
     missed_stops.repeat(manager, spec["Name"], is_cancelled)
-    seconds = _grace_seconds(spec["TaskTemplate"]) + 60
+    seconds = grace_seconds(spec["TaskTemplate"]) + 60
     if not wait_past_stall(lambda: has_ended() or is_cancelled(), seconds, every=0.5):
         raise PhoneError(f"{spec['Name']}: a task did not stop within {seconds:.0f} s; try again")
 
@@ -192,7 +192,7 @@ def await_no_containers(manager: Engine, spec: ServiceSpec, tasks: Sequence[Task
     def have_ended() -> bool:
         return not any(task_ids & running.keys() for running in map_all(_containers, hosts))
 
-    seconds = _grace_seconds(spec["TaskTemplate"]) + 60
+    seconds = grace_seconds(spec["TaskTemplate"]) + 60
     if not wait_past_stall(have_ended, seconds, every=0.25):
         raise PhoneError(f"{spec['Name']}: a task did not stop within {seconds:.0f} s; try again")
 
@@ -207,7 +207,7 @@ def stop_all(manager: Engine, hosts: Sequence[Host]) -> None:
         update_spec(manager, f"/services/{service}", _without_tasks)
     for service in services:
         missed_stops.repeat(manager, service)
-    grace = {task["ID"]: _grace_seconds(task["Spec"]) for task in manager.get("/tasks")}
+    grace = {task["ID"]: grace_seconds(task["Spec"]) for task in manager.get("/tasks")}
     stop_containers(hosts, grace)
 
 
@@ -221,7 +221,8 @@ def stop_containers(hosts: Sequence[Host], grace: Mapping[str, float]) -> None:
     map_all(lambda arguments: _stop(*arguments), running)
 
 
-def _grace_seconds(task_spec: TaskSpec) -> float:
+def grace_seconds(task_spec: TaskSpec) -> float:
+    """Returns a task's ``stop_grace_period``."""
     container = task_spec.get("ContainerSpec") or {}
     return container.get("StopGracePeriod", GRACE_SECONDS * SECOND) / SECOND
 
@@ -237,9 +238,9 @@ def _containers(host: Host) -> dict[str, str]:
         return {}
 
 
-def _stop(host: Host, container: str, grace_seconds: float) -> None:
+def _stop(host: Host, container: str, seconds: float) -> None:
     try:
-        with engine(host, REQUEST_TIMEOUT_SECONDS + grace_seconds) as phone:
-            phone.post(f"/containers/{container}/stop", t=int(grace_seconds))
+        with engine(host, REQUEST_TIMEOUT_SECONDS + seconds) as phone:
+            phone.post(f"/containers/{container}/stop", t=int(seconds))
     except PhoneError as error:
         echo(str(error))

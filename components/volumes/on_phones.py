@@ -3,7 +3,7 @@
 import time
 from collections.abc import Collection, Mapping
 
-from components.compose.identifiers import NAMESPACE_LABEL
+from components.compose.identifiers import NAMESPACE_LABEL, ONE_OFF_LABEL
 from components.failover.lineage import Generation
 from components.remote.engine_api import REQUEST_TIMEOUT_SECONDS, engine
 from components.remote.parallel import map_all
@@ -30,12 +30,13 @@ def users(host: Host, seconds: float = REQUEST_TIMEOUT_SECONDS) -> dict[str, set
 
 
 def unmanaged_users(host: Host, volume: str) -> list[str]:
-    """Returns the running containers that mount the volume, and belong to no service."""
+    """Returns the running containers that mount the volume, and belong to no service, or are
+    those of `run`."""
     with engine(host) as client:
         return [
             container["Names"][0].lstrip("/")
             for container in client.get("/containers/json")
-            if _SERVICE_LABEL not in container["Labels"]
+            if _SERVICE_LABEL not in container["Labels"] or ONE_OFF_LABEL in container["Labels"]
             if any(mount.get("Name") == volume for mount in container["Mounts"])
         ]
 

@@ -1,12 +1,59 @@
+import shlex
+import sys
+from functools import partial
+
+import click
+
 from cloudlet.cli import daily_options, options, prepare
 from cloudlet.cli.root import Section, command, echo
+from cloudlet.toolchain.terminal import say
 
 
-@command(Section.APPLICATIONS)
+def _words(line: str) -> list[str]:
+    try:
+        return shlex.split(line)
+    except ValueError:
+        raise click.BadParameter("a quote or backslash is left open") from None
+
+
+@command(Section.APPLICATIONS, cls=daily_options.EndsAtCommand)
 @daily_options.service()
+@daily_options.command_words
+@click.option("--entrypoint", type=_words, metavar="TEXT", help="Replace the entrypoint.")
+@click.option("--read-only", is_flag=True, help="Only read its data, so that the service goes on.")
+@options.phone_option("Start the container on this phone.")
+@daily_options.user
+@daily_options.terminal
+# Accepts --rm out of habit from Compose; the container is always removed.
+@click.option("--rm", is_flag=True, hidden=True, expose_value=False)
+@options.yes
 @options.stack
-def run(service: str, stack: str) -> None:
-    """Run a scheduled job now, and print its output."""
-    from cloudlet.operations.services import run_job
+def run(  # noqa: PLR0913, PLR0917  one for each option
+    service: str,
+    cmd: tuple[str, ...],
+    entrypoint: list[str] | None,
+    read_only: bool,
+    phone: str,
+    user: str,
+    no_tty: bool,
+    yes: bool,
+    stack: str,
+) -> int:
+    """Run a command in a new container of a service, or a scheduled job now.
 
-    run_job.run(prepare.reach(stack), service, echo)
+    The container has the service's image, environment, secrets, networks and volumes. A service
+    that writes to a volume stops until the command ends. Without COMMAND, the service's own command
+    runs; a scheduled job then runs as at its time, and its output is printed.
+    """
+    from cloudlet.operations.services import run_job, run_one_off
+    from components.services.one_off import OneOff
+
+    if entrypoint == [] and not cmd:
+        raise click.UsageError("with an empty --entrypoint, write a command")
+    lab = prepare.reach(stack, phone=phone)
+    asked = OneOff(command=cmd, entrypoint=entrypoint, user=user, phone=phone, read_only=read_only)
+    if asked == OneOff() and run_job.run_if_scheduled(lab, service, echo):
+        return 0
+    terminal = daily_options.has_terminal(no_tty=no_tty)
+    note = partial(say, file=sys.stderr)
+    return run_one_off.run(lab, service, asked, note, terminal=terminal, yes=yes)

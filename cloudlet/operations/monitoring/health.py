@@ -13,7 +13,7 @@ from cloudlet.operations.lifecycle.summary import forward_hint
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.operations.recorded import RecordedState, not_up
-from cloudlet.operations.services import failed_tasks, foreign, running
+from cloudlet.operations.services import failed_tasks, foreign, one_off_place, running
 from cloudlet.operations.services.running import SwarmSnapshot
 from cloudlet.operations.updates.problems import failed, unfinished
 from cloudlet.operations.volumes import backup_status, conflicts, standbys, unsaved
@@ -306,6 +306,7 @@ def notes(seen: HealthReport) -> list[str]:
             f'the page "{title}" is closed to the network; `{forward_hint(page)}` opens it here'
             for title, page in seen.lab.closed_pages.items()
         ),
+        *one_off_place.notes(seen.running or running.NOTHING),
         *foreign.note(service.name for service in unmanaged),
         *phone_problems.batteries(limits.ceiling, seen.cluster, untried=limits.untried_switches),
         *(comparison.message() for comparison in seen.compared if not comparison.newer),

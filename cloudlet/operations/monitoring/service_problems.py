@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.recorded import RecordedState
-from cloudlet.operations.services import failed_tasks
+from cloudlet.operations.services import failed_tasks, one_off_place
 from cloudlet.operations.services.foreign import is_foreign
 from cloudlet.operations.services.running import SwarmService, SwarmSnapshot
 from components.compose import Placement
@@ -56,7 +56,9 @@ def of_services(
     for name in missing(running, recorded):
         text = f"{name} is missing in the swarm; `{hint('refresh up')}` recreates it"
         yield Problem(kind="service-missing", subject=name, message=text)
-    for service in (service for service in running.services if not service.scheduled):
+    for service in running.services:
+        if service.scheduled or service.one_off_of:
+            continue
         # Failures before the last change were those of a different version.
         recent_failures = [
             failure
@@ -185,6 +187,8 @@ def _fault(
             f"was stopped for a handover by an `up` that did not succeed; run `{hint('up')}` "
             "again, with the corrected or the old files"
         )
+    if service.waiting and one_off_place.has_writer(service.name, running):
+        return "service-lacks-tasks", "waits until the command of `run` on its data has ended"
     if loop := _crash_loop(service, failures):
         last = loop[-1]
         error = failed_tasks.explain(last.error, service.name, running)

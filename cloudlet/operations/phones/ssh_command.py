@@ -35,11 +35,17 @@ def stream_output(host: Host, command: Sequence[str]) -> int:
 
     Raises like :func:`exec_ssh`.
     """
-    line = ssh_command(host, command, terminal=False)
     try:
-        return subprocess.run([_program(), *line[1:]], check=False).returncode
+        return run_attached(host, command, terminal=False)
     except KeyboardInterrupt:
         return 0
+
+
+def run_attached(host: Host, command: Sequence[str], *, terminal: bool) -> int:
+    """Runs ``command`` on the phone with this process's input and output, and returns its exit
+    code. Raises like :func:`exec_ssh`."""
+    line = ssh_command(host, command, terminal=terminal)
+    return subprocess.run([_program(), *line[1:]], check=False).returncode
 
 
 def _program() -> str:

@@ -13,7 +13,7 @@ from .running import SwarmService, SwarmSnapshot
 
 def is_foreign(service: SwarmService, recorded: RecordedState) -> bool:
     """Returns whether the service was deployed outside cloudlet; False until one `up` completes."""
-    return _is_unrecorded(service, recorded) and not service.filled_version
+    return _is_unrecorded(service, recorded) and not (service.filled_version or service.one_off_of)
 
 
 def old_fillers(running: SwarmSnapshot, recorded: RecordedState) -> Iterator[str]:

@@ -5,7 +5,7 @@ from contextlib import suppress
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import RecordedLab
-from components.project.hints import hint
+from components.compose.identifiers import NOWHERE
 from components.project.polling import Deadline, clock
 from components.remote.engine_api import Engine, engine
 from components.remote.ssh import PhoneError
@@ -22,19 +22,19 @@ from .logs import LINES
 POLL_SECONDS = 0.5
 
 
-def run(lab: RecordedLab, name: str, echo: Callable[[str], None]) -> None:
-    """Runs the job ``name``. Raises OperationError if it is no job, cannot start, or fails."""
+def run_if_scheduled(lab: RecordedLab, name: str, echo: Callable[[str], None]) -> bool:
+    """Runs the job ``name``, and returns False if that service is no scheduled job. Raises
+    OperationError if the job cannot start, or fails."""
     manager, snapshot = running.ask_manager(lab.managers)
     service = service_lookup.service(name, snapshot, lab.recorded)
-    service_lookup.refuse_stopped(service)
-    service_lookup.refuse_completed(service)
+    # A stopped job has no schedule, but is the only replicated service with this constraint.
+    if NOWHERE in service.constraints and "Replicated" in snapshot.spec_of(service)["Mode"]:
+        service_lookup.refuse_stopped(service)
     if service.scheduled is None:
-        raise OperationError(
-            f"{service.name} has no x-cloudlet-schedule; `{hint('restart', service=service.name)}` "
-            "starts it again"
-        )
+        return False
     with engine(manager) as client:
         run_once(client, service.name, echo)
+    return True
 
 
 def run_once(

@@ -10,6 +10,7 @@ from components.compose.data_folders import RELEASE_LABEL
 from components.compose.identifiers import (
     GUARD_PORTS,
     NAMESPACE_LABEL,
+    ONE_OFF_LABEL,
     OWNER_STOPPED_LABEL,
     PAGE_LABEL,
 )
@@ -132,6 +133,8 @@ class SwarmService:
     filled_version: str = ""
     """For a release's filler: its version, which other services mount as one of ``subpaths``."""
     subpaths: Sequence[str] = ()
+    one_off_of: str = ""
+    """For the carrier of a one-off container: the service whose settings it has."""
 
     @property
     def is_done(self) -> bool:
@@ -166,6 +169,9 @@ class SwarmSnapshot:
     def of(self, service: str) -> list[Task]:
         tasks = (task for task in self.tasks if task.service == service)
         return sorted(tasks, key=lambda task: (task.slot, self.phone_of(task)))
+
+    def spec_of(self, service: SwarmService) -> ServiceSpec:
+        return next(item["Spec"] for item in self.service_objects if item["ID"] == service.id)
 
     def failed_of(self, service: str) -> list[Task]:
         """Returns the service's failed tasks, oldest first."""
@@ -329,6 +335,7 @@ def _service(
         is_stopped=OWNER_STOPPED_LABEL in labels,
         is_kept_ended=is_kept_ended(service),
         is_handed_over=Hold.HANDOVER in labels,
+        one_off_of=labels.get(ONE_OFF_LABEL, ""),
         filled_version=labels.get(RELEASE_LABEL, ""),
         subpaths=[
             path for mount in mounts if (path := mount.get("VolumeOptions", {}).get("Subpath"))

@@ -150,6 +150,7 @@ def test_a_command_for_a_phone_reaches_it_as_it_was_typed(checkout: Checkout) ->
         ("cp FROM=-a TO=music:/ YES=1", "cp --yes -- -a music:/"),
         ("logs SERVICE=web TAIL=5 NO_FOLLOW=1", "logs web --tail 5 --no-follow"),
         ("exec SERVICE=web CMD=id", "exec web -- sh -c id"),
+        ("run SERVICE=db READ_ONLY=1 CMD=id", "run db --read-only --entrypoint= -- sh -c id"),
         ("forward SERVICE=db PORT=1:2", "forward db 1:2"),
     ],
 )

@@ -63,7 +63,7 @@ def sent(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[Any]:
     return commands
 
 
-@pytest.mark.parametrize("command", ["restart", "run", "exec"])
+@pytest.mark.parametrize("command", ["restart", "exec"])
 def test_a_command_says_why_a_completed_service_does_not_run(command, monkeypatch, capsys) -> None:
     once = service("shop_once", 0)
     once["Spec"]["Labels"]["cloudlet.ended"] = "yes"

@@ -1,0 +1,183 @@
+"""Runs a command in a new container of a service, as ``docker compose run`` does.
+
+The container takes the guard port of a service that writes data. So Swarm itself keeps the service
+waiting, and starts it when the container has ended, whatever has become of this process.
+"""
+
+import secrets
+import shlex
+import sys
+from collections.abc import Callable, Generator
+from contextlib import ExitStack, contextmanager, redirect_stdout, suppress
+from http import HTTPStatus
+from threading import Event, Thread
+
+from cloudlet.operations import prompts
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import RecordedLab
+from cloudlet.operations.phones import ssh_command
+from components.compose.identifiers import ONE_OFF_LABEL
+from components.project.hints import hint, option_hint
+from components.project.polling import poll, wait_until
+from components.remote import shell
+from components.remote.engine_api import Engine, engine, suppress_status
+from components.remote.scripts import run_script
+from components.remote.ssh import Host, PhoneError, Session, connect, connection_error
+from components.remote.swarm_api import force_update, update_spec
+from components.remote.swarm_objects import ServiceSpec
+from components.services import job_runs, one_off, stopping
+from components.services.convergence import ALIVE
+from components.services.one_off import LEASE_SECONDS, OneOff
+from components.services.task_records import UNASSIGNED, container_id, is_wanted
+from components.services.verdict import SCHEDULING_TIMEOUT_SECONDS
+from components.volumes import anonymous_volumes
+
+from . import one_off_place, running, service_lookup
+from .one_off_place import Place
+
+_SCRIPT = "one_off.sh"
+_RENEW_SECONDS = 5.0
+
+
+def run(
+    lab: RecordedLab,
+    name: str,
+    asked: OneOff,
+    echo: Callable[[str], None],
+    *,
+    terminal: bool,
+    yes: bool,
+) -> int:
+    """Returns the command's exit code. ``echo`` must not print to stdout, which is the command's.
+
+    Raises:
+        OperationError: the container cannot start, or the user has declined to stop the service.
+    """
+    manager, snapshot = running.ask_manager(lab.managers)
+    service = service_lookup.service(name, snapshot, lab.recorded)
+    with engine(manager) as client:
+        for left in one_off_place.ended(snapshot):
+            _delete(client, left.name)
+        place = one_off_place.choose(service, snapshot, asked, lab.hosts)
+        if place.stops_service:
+            anonymous_volumes.refuse_stop(
+                client, lab.hosts, [service.name], lab.configured.all_stacks
+            )
+        if place.stops_service and not yes:
+            _confirm(place, snapshot, job_runs.time_of(client))
+    host, carrier = lab.hosts[place.phone], one_off.name_for(service.name, secrets.token_hex(3))
+    with ExitStack() as stack:
+        phone = stack.enter_context(connect(host))
+        busybox = run_script(phone, _SCRIPT, "busybox_files", root=False).splitlines()
+        spec = one_off.carrier(place.spec, asked, name=carrier, node=place.node, busybox=busybox)
+        remover = shell.command("remove_after", carrier, str(LEASE_SECONDS))
+        session = stack.enter_context(connect(manager))
+        stack.enter_context(_lease(session, remover, shell.script(_SCRIPT)))
+        stack.callback(_remove, lab, host, spec, echo)
+        with engine(manager) as client:
+            client.post("/services/create", spec)
+            container = _await_start(client, carrier, place, echo)
+        attach = shlex.join(["docker", "attach", "--sig-proxy=false", container])
+        stack.enter_context(_lease(phone, attach))
+        with engine(host) as client:
+            image = client.get(f"/containers/{container}/json")["Image"]
+            defaults = client.get(f"/images/{image}/json")["Config"]
+        line = one_off.exec_line(
+            place.spec,
+            asked,
+            container,
+            image_entrypoint=defaults.get("Entrypoint") or (),
+            image_command=defaults.get("Cmd") or (),
+            terminal=terminal,
+        )
+        return ssh_command.run_attached(host, line, terminal=terminal)
+
+
+def _confirm(place: Place, snapshot: running.SwarmSnapshot, now: float) -> None:
+    name = place.spec["Name"]
+    if one_off_place.is_working(name, place.node, snapshot, now):
+        with redirect_stdout(sys.stderr):
+            prompts.confirm(
+                f"{name} runs, and its data has only one writer, so it stops until the command "
+                f"ends. With {option_hint('read_only')}, it goes on, and the command can only read "
+                "its files.",
+                yes=False,
+            )
+
+
+@contextmanager
+def _lease(session: Session, command: str, script: str = "") -> Generator[None]:
+    """Sends a line to a command every few seconds. Waits for the first line of a ``script``."""
+    channel, ended = session.open_channel(command), Event()
+
+    def renew() -> None:
+        with suppress(OSError, EOFError):
+            while not ended.wait(_RENEW_SECONDS):
+                channel.sendall(b"\n")
+
+    try:
+        channel.settimeout(LEASE_SECONDS)
+        channel.sendall(f"{script}\n".encode())
+        if script and not channel.recv(1):
+            raise EOFError
+    except (OSError, EOFError) as error:
+        raise connection_error(session.host, error) from None
+    Thread(target=renew, daemon=True).start()
+    try:
+        yield
+    finally:
+        ended.set()
+
+
+def _await_start(manager: Engine, carrier: str, place: Place, echo: Callable[[str], None]) -> str:
+    """Returns the id of the running container. Replaces each task that has the guard port."""
+    name, why = place.spec["Name"], "Swarm has made no task"
+    replaced: set[str] = set()
+    seconds = SCHEDULING_TIMEOUT_SECONDS + stopping.grace_seconds(place.spec["TaskTemplate"])
+    for deadline in poll(seconds, every=0.25):
+        for task in manager.get("/tasks", filters={"service": [carrier]}):
+            state = task["Status"]["State"]
+            why = task["Status"].get("Err") or f"its task is {state}"
+            if state == "running":
+                return container_id(task)
+            if state in ALIVE:
+                # The phone may have to pull the image.
+                deadline.restart()
+            elif state not in UNASSIGNED:
+                raise OperationError(f"the container cannot start on {place.phone}: {why}")
+        if place.stops_service and "already in use" in why:
+            tasks = manager.get("/tasks", filters={"service": [name], "node": [place.node]})
+            holders = {
+                task["ID"] for task in tasks if is_wanted(task) and task["Status"]["State"] in ALIVE
+            }
+            if holders - replaced:
+                echo(f"stopping {name}; it starts again when the command has ended")
+                update_spec(manager, f"/services/{name}", force_update)
+                replaced |= holders
+    raise OperationError(
+        f"the container cannot start on {place.phone}: {why}; `{hint('status')}` may say more"
+    )
+
+
+def _remove(lab: RecordedLab, host: Host, spec: ServiceSpec, echo: Callable[[str], None]) -> None:
+    """Removes the carrier, and waits for its container. A failure keeps the command's exit code."""
+    name = spec["Name"]
+    filters = {"label": [f"com.docker.swarm.service.name={name}"]}
+    with suppress(PhoneError, OperationError):
+        with engine(running.ask_manager(lab.managers)[0]) as manager:
+            _delete(manager, name)
+        with engine(host) as phone:
+            if wait_until(
+                lambda: not phone.get("/containers/json", all=True, filters=filters),
+                stopping.grace_seconds(spec["TaskTemplate"]) + LEASE_SECONDS,
+            ):
+                return
+    echo(
+        f"warning: the container may still run on {host.name}; it ends by itself, and "
+        f"{spec['Labels'][ONE_OFF_LABEL]} goes on"
+    )
+
+
+def _delete(manager: Engine, carrier: str) -> None:
+    with suppress_status(HTTPStatus.NOT_FOUND):
+        manager.delete(f"/services/{carrier}")

@@ -1,0 +1,190 @@
+"""Describes the Swarm service that carries a one-off container of `run`. Does no I/O.
+
+Swarm gives secrets and networks only to tasks, but passes no input to a task's command. So the task
+only waits, with the phone's BusyBox because the image may have no shell, and `docker exec` runs the
+command in it (docs/internals/decisions/13-one-writer.md).
+"""
+
+import posixpath
+import shlex
+from collections.abc import Sequence
+from copy import deepcopy
+from dataclasses import dataclass
+from typing import cast
+
+from components.compose import Mount, storage
+from components.compose.identifiers import (
+    GUARD_PORTS,
+    LONGEST_SERVICE,
+    NOWHERE,
+    ONE_OFF_LABEL,
+    ONE_WRITER_LABEL,
+)
+from components.compose.labels import is_on
+from components.compose.model import MountType
+from components.remote.swarm_objects import MountSpec, PortSpec, ServiceSpec
+
+from .disk_marks import mounts_of
+from .docker_spec import constraints_of
+
+# The container ends, and its service is removed, after so long without a line from the client.
+LEASE_SECONDS = 60
+_TOOLS = "/.cloudlet"
+# The service's own words may have a secret, so they get to `docker exec` through this label.
+_WORDS_LABEL = "cloudlet.one-off.words"
+# The end of the first process would kill the command, so it first asks the command to stop.
+_WAIT = (
+    f"trap : TERM; while read -r -t {LEASE_SECONDS} line; do :; done; kill -TERM -1; "
+    f"n=0; while kill -0 -1 && [ $((n += 1)) -le {LEASE_SECONDS} ]; do read -r -t 1 line; done"
+)
+_EXEC = (
+    f"""own=$(docker inspect --format '{{{{index .Config.Labels "{_WORDS_LABEL}"}}}}' "$1") && """
+    'eval "exec docker exec $2 $own $3"'
+)
+
+
+@dataclass(frozen=True, kw_only=True)
+class OneOff:
+    """What the user asks for. As in Compose, ``command`` replaces the service's command, and an
+    ``entrypoint``, even an empty one, replaces its entrypoint and drops its command."""
+
+    command: Sequence[str] = ()
+    entrypoint: Sequence[str] | None = None
+    user: str = ""
+    phone: str = ""
+    read_only: bool = False
+
+
+def name_for(service: str, token: str) -> str:
+    """Names the carrier. The service's name comes last, as Docker's filters match prefixes."""
+    return f"run-{token}-{service}"[:LONGEST_SERVICE].rstrip("_-")
+
+
+def written_data(spec: ServiceSpec) -> list[MountSpec]:
+    """Returns the mounts through which a service writes to its phone's disk."""
+    return [mount for mount in mounts_of(spec) if _is_data(mount) and not mount.get("ReadOnly")]
+
+
+def written_sources(spec: ServiceSpec) -> set[str]:
+    """Returns the names or paths of the :func:`written_data`."""
+    return {mount.get("Source", "") for mount in written_data(spec)}
+
+
+def _is_data(mount: MountSpec) -> bool:
+    driver = mount.get("VolumeOptions", {}).get("DriverConfig", {})
+    return storage.is_local_data(
+        Mount(
+            type=cast("MountType", mount["Type"]),
+            source=mount.get("Source", ""),
+            target=mount["Target"],
+            volume_driver=driver.get("Name"),
+            volume_driver_options=driver.get("Options") or {},
+        )
+    )
+
+
+def must_be_alone(spec: ServiceSpec, asked: OneOff) -> bool:
+    """Returns whether the container and a task of the service must not run on one phone."""
+    wants_one_writer = is_on(spec.get("Labels") or {}, ONE_WRITER_LABEL, default=True)
+    return wants_one_writer and bool(written_data(spec)) and not asked.read_only
+
+
+def guard_of(spec: ServiceSpec) -> list[PortSpec]:
+    """Returns the host port that keeps the service's tasks apart, if it has one. That may be a real
+    port, so it leads to one on which nothing listens."""
+    ports = (spec.get("EndpointSpec") or {}).get("Ports") or ()
+    fixed = [port for port in ports if port["PublishMode"] == "host" and port.get("PublishedPort")]
+    return [{**port, "TargetPort": GUARD_PORTS[-1]} for port in fixed[:1]]
+
+
+def is_sole_writer(spec: ServiceSpec) -> bool:
+    """Returns whether this is a carrier that keeps a service off its data."""
+    return ONE_OFF_LABEL in (spec.get("Labels") or {}) and bool(guard_of(spec))
+
+
+def placement_of(spec: ServiceSpec) -> list[str]:
+    """Returns the service's constraints, without the one that keeps it stopped."""
+    return [constraint for constraint in constraints_of(spec) if constraint != NOWHERE]
+
+
+def carrier(
+    service: ServiceSpec, asked: OneOff, *, name: str, node: str, busybox: Sequence[str]
+) -> ServiceSpec:
+    """Returns the spec of the service that waits on ``node``. ``busybox`` has the paths of that
+    phone's BusyBox and its libraries.
+
+    It has no alias, route or stack, so it gets no traffic, and no command takes it for a stack's.
+    """
+    spec = deepcopy(service)
+    if asked.read_only:
+        for mount in written_data(spec):
+            mount["ReadOnly"] = True
+    task, label = spec["TaskTemplate"], {ONE_OFF_LABEL: service["Name"]}
+    container = task["ContainerSpec"]
+    tools = {path: f"{_TOOLS}/{posixpath.basename(path)}" for path in busybox}
+    container["Mounts"] = mounts_of(spec) + [
+        MountSpec(Type="bind", Source=path, Target=target, ReadOnly=True)
+        for path, target in tools.items()
+    ]
+    container["Labels"] = label | {_WORDS_LABEL: shlex.join(_own_words(service, asked))}
+    container["Command"], container["Args"] = _start([*tools.values()]), ["sh", "-c", _WAIT]
+    container["User"] = asked.user or container.get("User", "")
+    container["Healthcheck"] = {"Test": ["NONE"]}
+    container["OpenStdin"], container["TTY"], container["StopSignal"] = True, False, "SIGTERM"
+    task["Networks"] = [{**network, "Aliases": []} for network in task.get("Networks") or ()]
+    task["RestartPolicy"] = {"Condition": "none"}
+    task.pop("LogDriver", None)
+    # The phone may have no room for a second reservation.
+    task.get("Resources", {}).pop("Reservations", None)
+    # With the volumes' constraints, Swarm stops the container if a failover takes the data away.
+    task.setdefault("Placement", {})["Constraints"] = [*placement_of(spec), f"node.id == {node}"]
+    ports = guard_of(service) if must_be_alone(service, asked) else []
+    # Swarm schedules global tasks first, so this one gets the guard port before the service does.
+    return ServiceSpec(
+        Name=name,
+        Labels=label,
+        Mode={"Global": {}},
+        TaskTemplate=task,
+        EndpointSpec={"Mode": "dnsrr", "Ports": ports},
+    )
+
+
+def _start(files: Sequence[str]) -> list[str]:
+    """Returns the words that run BusyBox with its own loader and libraries, not the image's."""
+    program, *libraries = files
+    loader = next((file for file in libraries if file.startswith(f"{_TOOLS}/ld-")), None)
+    if not loader:
+        return [program]
+    # A library's file may not have the name by which the loader would look for it.
+    others = " ".join(file for file in libraries if file != loader)
+    return [loader, "--library-path", _TOOLS, "--preload", others, program]
+
+
+def _own_words(service: ServiceSpec, asked: OneOff) -> list[str]:
+    """Returns what remains of the entrypoint and command in the service's spec."""
+    if asked.entrypoint is not None:
+        return []
+    container = service["TaskTemplate"]["ContainerSpec"]
+    entrypoint = container.get("Command") or []
+    command = [] if asked.command else container.get("Args") or []
+    # One empty word means "no entrypoint".
+    return [*(entrypoint if entrypoint != [""] else ()), *command]
+
+
+def exec_line(
+    service: ServiceSpec,
+    asked: OneOff,
+    container: str,
+    *,
+    image_entrypoint: Sequence[str],
+    image_command: Sequence[str],
+    terminal: bool,
+) -> list[str]:
+    """Returns the command for the phone that runs the user's command in the ``container``."""
+    own = service["TaskTemplate"]["ContainerSpec"]
+    before, after = asked.entrypoint or (), asked.command
+    if asked.entrypoint is None and not own.get("Command"):
+        before = image_entrypoint
+        after = after or (() if own.get("Args") else image_command)
+    start = shlex.join(["-it" if terminal else "-i", container, *before])
+    return ["sh", "-c", _EXEC, "sh", container, start, shlex.join(after)]

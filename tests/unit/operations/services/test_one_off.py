@@ -1,0 +1,183 @@
+"""`run` gives a container a service's settings, and keeps it from being a second writer."""
+
+from __future__ import annotations
+
+import os
+import shlex
+import subprocess
+from typing import Any
+
+import pytest
+
+from cloudlet import cli
+from cloudlet.cli import prepare
+from cloudlet.make.targets import MakeCall, command
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import RecordedLab
+from cloudlet.operations.monitoring import service_problems
+from cloudlet.operations.recorded import RecordedState
+from cloudlet.operations.services import foreign, one_off_place, run_one_off, running
+from components.compose.identifiers import NOWHERE, ONE_WRITER_LABEL, OWNER_STOPPED_LABEL
+from components.services import one_off
+from components.services.holds import Hold
+from components.services.one_off import OneOff
+from tests.unit.operations_samples import lab
+from tests.unit.swarm_answers import NOW, Answer, service, swarm, task
+
+GUARD = {"Protocol": "udp", "TargetPort": 61234, "PublishedPort": 61234, "PublishMode": "host"}
+PHONES = ("phone-1", "phone-2")
+
+
+def database(**container: Any) -> Answer:
+    db = service("shop_db", EndpointSpec={"Ports": [GUARD]})
+    template = db["Spec"]["TaskTemplate"]
+    mounts = [{"Type": "volume", "Source": "shop_data", "Target": "/data"}]
+    template["ContainerSpec"] |= {"Mounts": mounts, **container}
+    template["Placement"] = {"Constraints": ["node.labels.cloudlet.phone == phone-2"]}
+    template["Networks"] = [{"Target": "back", "Aliases": ["db"]}]
+    return db
+
+
+def carrier(db: Answer, busybox: tuple[str, ...] = ("/bin/busybox",), **asked: Any) -> Any:
+    return one_off.carrier(
+        db["Spec"], OneOff(**asked), name="run-1-shop_db", node="id-phone-2", busybox=busybox
+    )
+
+
+def deployed(spec: Any) -> Answer:
+    return service(spec["Name"]) | {"Spec": spec}
+
+
+def place(db: Answer, tasks: list[Answer], *others: Answer, **asked: Any) -> one_off_place.Place:
+    seen = swarm([db, *others], tasks)
+    return one_off_place.choose(seen.services[-1], seen, OneOff(**asked), PHONES)
+
+
+def test_the_container_has_no_alias_label_or_health_check_of_the_service() -> None:
+    spec = carrier(database(Labels={"traefik.enable": "true"}, Healthcheck={"Test": ["CMD", "x"]}))
+    container = spec["TaskTemplate"]["ContainerSpec"]
+    assert spec["TaskTemplate"]["Networks"] == [{"Target": "back", "Aliases": []}]
+    assert container["Healthcheck"] == {"Test": ["NONE"]}
+    assert all(key.startswith("cloudlet.one-off") for key in container["Labels"] | spec["Labels"])
+
+
+def test_a_writer_takes_the_guard_port_and_a_reader_cannot_write() -> None:
+    assert carrier(database())["EndpointSpec"]["Ports"][0]["PublishedPort"] == 61234
+    reader = carrier(database(), read_only=True)
+    assert not reader["EndpointSpec"]["Ports"]
+    assert not one_off.written_data(reader)
+
+
+def test_a_busybox_with_libraries_runs_through_its_own_loader() -> None:
+    spec = carrier(database(), busybox=("/bin/busybox", "/lib/ld-musl-aarch64.so.1"))
+    words = spec["TaskTemplate"]["ContainerSpec"]["Command"]
+    assert (words[0], words[-1]) == ("/.cloudlet/ld-musl-aarch64.so.1", "/.cloudlet/busybox")
+
+
+@pytest.mark.parametrize(
+    ("own", "asked", "expected"),
+    [
+        ({}, {}, "init serve"),
+        ({}, {"command": ["a b", "$HOME", "*"]}, "init 'a b' '$HOME' '*'"),
+        ({"Args": ["it's s3cret"]}, {}, """init "it's s3cret" """),
+        ({"Args": ["s3cret"]}, {"command": ["ls"]}, "init ls"),
+        ({"Command": ["s3cret"]}, {}, "s3cret"),
+        ({"Command": ["start", "s3cret"], "Args": ["x"]}, {"command": ["ls"]}, "start s3cret ls"),
+        ({"Command": [""], "Args": ["x"]}, {}, "x"),
+        ({"Command": ["start"], "Args": ["x"]}, {"entrypoint": ["sh"]}, "sh"),
+        ({}, {"entrypoint": [], "command": ["ls"]}, "ls"),
+    ],
+)
+def test_entrypoint_and_command_are_as_in_compose_and_no_secret_is_in_the_line(
+    own, asked, expected, tmp_path
+) -> None:
+    db = database(**own)
+    labels = carrier(db, **asked)["TaskTemplate"]["ContainerSpec"]["Labels"]
+    (tmp_path / "docker").write_text(
+        '#!/bin/sh\nif [ "$1" = inspect ]; then echo "$WORDS"; else printf "%s\\n" "$@"; fi\n'
+    )
+    (tmp_path / "docker").chmod(0o755)
+    image = {"image_entrypoint": ["init"], "image_command": ["serve"]}
+    line = one_off.exec_line(db["Spec"], OneOff(**asked), "id", terminal=False, **image)
+    variables = {
+        "PATH": f"{tmp_path}:{os.defpath}",
+        "WORDS": labels["cloudlet.one-off.words"],
+    }
+    printed = subprocess.check_output(line, env=variables, text=True)
+    assert printed.splitlines() == ["exec", "-i", "id", *shlex.split(expected)]
+    assert "s3cret" not in shlex.join(line)
+
+
+def test_only_a_service_that_writes_alone_is_stopped() -> None:
+    db = database()
+    assert place(db, [task(db, 2)]).stops_service
+    assert not place(db, [task(db, 2)], read_only=True).stops_service
+    assert not place(db, [task(db, 2, "complete", desired="shutdown")]).stops_service
+    db["Spec"]["Labels"][ONE_WRITER_LABEL] = "false"
+    assert not place(db, [task(db, 2)]).stops_service
+
+
+@pytest.mark.parametrize(("failed_ago", "is_working"), [(10, False), (3600, True)])
+def test_only_a_working_service_needs_consent(failed_ago, is_working) -> None:
+    db = database()
+    seen = swarm([db], [task(db, 2), task(db, 2, "failed", desired="shutdown", ago=failed_ago)])
+    assert one_off_place.is_working("shop_db", "id-phone-2", seen, NOW) is is_working
+
+
+@pytest.mark.parametrize(
+    ("change", "words"),
+    [
+        ({"Labels": {Hold.MOVE: "1"}}, "a different command has not finished"),
+        ({"Mode": {"ReplicatedJob": {"TotalCompletions": 1}}}, "the job shop_db is running"),
+        ({"EndpointSpec": {}}, "has no guard port"),
+    ],
+)
+def test_a_writer_is_refused_where_it_might_not_be_alone(change, words) -> None:
+    db = database()
+    db["Spec"] |= change
+    with pytest.raises(OperationError, match=words):
+        place(db, [task(db, 2)])
+    assert place(db, [task(db, 2)], read_only=True).phone == "phone-2"
+
+
+def test_the_container_runs_only_on_the_phone_with_the_data() -> None:
+    db = database()
+    db["Spec"]["TaskTemplate"]["Placement"]["Constraints"].append(NOWHERE)
+    assert place(db, []).phone == "phone-2"
+    with pytest.raises(OperationError, match="cannot run on phone-1"):
+        place(db, [], phone="phone-1")
+    del db["Spec"]["TaskTemplate"]["Placement"]
+    with pytest.raises(OperationError, match="data on each of phone-1, phone-2"):
+        place(db, [task(db, 1), task(db, 2)])
+
+
+def test_status_explains_the_waiting_service_and_blames_nobody_for_the_container() -> None:
+    db = database()
+    own = deployed(carrier(db))
+    waiting = task(db, 2, "pending", error="no suitable node (host-mode port already in use)")
+    seen = swarm([own, db], [task(own, 2), waiting])
+    recorded = RecordedState(stacks={"shop_db": "shop"}, outputs={"any": "thing"})
+    assert [problem.message for problem in service_problems.of_services(seen, recorded)] == [
+        "shop_db waits until the command of `run` on its data has ended"
+    ]
+    assert not foreign.services(seen, recorded)
+    assert not one_off_place.ended(seen)
+    assert one_off_place.ended(swarm([own], [task(own, 2, "failed", desired="shutdown")]))
+
+
+def test_a_stopped_job_without_a_command_is_still_refused(monkeypatch, tmp_path, capsys) -> None:
+    job = service("shop_tidy", 0)
+    job["Spec"]["Labels"][OWNER_STOPPED_LABEL] = "true"
+    job["Spec"]["TaskTemplate"]["Placement"] = {"Constraints": [NOWHERE]}
+    reach = RecordedLab(**vars(lab(tmp_path, {"phone-1": "manager"})), recorded=RecordedState())
+    monkeypatch.setattr(prepare, "reach", lambda _name, **_: reach)
+    monkeypatch.setattr(running, "read_from", lambda *_: swarm([job], []))
+    monkeypatch.setattr(run_one_off, "run", lambda *_, **__: 7)
+    assert cli.main(["run", "tidy"]) == 1
+    assert "shop is stopped" in capsys.readouterr().err
+    assert cli.main(["run", "tidy", "ls", "-l"]) == 7
+
+
+def test_variables_in_the_environment_do_not_change_the_run_of_a_job() -> None:
+    variables = {"SERVICE": "tidy", "PHONE": "p", "FROM_MAKE_CMD": "id", "FROM_MAKE_STACK": "lab"}
+    assert command("run", MakeCall(variables)) == ["run", "--stack", "lab", "tidy"]
