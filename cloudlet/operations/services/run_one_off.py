@@ -140,7 +140,7 @@ def _await_start(manager: Engine, carrier: str, place: Place, echo: Callable[[st
             why = task["Status"].get("Err") or f"its task is {state}"
             if state == "running":
                 return container_id(task)
-            if state in ALIVE:
+            if state in ALIVE and is_wanted(task):
                 # The phone may have to pull the image.
                 deadline.restart()
             elif state not in UNASSIGNED:

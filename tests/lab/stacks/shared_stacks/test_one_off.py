@@ -9,6 +9,7 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
+from components.services.one_off import LEASE_SECONDS
 from tests.lab.support import daily_stack
 from tests.lab.support.deployments import tasks_of
 from tests.lab.support.harness import ROOT, wait_for
@@ -117,7 +118,9 @@ def writing(lab, shop):
                 os.killpg(process.pid, signal.SIGKILL)
 
 
-def assert_service_goes_on(lab, shop, seconds):
+def assert_service_goes_on(lab, shop, seconds=LEASE_SECONDS - 10):
+    """By default, before the container would have ended by itself."""
+
     def goes_on():
         return log_since_run(lab, shop) == ["asked to stop", "service"]
 
@@ -173,7 +176,8 @@ class TestOneOff:
         asked = "; ".join(get.format(host) for host in ("127.0.0.1", "web", phone))
         script = f"echo mine >/data/index.html; httpd -p 8000 -h /data; {asked}"
         assert run(lab, "web", "--yes", "sh", "-c", script).stdout == b"mine\nnothing\nnothing\n"
-        assert wait_for(lambda: lab.on("phone-1", get.format(phone)).strip() == "mine", 30)
+        page = f"curl -sm 5 http://{phone}:8000/ || true"
+        assert wait_for(lambda: lab.on("phone-1", page) == "mine\n", 30)
 
     def test_a_client_repairs_the_database_of_a_crashing_application(self, lab, shop):
         assert run(lab, "app", "psql", "-c", "create table broken ()").returncode == 0
@@ -203,28 +207,27 @@ class TestOneOff:
             os.killpg(process.pid, signal.SIGINT)
             assert process.wait(60) == 130
             assert not leftovers(lab)
-        assert_service_goes_on(lab, shop, 30)
+        assert_service_goes_on(lab, shop)
 
     def test_the_service_goes_on_after_the_client_is_killed(self, lab, shop):
         with writing(lab, shop) as process:
             os.killpg(process.pid, signal.SIGKILL)
-        assert_service_goes_on(lab, shop, 30)
+        assert_service_goes_on(lab, shop)
         assert wait_for(lambda: not helpers(lab), 30), helpers(lab)
 
     def test_the_service_goes_on_after_the_client_falls_silent(self, lab, shop):
         with writing(lab, shop) as process:
             os.killpg(process.pid, signal.SIGSTOP)
-            assert_service_goes_on(lab, shop, 100)
+            assert_service_goes_on(lab, shop, 2 * LEASE_SECONDS)
         daily_stack.becomes_well(lab)
 
     def test_up_leaves_the_service_alone_until_the_command_has_ended(self, lab, shop):
         with writing(lab, shop) as process:
-            print(lab.operations("status").output, lab.operations("ps").output)
             (lab.folder / "one-off-motto").write_text("new\n")
             refused = lab.up()
             assert "a command of `run` writes to" in refused.output, refused.output
             assert (process.poll(), log_since_run(lab, shop)) == (None, [])
-        assert_service_goes_on(lab, shop, 30)
+        assert_service_goes_on(lab, shop)
         lab.up().ok()
 
     def test_a_stopped_application_stays_stopped(self, lab, shop, own_stack):
