@@ -68,7 +68,7 @@ exec: ready ## open a shell in SERVICE=..., or run the command CMD=... there
 	$(FORWARD)
 restart: ready ## replace the tasks of SERVICE=..., and wait until they run
 	$(FORWARD)
-run: ready ## run CMD=... in a new container of SERVICE=..., or that scheduled job now
+run: ready ## run CMD=... in a new container of SERVICE=..., or run a job
 	$(FORWARD)
 forward: ready ## open PORT=... of SERVICE=... on your computer, until Ctrl-C
 	$(FORWARD)
