@@ -17,11 +17,13 @@ from components.dynamic import Provider, echo, echo_once
 from components.dynamic.memo import cached
 from components.dynamic.props import SwarmProps
 from components.project.hints import hint
-from components.project.identities import Saved, in_swarm
 from components.project.program_terms import setting_name
 from components.remote.engine_api import Engine, EngineError, auth_headers
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
+from components.state.identities import in_swarm
+from components.state.records import Records, Saved
+from components.state.stacks import DeployedImage
 
 from . import pull_errors
 from .architecture import is_described, platform_name
@@ -56,10 +58,10 @@ class ImageProvider(Provider):
 
     updates = ("image", RESTORED)
 
-    def predecessors(self, olds: object, news: _Inputs, state: Callable[[], Saved], /) -> Saved:
+    def predecessors(self, olds: object, news: _Inputs, state: Callable[[], Saved], /) -> Records:
         # Otherwise a refused rename would leave a newer digest for the next `up`.
-        images = in_swarm(() if olds else state(), "Image", news["swarm_id"])
-        return [image for image in images if image["inputs"].get("key") == news["key"]]
+        images = in_swarm(() if olds else state(), DeployedImage, news["swarm_id"])
+        return [image for image in images if image.key == news["key"]]
 
     def create(self, props: _Inputs) -> CreateResult:
         return CreateResult(props["image"], _running_version(props) or _resolve(props))

@@ -26,18 +26,20 @@ from components.dynamic import (
     reporting_phone_errors,
 )
 from components.dynamic.props import HostProps
-from components.project import identities, ownership, public_passphrase, run_options, stack_settings
+from components.project import ownership, public_passphrase, run_options, stack_settings
 from components.project.folder import lab_folder
 from components.project.hints import DEFAULT_STACK, hint
 from components.project.hook_threads import in_thread
-from components.project.identities import Saved
 from components.project.own_program import is_own_program
 from components.project.program_terms import lab_source
-from components.project.saved_state import SavedResource, of_type
 from components.remote import shell
 from components.remote.logins import connect
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, OtherLabError, PhoneError
+from components.state import identities
+from components.state.phones import DeployedPhone, endpoint
+from components.state.records import Records, Saved
+from components.state.swarms import lineages
 
 from . import access, claiming, stock_pin
 from . import cleanup as cleanup_setting
@@ -75,15 +77,11 @@ class ContactProvider(Provider):
     updates = ("phone", "cleanup")
     identified_by = "phone"
 
-    def predecessors(self, olds: object, news: _Inputs, state: Callable[[], Saved], /) -> Saved:
+    def predecessors(self, olds: object, news: _Inputs, state: Callable[[], Saved], /) -> Records:
         # A new name needs no alias, because a lab's config file cannot have one.
-        return [
-            contact
-            for contact in of_type(() if olds else state(), "Contact")
-            if identities.phone_name(contact) == news["phone"]["name"]
-            and identities.endpoint(contact["inputs"]["phone"])
-            == identities.endpoint(news["phone"])
-        ]
+        place = news["phone"]["name"], endpoint(news["phone"])
+        phones = DeployedPhone.all(() if olds else state())
+        return [phone for phone in phones if (phone.name, phone.endpoint) == place]
 
     def hand_over(self, successor: _Outputs, /) -> None:
         # After a failed rename that was reverted, the phone still has this resource's name.
@@ -175,7 +173,8 @@ class Contact(Resource, module="cloudlet", name="Contact"):
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         # The program's hooks and data checks log in to phones, too.
-        ownership.work_for(pulumi.get_project(), pulumi.get_stack(), program_state.reader())
+        read_state = program_state.reader()
+        ownership.work_for(pulumi.get_project(), pulumi.get_stack(), lambda: lineages(read_state()))
         public_secrets.warn()
         inputs = {
             "phone": host.to_inputs(),
@@ -189,7 +188,7 @@ class Contact(Resource, module="cloudlet", name="Contact"):
         self._phone = host
         self.known_key = cast("pulumi.Output[str]", pulumi.Output.from_input(self._known_key()))
 
-    async def saved(self) -> SavedResource | None:
+    async def saved(self) -> DeployedPhone | None:
         """Returns this resource's entry in the state, which may be from before a rename."""
         id_ = await self.id.future()
         phone = await pulumi.Output.from_input(self._phone.to_inputs()).future()
@@ -202,8 +201,8 @@ class Contact(Resource, module="cloudlet", name="Contact"):
         """Returns ``host_key``, even in the preview of a rename, which Pulumi hides it from."""
         if pulumi.runtime.is_dry_run() and not await self.host_key.is_known():
             saved = await self.saved()
-            if saved and identities.phone_name(saved) != self._phone.name:
-                return self.id.apply(lambda _: saved["outputs"]["host_key"])
+            if saved and saved.name != self._phone.name:
+                return self.id.apply(lambda _: saved.host_key)
         return self.host_key
 
 
