@@ -32,6 +32,8 @@ LEASE_SECONDS = 60
 _TOOLS = "/.cloudlet"
 # The service's own words may have a secret, so they get to `docker exec` through this label.
 _WORDS_LABEL = "cloudlet.one-off.words"
+# Marks the carrier that keeps a service off its data. That service may have no guard port.
+_WRITER_LABEL = "cloudlet.one-off.writer"
 # The end of the first process would kill the command, so it first asks the command to stop.
 _WAIT = (
     f"trap : TERM; while read -r -t {LEASE_SECONDS} line; do :; done; kill -TERM -1; "
@@ -99,7 +101,7 @@ def guard_of(spec: ServiceSpec) -> list[PortSpec]:
 
 def is_sole_writer(spec: ServiceSpec) -> bool:
     """Returns whether this is a carrier that keeps a service off its data."""
-    return ONE_OFF_LABEL in (spec.get("Labels") or {}) and bool(guard_of(spec))
+    return _WRITER_LABEL in (spec.get("Labels") or {})
 
 
 def placement_of(spec: ServiceSpec) -> list[str]:
@@ -115,7 +117,7 @@ def carrier(
 
     It has no alias, route or stack, so it gets no traffic, and no command takes it for a stack's.
     """
-    spec = deepcopy(service)
+    spec, is_alone = deepcopy(service), must_be_alone(service, asked)
     if asked.read_only:
         for mount in written_data(spec):
             mount["ReadOnly"] = True
@@ -131,6 +133,10 @@ def carrier(
     container["User"] = asked.user or container.get("User", "")
     container["Healthcheck"] = {"Test": ["NONE"]}
     container["OpenStdin"], container["TTY"], container["StopSignal"] = True, False, "SIGTERM"
+    if not is_alone:
+        # Docker's DNS would answer a hostname with both containers. Only a writer needs it, as data
+        # may be stored under it, like RabbitMQ's.
+        container.pop("Hostname", None)
     task["Networks"] = [{**network, "Aliases": []} for network in task.get("Networks") or ()]
     task["RestartPolicy"] = {"Condition": "none"}
     task.pop("LogDriver", None)
@@ -138,14 +144,13 @@ def carrier(
     task.get("Resources", {}).pop("Reservations", None)
     # With the volumes' constraints, Swarm stops the container if a failover takes the data away.
     task.setdefault("Placement", {})["Constraints"] = [*placement_of(spec), f"node.id == {node}"]
-    ports = guard_of(service) if must_be_alone(service, asked) else []
     # Swarm schedules global tasks first, so this one gets the guard port before the service does.
     return ServiceSpec(
         Name=name,
-        Labels=label,
+        Labels=label | ({_WRITER_LABEL: "true"} if is_alone else {}),
         Mode={"Global": {}},
         TaskTemplate=task,
-        EndpointSpec={"Mode": "dnsrr", "Ports": ports},
+        EndpointSpec={"Mode": "dnsrr", "Ports": guard_of(service) if is_alone else []},
     )
 
 

@@ -2,7 +2,7 @@
 
 import json
 
-from components.compose.identifiers import KEPT_LABELS, MARK_LABEL, NOWHERE, ONE_OFF_LABEL
+from components.compose.identifiers import KEPT_LABELS, MARK_LABEL, NOWHERE
 from components.project.hints import hint
 from components.project.retries import attempts
 from components.remote.engine_api import Engine, EngineError, auth_headers
@@ -10,10 +10,9 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import CONFLICT_PAUSES, inspect_service
 from components.remote.swarm_objects import ModeSpec, ServiceObject, ServiceSpec
 
-from . import disks, job_runs, jobs, marks, one_off, privileges, task_history
+from . import carriers, disks, job_runs, jobs, marks, one_off, privileges, task_history
 from .docker_spec import constraints_of
 from .drift import changed_keys
-from .task_records import is_wanted
 
 
 def update_service(
@@ -65,11 +64,8 @@ def _refuse_during_one_off(manager: Engine, spec: ServiceSpec) -> None:
     rollout fail late, and a new name or new ports would give the service a different one."""
     if not (wants_tasks(spec) and (data := one_off.written_sources(spec))):
         return
-    for carrier in manager.get("/services", filters={"label": [ONE_OFF_LABEL]}):
-        held = carrier["Spec"]
-        shared = one_off.is_sole_writer(held) and data & one_off.written_sources(held)
-        own = {"service": [held["Name"]]}
-        if shared and any(map(is_wanted, manager.get("/tasks", filters=own))):
+    for carrier in filter(one_off.is_sole_writer, carriers.sweep(manager)):
+        if shared := data & one_off.written_sources(carrier):
             raise PhoneError(
                 f"{spec['Name']} is not changed, because a command of `run` writes to "
                 f"{min(shared)}; run `{hint('up')}` again when that command has ended"

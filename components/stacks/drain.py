@@ -20,7 +20,7 @@ from components.handover.service_plan import CLAIMS, STOPPED
 from components.pulumi_compat import recorded_inputs
 from components.remote.engine_api import suppress_status
 from components.remote.swarm_api import Access, inspect_service, manager_of
-from components.services import stopping
+from components.services import carriers, stopping
 from components.unrecorded import sweep
 from components.unrecorded.objects import recorded_in
 
@@ -52,6 +52,7 @@ class DrainProvider(Provider):
         if targeting.is_swarm_lost(props["swarm_id"]):
             return
         with manager_of(props) as manager:
+            carriers.sweep(manager)
             with suppress_status(404):
                 if not _props["service_id"]:
                     # A service may have taken the job's name by now.

@@ -40,21 +40,41 @@ def choose(
             f"volume; use `{hint('exec', service=name)}`"
         )
     phone, node = _phone(spec, running, asked, phones)
+    refuse_busy_data(spec, running, asked)
     is_alone = one_off.must_be_alone(spec, asked)
     has_task = any(
         task.node in (node, "") and task.state != "complete" for task in running.of(name)
     )
     if is_alone and (why := _obstacle(service, running, has_task=has_task)):
-        raise OperationError(
-            f"{why}. With {option_hint('read_only')}, the command runs now, and cannot write to "
-            "the data"
-        )
+        raise _refusal(why)
     return Place(spec=spec, phone=phone, node=node, stops_service=is_alone and has_task)
 
 
+def refuse_busy_data(spec: ServiceSpec, running: SwarmSnapshot, asked: OneOff) -> None:
+    """Raises OperationError if the container would write to data on which a command such as
+    `restore` or `update` works. That command may have stopped only other users of the data."""
+    data = set[str]() if asked.read_only else one_off.written_sources(spec)
+    for service in running.services:
+        other = running.spec_of(service)
+        is_busy = holds.of(other) or service.stack in running.updating
+        if is_busy and any(mount.get("Source") in data for mount in mounts_of(other)):
+            raise _refusal(
+                f"a different command has not finished with {service.name}; wait, or run "
+                f"`{hint('up')}`"
+            )
+
+
+def _refusal(why: str) -> OperationError:
+    return OperationError(
+        f"{why}. With {option_hint('read_only')}, the command runs now, but cannot write data"
+    )
+
+
 def is_working(name: str, node: str, running: SwarmSnapshot, now: float) -> bool:
-    """Returns whether the service runs on this node, and does not keep crashing."""
-    runs = any(task.node == node and task.state == "running" for task in running.of(name))
+    """Returns whether the service runs on this node, and does not keep crashing. One that is not
+    healthy yet may be converting its data."""
+    tasks = (task for task in running.of(name) if task.node == node)
+    runs = any(task.state in ("starting", "running") for task in tasks)
     return runs and all(now - task.since > _CRASH_SECONDS for task in running.failed_of(name))
 
 
@@ -67,19 +87,12 @@ def has_writer(name: str, running: SwarmSnapshot) -> bool:
     )
 
 
-def ended(running: SwarmSnapshot) -> list[SwarmService]:
-    """Returns the carriers whose container has ended. One stays if its manager is rebooted."""
-    names = {task.service for task in running.ended} - {task.service for task in running.tasks}
-    return [service for service in running.services if service.one_off_of and service.name in names]
-
-
 def notes(running: SwarmSnapshot) -> list[str]:
     """Returns a line of `status` for each one-off container."""
-    over = ended(running)
     return [
-        f"{service.name} is left from a `run` of {service.one_off_of}; the next `run` removes it"
-        if service in over
-        else f"{service.name} is a container of `run`, with the settings of {service.one_off_of}"
+        f"{service.name} is a container of `run`, with the settings of {service.one_off_of}"
+        if running.of(service.name)
+        else f"{service.name} is left from an ended `run`; the next `run` removes it"
         for service in running.services
         if service.one_off_of
     ]
@@ -88,8 +101,6 @@ def notes(running: SwarmSnapshot) -> list[str]:
 def _obstacle(service: SwarmService, running: SwarmSnapshot, *, has_task: bool) -> str:
     """Returns why the container must not write to the service's data now; empty if it may."""
     name, spec = service.name, running.spec_of(service)
-    if holds.of(spec) or service.stack in running.updating:
-        return f"a different command has not finished with {name}; wait, or run `{hint('up')}`"
     if has_task and (service.job or service.scheduled):
         return f"the job {name} is running; wait for its end"
     if has_task and not one_off.guard_of(spec):

@@ -9,7 +9,6 @@ import shlex
 import sys
 from collections.abc import Callable, Generator
 from contextlib import ExitStack, contextmanager, redirect_stdout, suppress
-from http import HTTPStatus
 from threading import Event, Thread
 
 from cloudlet.operations import prompts
@@ -20,12 +19,12 @@ from components.compose.identifiers import ONE_OFF_LABEL
 from components.project.hints import hint, option_hint
 from components.project.polling import poll, wait_until
 from components.remote import shell
-from components.remote.engine_api import Engine, engine, suppress_status
+from components.remote.engine_api import Engine, engine
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, Session, connect, connection_error
 from components.remote.swarm_api import force_update, update_spec
 from components.remote.swarm_objects import ServiceSpec
-from components.services import job_runs, one_off, stopping
+from components.services import carriers, job_runs, one_off, stopping
 from components.services.convergence import ALIVE
 from components.services.one_off import LEASE_SECONDS, OneOff
 from components.services.task_records import UNASSIGNED, container_id, is_wanted
@@ -56,8 +55,7 @@ def run(
     manager, snapshot = running.ask_manager(lab.managers)
     service = service_lookup.service(name, snapshot, lab.recorded)
     with engine(manager) as client:
-        for left in one_off_place.ended(snapshot):
-            _delete(client, left.name)
+        carriers.sweep(client)
         place = one_off_place.choose(service, snapshot, asked, lab.hosts)
         if place.stops_service:
             anonymous_volumes.refuse_stop(
@@ -79,6 +77,8 @@ def run(
             container = _await_start(client, carrier, place, echo)
         attach = shlex.join(["docker", "attach", "--sig-proxy=false", container])
         stack.enter_context(_lease(phone, attach))
+        # From now on, other commands see the container. One may have begun since the first look.
+        one_off_place.refuse_busy_data(place.spec, running.read_from(manager), asked)
         with engine(host) as client:
             image = client.get(f"/containers/{container}/json")["Image"]
             defaults = client.get(f"/images/{image}/json")["Config"]
@@ -165,7 +165,7 @@ def _remove(lab: RecordedLab, host: Host, spec: ServiceSpec, echo: Callable[[str
     filters = {"label": [f"com.docker.swarm.service.name={name}"]}
     with suppress(PhoneError, OperationError):
         with engine(running.ask_manager(lab.managers)[0]) as manager:
-            _delete(manager, name)
+            carriers.delete(manager, name)
         with engine(host) as phone:
             if wait_until(
                 lambda: not phone.get("/containers/json", all=True, filters=filters),
@@ -176,8 +176,3 @@ def _remove(lab: RecordedLab, host: Host, spec: ServiceSpec, echo: Callable[[str
         f"warning: the container may still run on {host.name}; it ends by itself, and "
         f"{spec['Labels'][ONE_OFF_LABEL]} goes on"
     )
-
-
-def _delete(manager: Engine, carrier: str) -> None:
-    with suppress_status(HTTPStatus.NOT_FOUND):
-        manager.delete(f"/services/{carrier}")

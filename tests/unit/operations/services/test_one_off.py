@@ -6,6 +6,7 @@ import os
 import shlex
 import subprocess
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -18,7 +19,8 @@ from cloudlet.operations.monitoring import service_problems
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import foreign, one_off_place, run_one_off, running
 from components.compose.identifiers import NOWHERE, ONE_WRITER_LABEL, OWNER_STOPPED_LABEL
-from components.services import one_off
+from components.remote.ssh import PhoneError
+from components.services import carriers, one_off, sending
 from components.services.holds import Hold
 from components.services.one_off import OneOff
 from tests.unit.operations_samples import lab
@@ -161,8 +163,55 @@ def test_status_explains_the_waiting_service_and_blames_nobody_for_the_container
         "shop_db waits until the command of `run` on its data has ended"
     ]
     assert not foreign.services(seen, recorded)
-    assert not one_off_place.ended(seen)
-    assert one_off_place.ended(swarm([own], [task(own, 2, "failed", desired="shutdown")]))
+
+
+def manager_with(spec: Any, *states: tuple[str, str]) -> Mock:
+    own = deployed(spec)
+    tasks = [task(own, 2, state, desired=desired) for state, desired in states]
+    return Mock(get=lambda path, **_: {"/services": [own], "/tasks": tasks}[path])
+
+
+@pytest.mark.parametrize(
+    ("states", "is_removed"),
+    [([], False), ([("running", "running")], False), ([("failed", "shutdown")], True)],
+)
+def test_only_a_carrier_whose_container_has_ended_is_swept(states, is_removed) -> None:
+    manager = manager_with(carrier(database()), *states)
+    assert bool(carriers.sweep(manager)) is not is_removed
+    assert manager.delete.called is is_removed
+
+
+def test_a_service_without_a_guard_port_also_has_only_one_writer() -> None:
+    db = database()
+    db["Spec"]["EndpointSpec"] = {}
+    own = deployed(carrier(db))
+    with pytest.raises(OperationError, match="a different `run`"):
+        place(db, [task(own, 2)], own)
+    manager = manager_with(own["Spec"], ("running", "running"))
+    with pytest.raises(PhoneError, match="a command of `run` writes to shop_data"):
+        sending.update_service(manager, "shop_db", db["Spec"], "")
+
+
+@pytest.mark.parametrize("one_writer", ["true", "false"])
+def test_no_command_writes_to_a_volume_that_is_being_restored(one_writer) -> None:
+    db, held = database(), database()
+    db["Spec"]["Labels"][ONE_WRITER_LABEL] = one_writer
+    held["ID"] = held["Spec"]["Name"] = "shop_app"
+    held["Spec"]["Labels"][Hold.MOVE] = "1"
+    with pytest.raises(OperationError, match="has not finished with shop_app"):
+        place(db, [], held)
+
+
+def test_a_container_beside_the_service_does_not_answer_to_its_hostname() -> None:
+    db = database(Hostname="db")
+    assert "Hostname" not in carrier(db, read_only=True)["TaskTemplate"]["ContainerSpec"]
+    assert carrier(db)["TaskTemplate"]["ContainerSpec"]["Hostname"] == "db"
+
+
+def test_a_service_that_is_not_healthy_yet_needs_consent() -> None:
+    db = database()
+    seen = swarm([db], [task(db, 2, "starting")])
+    assert one_off_place.is_working("shop_db", "id-phone-2", seen, NOW)
 
 
 def test_a_stopped_job_without_a_command_is_still_refused(monkeypatch, tmp_path, capsys) -> None:
