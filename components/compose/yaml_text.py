@@ -4,7 +4,6 @@ Docker's YAML library differs from PyYAML in compose files: ``yes`` and ``on`` a
 is text and no number, the same key twice is an error, and a number with a leading zero is octal.
 """
 
-import codecs
 import math
 import re
 from collections.abc import Generator, Sequence
@@ -15,11 +14,11 @@ from typing import Any, TypeAlias, cast
 
 import yaml
 
-from components.project.user_files import LimitedComposer, YamlLimitError, position
+from components.project.user_files import LimitedLoader, YamlLimitError, position
 from components.project.yaml_mistakes import explain
 
 from .report import ComposeError, one_line, use_compose
-from .yaml_blanks import ODD_BLANK, TabsBetweenTokens, cause, has_odd_blank
+from .yaml_blanks import ODD_BLANK, cause, has_odd_blank
 
 Scalar: TypeAlias = "bool | int | float | str | None"
 Value: TypeAlias = "Scalar | list[Value] | dict[str, Value]"
@@ -30,7 +29,7 @@ _PORT_AS_KEY = 'write each port as a list item without spaces, as in - "8000:80"
 _REPLACING = ("!override", "!reset")
 
 
-class _ComposeLoader(LimitedComposer, TabsBetweenTokens):
+class _ComposeLoader(LimitedLoader):
     pass
 
 
@@ -55,12 +54,6 @@ _resolve("int", r"[-+]?(?:0[xX][0-9a-fA-F_]+|0[bB][01_]+|0[oO]?[0-7_]+|0|[1-9][0
 _resolve("float", r"[-+]?(?:\.[0-9]+|[0-9][0-9_]*(?:\.[0-9_]*)?)(?:[eE][-+]?[0-9]+)?", _DIGITS)
 _resolve("float", r"[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN)", _DIGITS)
 _resolve("merge", "<<", "<")
-
-
-def decoded(data: bytes) -> str:
-    """Decodes a file as Docker does: UTF-8, or UTF-16 with a BOM. Raises UnicodeDecodeError."""
-    marks = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
-    return data.decode("utf-16" if data.startswith(marks) else "utf-8-sig")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -163,8 +156,8 @@ class _Builder:
                 )
             if not isinstance(key_node, yaml.ScalarNode) or key_node.tag != _TAG + "str":
                 raise _invalid(key_node, _PORT_AS_KEY if self._path[2:] == ["ports"] else _NO_TEXT)
-            key = _valid_unicode(key_node)
-            if key_node.style is None and has_odd_blank(key):
+            key: str = key_node.value
+            if not key_node.style and has_odd_blank(key):
                 raise _invalid(key_node, ODD_BLANK)
             if key in values:
                 raise _invalid(key_node, f"the key {key} is given twice")
@@ -212,15 +205,8 @@ def _unknown_tag(node: yaml.Node) -> yaml.YAMLError:
     return _invalid(node, problem)
 
 
-def _valid_unicode(node: yaml.ScalarNode) -> str:
-    text = cast("str", node.value)
-    if any("\ud800" <= letter <= "\udfff" for letter in text):
-        raise _invalid(node, "this is half of a character (a surrogate); write the whole character")
-    return text
-
-
 def _scalar(node: yaml.ScalarNode) -> Scalar:
-    text = _valid_unicode(node)
+    text: str = node.value
     kind = node.tag.removeprefix(_TAG)
     if kind not in (*_FORMS, "str"):
         raise _unknown_tag(node)
