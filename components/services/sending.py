@@ -62,7 +62,7 @@ def update_service(
 def _refuse_during_one_off(manager: Engine, spec: ServiceSpec) -> None:
     """Raises PhoneError while `run` has the service's data. The guard port would only make the
     rollout fail late, and a new name or new ports would give the service a different one."""
-    if not (wants_tasks(spec) and (data := one_off.written_sources(spec))):
+    if not ((data := one_off.written_sources(spec)) and wants_tasks(spec)):
         return
     for carrier in filter(one_off.is_sole_writer, carriers.sweep(manager)):
         if shared := data & one_off.written_sources(carrier):
