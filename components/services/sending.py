@@ -3,12 +3,14 @@
 import json
 
 from components.compose.identifiers import KEPT_LABELS, MARK_LABEL, NOWHERE
+from components.project.hints import hint
 from components.project.retries import attempts
 from components.remote.engine_api import Engine, EngineError, auth_headers
+from components.remote.ssh import PhoneError
 from components.remote.swarm_api import CONFLICT_PAUSES, inspect_service
 from components.remote.swarm_objects import ModeSpec, ServiceObject, ServiceSpec
 
-from . import disks, job_runs, jobs, marks, privileges, task_history
+from . import carriers, disks, job_runs, jobs, marks, one_off, privileges, task_history
 from .docker_spec import constraints_of
 from .drift import changed_keys
 
@@ -22,6 +24,7 @@ def update_service(
     With ``restarts``, Swarm replaces the tasks even if they match the spec.
     """
     privileges.check(manager, spec)
+    _refuse_during_one_off(manager, spec)
     sent: ServiceSpec | None = None
     for is_last in attempts(CONFLICT_PAUSES):
         running = inspect_service(manager, service)
@@ -54,6 +57,19 @@ def update_service(
         except EngineError as error:
             if "out of sequence" not in error.reason or is_last:
                 raise
+
+
+def _refuse_during_one_off(manager: Engine, spec: ServiceSpec) -> None:
+    """Raises PhoneError while `run` has the service's data. The guard port would only make the
+    rollout fail late, and a new name or new ports would give the service a different one."""
+    if not ((data := one_off.written_sources(spec)) and wants_tasks(spec)):
+        return
+    for carrier in filter(one_off.is_sole_writer, carriers.sweep(manager)):
+        if shared := data & one_off.written_sources(carrier):
+            raise PhoneError(
+                f"{spec['Name']} is not changed, because a command of `run` writes to "
+                f"{min(shared)}; run `{hint('up')}` again when that command has ended"
+            )
 
 
 def _has_spec(service: ServiceObject, spec: ServiceSpec) -> bool:
