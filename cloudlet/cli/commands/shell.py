@@ -4,6 +4,8 @@ import click
 
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command
+from cloudlet.operations.errors import OperationError
+from components.project.program_terms import phone_setting
 
 
 @command(Section.PHONES)
@@ -13,7 +15,11 @@ from cloudlet.cli.root import Section, command
 def run(phone: str, cmd: tuple[str, ...], stack: str) -> None:
     """Open a shell on a phone, or run a command there."""
     from cloudlet.operations.phones import ssh_command
+    from cloudlet.operations.recorded import not_up
 
-    ssh_command.exec_ssh(
-        prepare.lab(stack, phone=phone).host(phone), cmd, terminal=sys.stdin.isatty()
-    )
+    lab = prepare.lab(stack, phone=phone)
+    host = lab.host(phone)
+    if not host.host_key and not lab.swarm_id:
+        key = phone_setting(phone, "hostKey")
+        raise OperationError(f"{not_up(lab.stack.name)}. Until then, a shell needs {key}")
+    ssh_command.exec_ssh(host, cmd, terminal=sys.stdin.isatty())

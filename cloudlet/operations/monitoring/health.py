@@ -253,8 +253,6 @@ def _certificate(seen: HealthReport) -> Iterator[Problem]:
 
 def _unchecked(seen: HealthReport) -> Iterator[Problem]:
     """Yields a problem for each check that could not run, so that it does not count as passed."""
-    if not seen.recorded.outputs:
-        yield Problem(kind="not-up", subject="", message=not_up(seen.lab.stack.name))
     if seen.running is None and seen.cluster.nodes is not None:
         text = "no manager can list the services; try again in a minute"
         yield Problem(kind="not-checked", subject="", message=text)
@@ -285,7 +283,13 @@ CHECKS: Sequence[Callable[[HealthReport], Iterable[Problem]]] = (
 
 def problems(seen: HealthReport) -> list[Problem]:
     """Returns all problems of the lab; empty if it is healthy."""
-    return [problem for check in CHECKS for problem in check(seen)]
+    found = [problem for check in CHECKS for problem in check(seen)]
+    if seen.recorded.outputs:
+        return found
+    # No phone accepts the lab's key before `up` or after `down`. Otherwise the lab may run, and
+    # only this computer lacks its state.
+    cause = Problem(kind="not-up", subject="", message=not_up(seen.lab.stack.name))
+    return [cause, *found] if seen.cluster.surveys else [cause]
 
 
 def notes(seen: HealthReport) -> list[str]:

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.recorded import RecordedState
 from components.compose.spelling import nearest
+from components.names.hostnames import owner
 from components.project.hints import hint
 
 from .running import SwarmService, SwarmSnapshot, Task
@@ -91,9 +92,16 @@ def refuse_completed(chosen: SwarmService) -> None:
 
 
 def _advice(name: str, stacks: Mapping[str, str]) -> str:
+    new = f"A new service needs `{hint('up')}` first"
+    # With the stack's name in both, any two of its services would seem alike.
+    if stack := owner(name, stacks.values()):
+        keys = sorted(full.removeprefix(f"{stack}_") for full in stacks if stacks[full] == stack)
+        if near := nearest(name.removeprefix(f"{stack}_"), keys):
+            return f"did you mean {stack}_{near}?"
+        return f"{stack} has {', '.join(f'{stack}_{key}' for key in keys)}. {new}"
     spellings = {full.removeprefix(f"{stack}_"): full for full, stack in stacks.items()}
     spellings |= {known: known for known in (*stacks, *stacks.values()) if known}
     if near := nearest(name, spellings):
         return f"did you mean {spellings[near]}?"
     known = ", ".join(sorted(stacks)) or "none"
-    return f"it has {known}. A new service needs `{hint('up')}` first"
+    return f"it has {known}. {new}"

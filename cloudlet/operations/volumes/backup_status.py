@@ -271,7 +271,7 @@ def check(lab: DeployedLab, echo: Callable[[str], None]) -> None:
     failed: list[str] = []
     for one in backups:
         try:
-            for line in _test(lab, one):
+            for line in _test(lab, one, have_all_answered=not unknown):
                 echo(line)
         except PhoneError as error:
             failed.append(f"{one.volume}: {error}")
@@ -279,11 +279,16 @@ def check(lab: DeployedLab, echo: Callable[[str], None]) -> None:
         raise OperationError("\n".join(failed))
 
 
-def _test(lab: DeployedLab, one: LastCopy) -> Iterator[str]:
+def _test(lab: DeployedLab, one: LastCopy, *, have_all_answered: bool) -> Iterator[str]:
     """Yields the result, and a warning about the destinations that it does not cover."""
     if not one.phone and not one.used:
         yield f"{one.volume}: not tested, because the lab no longer uses this volume"
         return
+    if not one.phone and have_all_answered:
+        raise PhoneError(
+            "not tested, because its phone has not finished a backup of it; try again when "
+            f"`{hint('status')}` shows that phone beside the volume"
+        )
     if not one.phone:
         raise PhoneError("not tested, because the phone that has this volume does not answer")
     printed = run(lab.hosts[one.phone], "check", one.volume, seconds=FILES_SECONDS)

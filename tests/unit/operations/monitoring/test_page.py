@@ -175,6 +175,24 @@ def test_names_from_elsewhere_are_text_and_never_part_of_the_page() -> None:
     assert "main" in tags.names
 
 
+@pytest.mark.parametrize(("silent", "count"), [(["phone-1", "phone-2"], 1), (["phone-2"], 3)])
+def test_a_lab_that_is_not_up_says_that_first_and_does_not_blame_every_phone(
+    tmp_path: Path, silent: list[str], count: int
+) -> None:
+    cluster = lab(dict.fromkeys(silent, PhoneError("refuses the key"))).cluster
+    looked = HealthReport(
+        lab=lab_of(tmp_path, {"phone-1": "manager", "phone-2": "worker"}),
+        recorded=RecordedState(),
+        cluster=replace(cluster, nodes=None, no_nodes="no manager answers"),
+        running=None,
+        reports={},
+        pages={},
+        copied=[],
+    )
+    kinds = [problem.kind for problem in health.problems(looked)]
+    assert (kinds[0], len(kinds)) == ("not-up", count)
+
+
 def test_the_file_has_the_problems_of_status_and_a_wrong_place_is_a_sentence(
     tmp_path: Path,
 ) -> None:

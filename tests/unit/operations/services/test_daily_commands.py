@@ -92,6 +92,12 @@ def test_ps_lists_every_service_with_its_phones_and_the_missing_ones(capsys) -> 
     ]
 
 
+def test_a_shell_in_a_lab_that_is_not_up_says_so(monkeypatch, tmp_path, capsys) -> None:
+    monkeypatch.setattr(prepare, "lab", lambda *_, **__: lab(tmp_path, {"phone-1": "manager"}))
+    assert cli.main(["shell", "phone-1"]) == 1
+    assert capsys.readouterr().err.startswith("the lab lab is not up")
+
+
 def test_ps_of_a_stack_lists_its_tasks(capsys) -> None:
     assert cli.main(["ps", "shop"]) == 0
     rows = [line.split()[0:4:3] for line in capsys.readouterr().out.splitlines()[1:]]
@@ -131,6 +137,11 @@ def test_exec_finds_the_phone_and_passes_the_command_on(sent, typed, phone, line
             "the swarm has no service 'notes_web'; it has shop_cache, shop_db, shop_web, wiki_web. "
             "A new service needs `make up` first",
         ),
+        (
+            "logs shop_www",
+            "the swarm has no service 'shop_www'; shop has shop_cache, shop_db, shop",
+        ),
+        ("logs wiki_db", "the swarm has no service 'wiki_db'; wiki has wiki_web. A new service"),
         ("restart web", "several stacks have a service web; write shop_web or wiki_web"),
         ("exec cache", "cache is missing in the swarm; `make refresh up` recreates it"),
         ("exec shop", "shop is a stack; write one of its services: shop_db, shop_web"),

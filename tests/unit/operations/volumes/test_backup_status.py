@@ -99,3 +99,17 @@ def test_the_backups_of_a_phone_that_does_not_answer_are_unknown_and_not_missing
     with pytest.raises(OperationError, match="on phone-1 are unknown"):
         backup_status.check(lab, print)
     assert "on phone-1 are unknown" in report([], NOW, backup_status.unknown_on(lab, {}))
+
+
+def test_a_first_backup_that_is_under_way_is_not_blamed_on_a_silent_phone(monkeypatch):
+    reports = {
+        "phone-1": parse("phone-1", "needed\ta\n"),
+        "phone-2": parse("phone-2", kept("a", 0)),
+    }
+    lab = SimpleNamespace(hosts=[*reports], configured=SimpleNamespace(backup=True))
+    monkeypatch.setattr(backup_status, "collect_reports", lambda _: reports)
+    with pytest.raises(OperationError, match="a: not tested, because its phone has not finished"):
+        backup_status.check(lab, print)
+    del reports["phone-1"]
+    with pytest.raises(OperationError, match="the phone that has this volume does not answer"):
+        backup_status.check(lab, print)
