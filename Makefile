@@ -16,7 +16,7 @@ help:
 
 ##@ A lab: STACK=<lab>, not an application; default: `make use`, or simulated dev
 
-up: ready ## create or update the lab from Pulumi.<lab>.yaml
+up: ready ## create or update the lab from Pulumi.<lab>.yaml, or APP=...
 	$(FORWARD)
 preview: ready ## show what `make up` would change; contacts no phone
 	$(FORWARD)
@@ -60,13 +60,13 @@ status: ready ## check the lab's health; HTML=FILE also writes a web page
 # A failed installation of Pulumi must not prevent a report.
 report: $(if $(wildcard .cloudlet/toolchain.lock),,ready) ## write one file for a bug report; SELF_TEST=1 tests the phones
 	$(FORWARD)
-ps: ready ## list the services, or the tasks of SERVICE=...
+ps: ready ## list the services, or the tasks of SERVICE=... or APP=...
 	$(FORWARD)
-logs: ready ## print and follow the log of SERVICE=..., such as go_coffee_web
+logs: ready ## print and follow the log of SERVICE=... or APP=...
 	$(FORWARD)
 exec: ready ## open a shell in SERVICE=..., or run the command CMD=... there
 	$(FORWARD)
-restart: ready ## replace the tasks of SERVICE=..., and wait until they run
+restart: ready ## replace the tasks of SERVICE=... or APP=..., and wait
 	$(FORWARD)
 run: ready ## run the scheduled job SERVICE=... now
 	$(FORWARD)
@@ -111,7 +111,7 @@ backup: ready ## save the lab and its volumes in one encrypted FILE=...
 	$(FORWARD)
 backup-test: ready ## check the newest scheduled backups, not a backup file
 	$(FORWARD)
-restore: ready ## restore the lab from FILE=..., or only VOLUMES=...
+restore: ready ## restore the lab from FILE=..., or only APP=... or VOLUMES=...
 	$(FORWARD)
 
 ##@ Load and faults: load load-ui drill campaign

@@ -7,6 +7,7 @@ import tempfile
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from cloudlet.display.running import PulumiRun
 from cloudlet.operations import new_passphrase, recorded
@@ -29,6 +30,9 @@ from components.project.run_options import RunOptions
 from components.project.saved_state import UnreadableStateError
 from components.project.selection import is_simulated
 
+if TYPE_CHECKING:
+    from cloudlet.operations.plan.limited import LimitedRun
+
 _QUIET = ("--suppress-outputs", "--suppress-progress")
 _NO_PROMPT = ("--yes", "--skip-preview")
 _REFRESH_INCOMPLETE = "Some things could not be read; `up` continues with the others"
@@ -43,8 +47,10 @@ def up(
     refresh_first: bool = False,
     verbose: bool = False,
     unattended: bool = False,
+    only: "LimitedRun | None" = None,
 ) -> int:
-    """Creates or updates the lab, and prints its web addresses. Returns the exit code."""
+    """Creates or updates the lab, or ``only`` some of its stacks, and prints its web addresses.
+    Returns the exit code."""
     lab = PulumiStack(name=stack, config_file=_lab_file(stack))
     if is_simulated(stack) and not phones_run:
         from cloudlet.simulator import commands as simulator  # noqa: PLC0415  loads slowly
@@ -55,8 +61,9 @@ def up(
 
         unfinished_down.check(lab)
     backup_passwords.before_up(lab)
-    options = RunOptions(unattended=unattended)
+    options = RunOptions(unattended=unattended, limit=only.limit.dump() if only else "")
     watch = PulumiRun(stack=stack, verbose=verbose, up_follows=refresh_first, options=options)
+    watch.exclusions = only.arguments if only else ()
     status = _deploy(watch, yes=yes)
     if status is None or status < SIGNALLED:
         backup_passwords.after_up(lab)
@@ -69,8 +76,13 @@ def up(
     from cloudlet.operations.lifecycle import after_up  # noqa: PLC0415  loads slowly
 
     saved = lab.resources()
-    old_definitions.remove(lab, saved)
-    return after_up.show(lab, recorded.parse(saved))
+    if not only:
+        old_definitions.remove(lab, saved)
+        return after_up.show(lab, recorded.parse(saved))
+    status = after_up.show(lab, recorded.parse(saved), only.limit.stacks)
+    for note in only.notes:
+        say(note)
+    return status
 
 
 def deploy(
@@ -117,7 +129,7 @@ def _pulumi_up(watch: PulumiRun) -> int:
     resources. This function then runs `pulumi up` again without a refresh, to repair the lab.
     It also runs it once more if Pulumi has only failed to delete objects that are already gone.
     """
-    words = ("up", "--stack", watch.stack, *_NO_PROMPT, *_QUIET)
+    words = ("up", "--stack", watch.stack, *_NO_PROMPT, *_QUIET, *watch.exclusions)
     watch = replace(watch, may_repeat=True)
     status = pulumi(*words, *(["--refresh"] if watch.up_follows else []), watch=watch)
     if watch.up_follows and watch.read_failed and status < SIGNALLED:

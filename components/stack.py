@@ -15,6 +15,7 @@ from .images.build_context import Context
 from .images.image_lock import Lock
 from .images.registry import Registry
 from .placement.pipeline import add_guards
+from .project import run_limit
 from .project.argument_errors import ArgumentValueError
 from .project.arguments import check_one_form, check_plain
 from .pulumi_compat import pass_on_aliases
@@ -130,6 +131,9 @@ class Stack(pulumi.ComponentResource):
         super().__init__("cloudlet:index:Stack", name, None, opts)
         pass_on_aliases(self)
         record_transforms(self, opts)
+        if run_limit.current().waits(args.spec.name):
+            self._wait(args)
+            return
         args = self._with_storage(args)
         spec = args.spec
         swarm, conceal = args.swarm, partial(_conceal, args.secret_values)
@@ -167,6 +171,19 @@ class Stack(pulumi.ComponentResource):
         self.ports = self.service_ids.apply(lambda _: _published_ports(spec))
         # The rollouts already have the ids and the ports.
         self.register_outputs({"source": args.source} if args.source else {})
+
+    def _wait(self, args: StackArgs) -> None:
+        """Declares no resource, so that nothing is looked up, built, checked or sent for the stack.
+        The command has excluded those of the state. The other stacks must still fit this one."""
+        spec, swarm = args.spec, args.swarm
+        swarm.stacks.add(spec, guard_data=args.guard_data)
+        swarm.inventory.add(spec, [])
+        if args.guard_data:
+            swarm.storage.add_waiting(self, spec)
+        self.prerequisites, self.unblocked = [], self.urn
+        self.running_ids = dict.fromkeys(spec.services, pulumi.Output.from_input(""))
+        self.service_ids = pulumi.Output.from_input(dict[str, Any](self.running_ids))
+        self.ports = self.service_ids.apply(lambda _: _published_ports(spec))
 
     def _with_storage(self, args: StackArgs) -> StackArgs:
         # Needed only for a spec that has not been through `place`.

@@ -9,6 +9,7 @@ from cloudlet.display.steps import PHONE, STACK
 from cloudlet.operations import plain_file
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lifecycle import real_phones
+from cloudlet.operations.plan.model import Plan
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.pulumi_run.events import name_of
@@ -28,6 +29,14 @@ def before_up(stack: PulumiStack, *, yes: bool) -> None:
     # A preview that fails removes nothing, and `up` then prints the same error.
     question, _ = _removals(stack)
     if question:
+        confirm(question, yes=False)
+
+
+def before_limited_up(stack: PulumiStack, plan: Plan, *, yes: bool) -> None:
+    """Works like :func:`before_up`, for the ``plan`` of some stacks."""
+    from cloudlet.operations.lifecycle import removals
+
+    if _may_ask(stack, yes=yes) and (question := removals.removed_by_up(stack.read_state(), plan)):
         confirm(question, yes=False)
 
 

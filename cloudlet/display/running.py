@@ -18,6 +18,7 @@ from cloudlet.pulumi_run.output_filter import OutputFilter
 from cloudlet.pulumi_run.process import INTERRUPTED, SIGNALLED
 from cloudlet.pulumi_run.watcher import Watcher
 from cloudlet.toolchain import terminal
+from components.project import run_limit
 from components.project.hints import hint, option_hint
 from components.project.run_options import RunOptions
 from components.run import shared
@@ -49,6 +50,8 @@ class PulumiRun:
     up_follows: bool = False
     may_repeat: bool = False
     options: RunOptions = field(default_factory=RunOptions)
+    # The options of a limited `up` that keep Pulumi from the other resources.
+    exclusions: Sequence[str] = ()
     # After the run: whether a step of a refresh has failed.
     read_failed: bool = field(default=False, init=False)
     # After a run that may be repeated: the URNs of those objects, if no other step has failed.
@@ -69,7 +72,8 @@ class PulumiRun:
         board = Board(arguments[0])
         typed = _COMMAND_NAMES.get(board.command, board.command)
         title = f"{'refresh up' if '--refresh' in arguments else typed} {self.stack}"
-        watcher = _Live(board, title) if self.is_live else _Plain(board)
+        apps = ",".join(run_limit.parse(self.options.limit).stacks)
+        watcher = _Live(board, title, apps) if self.is_live else _Plain(board)
         with _renewing_once(replace(self.options, is_live=self.is_live)) as options:
             status = process.run(Launch(arguments), watcher, options)
         status = INTERRUPTED if watcher.is_interrupted else status
@@ -125,7 +129,8 @@ class _Live(Watcher):
 
     takes_stdout = takes_stderr = True
 
-    def __init__(self, board: Board, title: str) -> None:
+    def __init__(self, board: Board, title: str, apps: str = "") -> None:
+        self._apps = apps
         self._board, self._title, self._fallback = board, title, Fallback()
 
     @cached_property
@@ -164,13 +169,14 @@ class _Live(Watcher):
             for line in self._fallback.rest():
                 self._screen.output(line)
         with suppress(OSError):
-            self._screen.finish(ending, closing_messages(self._board, ending, stack))
+            self._screen.finish(ending, closing_messages(self._board, ending, stack, self._apps))
 
 
-def closing_messages(board: Board, ending: Ending, stack: str) -> list[Message]:
-    """Returns the messages to print after a Pulumi run: each distinct error, and the next steps."""
+def closing_messages(board: Board, ending: Ending, stack: str, apps: str = "") -> list[Message]:
+    """Returns the messages to print after a Pulumi run: each distinct error, and the next steps.
+    ``apps`` are the stacks to which the run was limited."""
     commands = {
-        "up": hint("up", stack=stack),
+        "up": hint("up", app=apps, stack=stack),
         "refresh": hint("refresh", stack=stack),
         "destroy": hint("down", stack=stack),
     }

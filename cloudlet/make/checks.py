@@ -42,11 +42,11 @@ _LAB_VARIABLE: Final = re.compile("(LAB|NAME|LABNAME)S?")
 # For each target and variable, the variables of other targets that users write instead.
 _MIX_UPS: Final[Mapping[str, Mapping[str, str]]] = {
     "search": {"WORD": "APP"},
-    "update": {"APP": "SERVICE NAME"},
+    "update": {"APP": "NAME"},
     "upgrade": {"PHONE": "PHONES"},
     "delete-volume": {"PHONE": "PHONES"},
-    "backup": {"VOLUMES": "VOLUME APP"},
-    "restore": {"VOLUMES": "VOLUME APP", "PHONE": "PHONES"},
+    "backup": {"VOLUMES": "VOLUME"},
+    "restore": {"VOLUMES": "VOLUME", "PHONE": "PHONES"},
     "bench": {"PHONES": "PHONE"},
     "test-long": {"MINUTES": "TIME BUDGET"},
 }
@@ -296,6 +296,11 @@ def _check_names(target: str, make: MakeCall) -> None:
         for wrong in wrong_names.split():
             if wrong in make.given and not _is_passed_on(right, make):
                 raise UsageError(f"{has_no} {wrong}; write {right}={make.value(wrong)}")
+    if target == "update" and "SERVICE" in make.given and not _is_passed_on("APP", make):
+        raise UsageError(
+            f"{has_no} SERVICE, because it updates a whole stack; write APP= and the name of the "
+            f"stack of {make.value('SERVICE')}"
+        )
     if target in WITH_SHELL_LINE and "COMMAND" in make.given:
         raise UsageError(f"{has_no} COMMAND; write CMD")
     if target == "failover" and "PHONE" in make.typed:

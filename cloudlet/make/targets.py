@@ -97,10 +97,13 @@ _TYPED_SECONDS: Final = _option("TIME", "--seconds", from_environment=False)
 _UNATTENDED: Final = _flag("UNATTENDED", from_environment=False)
 _PHONE: Final = _argument("PHONE")
 _SERVICE: Final = _argument("SERVICE")
+# Limits a target that also works without it.
+_ONLY_APP: Final = Variable("APP", "optional argument", from_environment=False)
 
 # The targets that run the command with the same name. `command` has the few special cases.
 TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
     "up": [
+        _ONLY_APP,
         _option("FORCE", from_environment=False),
         _option("PRUNE", from_environment=False),
         _option("RENEW", from_environment=False),
@@ -110,6 +113,7 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
         _VERBOSE,
     ],
     "preview": [
+        _ONLY_APP,
         _flag("JSON", from_environment=False),
         _flag("MARKDOWN", from_environment=False),
         _option("BASE", from_environment=False),
@@ -148,10 +152,17 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
     ],
     "status": [_flag("CHECK"), _flag("JSON"), _WIDE, _option("HTML")],
     "report": [_flag("SELF_TEST"), _option("FILE")],
-    "ps": [_argument("SERVICE", optional=True), _flag("JSON"), _WIDE],
-    "logs": [_SERVICE, _option("SINCE"), _option("TAIL"), _flag("NO_FOLLOW"), _flag("TIMESTAMPS")],
+    "ps": [_argument("SERVICE", optional=True), _ONLY_APP, _flag("JSON"), _WIDE],
+    "logs": [
+        _SERVICE,
+        _ONLY_APP,
+        _option("SINCE"),
+        _option("TAIL"),
+        _flag("NO_FOLLOW"),
+        _flag("TIMESTAMPS"),
+    ],
     "exec": [_SERVICE, _option("PHONE"), _option("TASK_USER", "--user"), _flag("NO_TTY")],
-    "restart": [_SERVICE],
+    "restart": [_SERVICE, _ONLY_APP],
     "run": [_SERVICE],
     "forward": [_SERVICE, _argument("PORT"), _option("PHONE")],
     "secret": [_option("GET", "get", from_environment=False), _option("SET", "set")],
@@ -170,10 +181,17 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
     "delete-volume": [_argument("VOLUME"), _argument("PHONE", optional=True), _YES],
     "move": [_argument("VOLUME"), _PHONE, _flag("NO_COPY"), _YES],
     "failover": [_argument("APP"), _YES],
-    "backup": [_option("FILE"), _option("VOLUMES"), _flag("KEYS", from_environment=False), _YES],
+    "backup": [
+        _ONLY_APP,
+        _option("FILE"),
+        _option("VOLUMES"),
+        _flag("KEYS", from_environment=False),
+        _YES,
+    ],
     "backup-test": [],
     "restore": [
         _argument("FILE"),
+        _ONLY_APP,
         *map(_option, ("VOLUMES", "PHONE", "AT")),
         *map(_flag, ("LIST", "IMAGES", "YES")),
         _flag("KEEP", from_environment=False),
@@ -188,9 +206,26 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
 WITH_SHELL_LINE: Final = ("exec", "shell")
 
 
+def _variables(target: str, make: MakeCall) -> list[Variable]:
+    """Returns the variables that a target passes on. All goals share one command line, so in
+    `make add up APP=wiki`, the name is only for `add`."""
+    variables = TARGETS[target]
+    if _ONLY_APP not in variables or not _ONLY_APP.words(make):
+        return [*variables]
+    names = [variable.name for variable in variables]
+    is_of_other_goal = any(_argument("APP") in TARGETS.get(goal, ()) for goal in make.goals)
+    if (
+        (target in ("up", "preview", "ps") and is_of_other_goal)
+        or ("SERVICE" in names and "SERVICE" in make.given)
+        or ("VOLUMES" in names and make.is_nested and make.value("VOLUMES"))
+    ):
+        return [variable for variable in variables if variable != _ONLY_APP]
+    return [variable for variable in variables if variable.name != "SERVICE"]
+
+
 def command(target: str, make: MakeCall) -> list[str]:
     """Returns the arguments of ``cloudlet`` for a target; none if the target has nothing to do."""
-    words = [word for variable in TARGETS[target] for word in variable.words(make)]
+    words = [word for variable in _variables(target, make) for word in variable.words(make)]
     # The command must be able to tell the default from a lab that the user has named.
     is_without_lab = make.is_default_lab or target in ("clean", "new-lab", "use")
     lab = [] if is_without_lab else ["--stack", make.stack]

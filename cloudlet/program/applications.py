@@ -39,7 +39,8 @@ def describe(lab: config.LabConfig, stacks: LabStacks) -> dict[str, dict[str, An
     A stopped stack has only the key ``stopped``, and one of scheduled jobs has no ``ports``.
     A service with ``replicas: 0`` has no address.
     """
-    entries = {name: _describe_stack(name, lab, stacks) for name in lab.stacks}
+    loaded = (name for name in lab.stacks if name in stacks.specs)
+    entries = {name: _describe_stack(name, lab, stacks) for name in loaded}
     return {name: entry for name, entry in entries.items() if entry}
 
 

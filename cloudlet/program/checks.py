@@ -7,9 +7,9 @@ from pulumi.runtime import config as given
 
 from cloudlet import shipped_files
 from components import config
-from components.dynamic import interruption, plan_words
+from components.dynamic import interruption, plan_words, program_state
 from components.phones.roll_call import RollCall
-from components.project import run_options
+from components.project import run_limit, run_options
 from components.project.errors import CloudletError
 from components.pulumi_compat import is_inline, is_mocked
 from components.services import stack_order, waiting
@@ -62,4 +62,7 @@ def _read() -> tuple[inputs.LabArgs, stack_order.StackOrder]:
     options = run_options.current()
     if lab.names and lab.names.ungenerated and not (options.previews_command or is_mocked()):
         raise config.ConfigError(lab.names.ungenerated)
+    limit = run_limit.current()
+    if limit.checksum and limit.checksum != limit.checksum_of(program_state.reader()()):
+        raise CloudletError("a different run has just changed the lab; repeat the command")
     return lab, stack_order.arrange(lab.stacks)

@@ -39,7 +39,8 @@ from components.pulumi_compat import is_mocked
 from components.storage import planning
 from components.volumes.copies import CopiesArgs
 
-from . import applications, host_names, key_in_git, public_passwords, stack_variables
+from . import applications, host_names, key_in_git, other_stacks, public_passwords, stack_variables
+from .other_stacks import Contexts
 from .stack_files import LabStacks, hostnames_of, read_stacks, text_of
 
 # Secrets with this prefix are credentials for an S3 bucket that stores volume backups.
@@ -122,10 +123,14 @@ def read(
         if not is_mocked():
             public_passwords.check(lab, root, mounts.last.services)
         hostnames = hostnames_of(lab, root, is_inline=is_inline)
-        stacks = read_stacks(lab, root, mounts, lock, hostnames)
+
+        def read_only(names: Container[str]) -> tuple[LabStacks, Contexts]:
+            some = read_stacks(lab, root, mounts, lock, hostnames, names)
+            return some, lab_images.lab_contexts(lab, some.specs, root, lock.rebuilt)
+
+        stacks, contexts = other_stacks.read(lab.stacks, read_only)
         specs, warnings = stacks.specs, stacks.warnings
         names = host_names.read(lab, stacks)
-        contexts = lab_images.lab_contexts(lab, specs, root, lock.rebuilt)
         warnings = [*warnings, *lab_images.warnings(contexts)]
         unlocked = _lock_warnings(lock, specs, portable(lab.lock, root)) if lab.lock else []
     except CloudletError as error:

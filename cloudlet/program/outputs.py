@@ -7,6 +7,7 @@ import pulumi
 
 from components.compose import StackSpec
 from components.phone import Phone
+from components.project import run_limit
 from components.swarm import Swarm
 
 from . import web_pages
@@ -32,15 +33,37 @@ def export(lab: LabArgs, phones: Mapping[str, Phone], swarm: Swarm) -> None:
     """Exports all Pulumi outputs except ``names``, which ``host_names.py`` exports."""
     named = lab.names.pages if lab.names else None
     urls = pages(lab.stacks.values(), lab.entry_address, named, at_localhost=lab.at_localhost)
+    applications = lab.applications
+    if (limit := run_limit.current()).declared:
+        urls, applications = _as_deployed(lab, limit, urls)
     pulumi.export("pages", urls)
     if closed := web_pages.closed(lab.stacks.values()):
         pulumi.export("closedPages", closed)
-    if lab.applications:
-        pulumi.export("applications", lab.applications)
+    if applications:
+        pulumi.export("applications", applications)
     pulumi.export("phones", {name: phone(made) for name, made in phones.items()})
     pulumi.export("swarmId", swarm.access.swarm_id)
     pulumi.export("workerJoinToken", swarm.worker_token)
     pulumi.export("managerJoinToken", swarm.manager_token)
+
+
+def _as_deployed(
+    lab: LabArgs, limit: run_limit.Limit, urls: Mapping[str, str]
+) -> tuple[dict[str, str], dict[str, Any]]:
+    """Returns the pages and applications without the addresses that wait for a later run, because
+    `status` would report them as silent."""
+    own = [spec for name, spec in lab.stacks.items() if not limit.waits(name)]
+    answering = [
+        *limit.outputs["pages"].values(),
+        *pages(own, lab.entry_address, at_localhost=lab.at_localhost).values(),
+        *(lab.names.pages.values() if lab.names and limit.changes_hostnames else ()),
+    ]
+    before, now = limit.outputs["applications"], lab.applications
+    return (
+        {title: url for title, url in urls.items() if url in answering},
+        {name: before[name] for name in before if name in limit.deployed and limit.waits(name)}
+        | {name: now[name] for name in now if not limit.waits(name)},
+    )
 
 
 def pages(

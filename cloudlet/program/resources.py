@@ -20,6 +20,7 @@ from components.names.floating_address import FloatingAddress, FloatingAddressAr
 from components.phone import Phone
 from components.phones.roll_call import RollCall
 from components.placement.constraints import Node
+from components.project import run_limit
 from components.services.stack_order import StackOrder, in_dependency_order
 from components.stack import Stack, StackArgs
 from components.stacks.stack_links import StackLinks
@@ -47,11 +48,14 @@ def sent_images(lab: LabArgs, plan: StackOrder, phones: Mapping[str, Phone]) -> 
         Node(name=name, role=role, labels=lab.labels[name], availability=lab.availability[name])
         for name, role in lab.roles.items()
     ]
+    limit = run_limit.current()
     services = [
-        replace(service, image=image_lock.reference(lab.lock.of(name), service.image))
+        replace(service, image=image)
         for name in plan.order
         for service in in_dependency_order(lab.stacks[name].services)
         if service.image not in lab.stacks[name].secret_values
+        if (image := image_lock.reference(lab.lock.of(name), service.image)) in limit.sent_images
+        or not limit.waits(name)
     ]
     images = [
         transfer

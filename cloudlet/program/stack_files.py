@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import posixpath
-from collections.abc import Iterable, Mapping
+from collections.abc import Container, Iterable, Mapping
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -51,8 +51,10 @@ def read_stacks(
     mounts: ImageMounts | None = None,
     lock: LockFile | None = None,
     hostnames: Hostnames | None = None,
+    only: Container[str] | None = None,
 ) -> LabStacks:
-    """Loads all stacks of the lab's file. Raises ComposeError, with a line for each mistake."""
+    """Loads the stacks of the lab's file, or ``only`` some. Raises ComposeError, with a line for
+    each mistake."""
     mounts = mounts or ImageMounts()
     wanted = [
         WantedStack(
@@ -61,6 +63,7 @@ def read_stacks(
             load=partial(load, lab, stack, root, builds=lab.registry is not None, last=mounts.last),
         )
         for stack in lab.stacks.values()
+        if only is None or stack.name in only
     ]
     around = Surroundings(
         root=root,

@@ -15,10 +15,12 @@ from components.dynamic import Provider, echo_once, lab_lock, reporting_phone_er
 from components.dynamic.props import PREVIEW, HostProps, SwarmProps
 from components.dynamic.revisions import LINEAGE, newest
 from components.images.update_record import Stage
+from components.project import run_limit
 from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.project.program_terms import setting_name
 from components.pulumi_compat import recorded_inputs
+from components.remote import host_cache
 from components.remote.engine_api import Engine
 from components.remote.parallel import map_all
 from components.remote.ssh import Host, PhoneError
@@ -45,6 +47,10 @@ class SwarmEndProvider(Provider):
     def check(self, _olds: dict[str, Any], news: dict[str, Any]) -> CheckResult:
         """Adds the random id of this Pulumi state to the inputs. A destroy fails if the managers
         have recorded that the lab was last changed from a state with another id."""
+        if run_limit.current().declared:
+            # Such a run excludes the memberships, which fill this cache otherwise.
+            for phone in news["phones"]:
+                host_cache.remember(phone)
         inputs = {key: value for key, value in news.items() if key != PREVIEW}
         lineage = UNKNOWN if news.get(PREVIEW) else lab_lock.lineage() or _olds.get(LINEAGE, "")
         return CheckResult({**inputs, LINEAGE: lineage}, [])

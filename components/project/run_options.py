@@ -55,6 +55,8 @@ class RunOptions:
     """The services whose volumes the command's earlier runs have renewed, separated by spaces."""
     renewal_log: str = ""
     """The file to which a provider adds the name of each service whose volumes it has renewed."""
+    limit: str = ""
+    """Set if the user has named stacks; :func:`run_limit.current` reads it."""
     state_file: str = ""
     """The Pulumi stack's state, if it is a local file."""
 

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 import pulumi
 
 from components.compose import Service, StackSpec
+from components.project import run_limit
 from components.services.stack_order import ObjectKey, StackOrder, closest_name, objects_by_kind
 from components.swarm import Swarm
 
@@ -44,6 +45,8 @@ class StackLinks:
         self, name: str, object_key: ObjectKey, *, key: str, parent: pulumi.Resource, swarm: Swarm
     ) -> External:
         made, shared = self._made.get(object_key, (None, None))
+        if borrowed := run_limit.current().borrowed.get("/".join(object_key)):
+            made = ManagedObject(stack=borrowed[0], docker_id=borrowed[1], name=borrowed[2])
         return External(
             name,
             kind=object_key[0],

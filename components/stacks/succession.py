@@ -12,7 +12,7 @@ from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.model import services_by_name
 from components.compose.secret_places import masked
 from components.dynamic import aliases, program_state
-from components.handover import name_plan, network_plan, networks, service_plan
+from components.handover import limited, name_plan, network_plan, networks, service_plan
 from components.handover.claims import Claims
 from components.handover.held_spec import OldNetworks
 from components.handover.services import HandoverProps
@@ -237,7 +237,9 @@ class Succession:
         await swarm.stacks.complete
         planned = shared(_Cache).setdefault(swarm, {})
         if (count := len(swarm.stacks.specs)) not in planned:
-            saved, specs = identities.of_stacks(state, swarm_id), dict(swarm.stacks.specs)
+            saved, specs = limited.without_waiting(
+                identities.of_stacks(state, swarm_id), swarm.stacks.specs
+            )
             planned[count] = asyncio.ensure_future(self._compare(saved, specs, [*planned.values()]))
         return await planned[count]
 
@@ -256,7 +258,7 @@ class Succession:
     async def _announce(self) -> bool:
         plans = await self._future
         # Each stack fails for the mistake of any, so that nothing changes.
-        if lines := [*name_plan.problems(plans.holders, plans.specs.values())]:
+        if lines := limited.problems(plans.saved, plans.specs, plans.services, plans.networks):
             lines += left_stopped(plans.saved, plans.services.unfinished)
             raise pulumi.RunError("\n".join(masked(lines, plans.specs.values())))
         for line in masked(_in_words(plans, self._spec), plans.specs.values()):

@@ -107,6 +107,10 @@ class Gates:
         self._updating = run_options.current().updating
         self._first = plan.with_needs(self._updating)
 
+    def know(self, spec: StackSpec) -> None:
+        """Lets the other stacks' checks consider a stack that this run does not start."""
+        self._specs[spec.name] = spec
+
     def add(self, spec: StackSpec) -> Gate | None:
         """Returns the data safety check that a Docker stack's services await; None if stateless."""
         stack = spec.name

@@ -19,7 +19,7 @@ from components.images.image_facts import Registries
 from components.images.lock_file import LockFile
 from components.phones.copy_places import commands, declared
 from components.placement.groups import VolumeGroup, folder_groups, volume_groups
-from components.project import identities
+from components.project import identities, run_limit
 from components.project.identities import Saved
 from components.pulumi_compat import without_source_positions
 from components.services.stack_order import StackOrder
@@ -83,6 +83,14 @@ class Storage:
 
         return pulumi.Output.from_input(labels()), self.gates.add(spec)
 
+    def add_waiting(self, stack: GatedStack, spec: StackSpec) -> None:
+        """Registers a stack that a limited run leaves as it is."""
+        self.gates.stacks[spec.name] = stack
+        self.gates.know(spec)
+        # Otherwise a pending first volume would declare resources whose creation is skipped.
+        if run_limit.current().changes_storage:
+            self._specs[spec.name] = spec
+
     async def _create(self) -> Homes | None:
         await self._swarm.stacks.complete
         if not self._swarm.stacks.may_lack_stacks:
@@ -95,10 +103,23 @@ class Storage:
             scheduled = Backups() if is_unneeded else self._backups()
             self.gates.folders.backups = scheduled.copies
             self._folder_labels = self._label_folders()
-            if not (groups := volume_groups(self._specs.values(), protected=self._args.stores)):
+            if not (groups := self._groups()):
                 return None
             volumes = self._volumes(groups, scheduled)
             return Homes(volumes, self._labels(groups, volumes))
+
+    def _groups(self) -> list[VolumeGroup]:
+        groups = volume_groups(self._specs.values(), protected=self._args.stores)
+        if not (limit := run_limit.current()).changes_storage:
+            return groups
+        recorded = (VolumeGroup(**fields) for fields in limit.volume_groups)
+        return sorted(
+            [
+                *(group for group in groups if not limit.waits(group.stack)),
+                *(group for group in recorded if limit.waits(group.stack)),
+            ],
+            key=lambda group: group.stack,
+        )
 
     def _after(self, *resources: pulumi.Resource) -> pulumi.ResourceOptions:
         return pulumi.ResourceOptions(parent=self._parent, depends_on=[*resources])

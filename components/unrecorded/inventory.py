@@ -12,7 +12,7 @@ from pulumi.output import UNKNOWN
 from components.compose import Content, StackSpec
 from components.dynamic import program_state
 from components.handover import name_plan, network_plan
-from components.project import identities
+from components.project import identities, run_limit
 from components.project.hook_threads import in_thread
 from components.project.identities import Saved
 from components.project.saved_state import of_type
@@ -24,7 +24,15 @@ from components.storage.in_program import logger
 
 from . import sweep
 from .ledger import Ledger, LedgerProps, marks_of
-from .objects import Wanted, external_names, recorded_in, undeletable_ids, unshared_ids, wanted_by
+from .objects import (
+    Found,
+    Wanted,
+    external_names,
+    recorded_in,
+    undeletable_ids,
+    unshared_ids,
+    wanted_by,
+)
 from .verdict import Verdict, judge
 
 T = TypeVar("T")
@@ -123,6 +131,9 @@ class Inventory:
         def run(connect: sweep.Connect) -> Verdict:
             with connect() as manager:
                 verdict = judge(sweep.list_objects(manager), saved, wanted, external)
+            verdict = replace(
+                verdict, strays=_of_run(verdict.strays), unfinished=_of_run(verdict.unfinished)
+            )
             return sweep.begin(connect, verdict, echo) if removes else replace(verdict, strays=())
 
         return await self._in_swarm(run)
@@ -144,7 +155,8 @@ class Inventory:
             for stack in stacks
             for new in stack.wanted
         ]
-        strays = verdict.unwanted(wanted, {name for stack in stacks for name in stack.external})
+        external = {name for stack in stacks for name in stack.external}
+        strays = _of_run(verdict.unwanted(wanted, external))
 
         def run(connect: sweep.Connect) -> None:
             with connect() as manager:
@@ -165,6 +177,12 @@ class Inventory:
             return await in_thread(run, partial(manager_of, access))
         except PhoneError as error:
             raise pulumi.RunError(str(error)) from None
+
+
+def _of_run(objects: Sequence[Found]) -> list[Found]:
+    """Returns the objects without those of the stacks that a limited run leaves alone."""
+    limit = run_limit.current()
+    return [found for found in objects if not limit.waits(found.stack)]
 
 
 def _is_settled(saved: Saved, wanted: Sequence[Wanted]) -> bool:

@@ -85,6 +85,8 @@ def describe(command, parent):
     pieces = [it for it in command.collect_usage_pieces(context) if rows or it != "[OPTIONS]"]
     usage = " ".join([context.command_path, *(f"[{it}]" for it in common), *pieces])
     make = " ".join(["make", target, *(f"{name}=…" for name in arguments)])
+    if any(one.name == "APP" and one.kind == "optional argument" for one in known):
+        make = make.replace(" APP=…", "") + f"` or `make {target} APP=…"
     is_group = isinstance(command, click.Group)
     has_target = target in (*TARGETS, "ready")
     # A variable can also stand for a subcommand, as GET does for `secret get`.

@@ -2,7 +2,7 @@ from pathlib import Path
 
 import click
 
-from cloudlet.cli import options, prepare
+from cloudlet.cli import app_argument, options, prepare
 from cloudlet.cli.root import Section, command, echo
 from cloudlet.operations.errors import OperationError
 from components.project.hints import hint, option_hint
@@ -10,13 +10,18 @@ from components.project.program_terms import by_form
 
 
 @command(Section.DATA)
+@app_argument.argument
 @click.option("--file", type=options.FILE, help="The new file. Default: one in backups/.")
 @options.volumes
 @click.option("--keys", is_flag=True, help="Only print the phones' SSH keys for an SFTP server.")
 @options.yes
 @options.stack
-def run(file: Path | None, volumes: str, keys: bool, yes: bool, stack: str) -> None:
+def run(
+    app: tuple[str, ...], file: Path | None, volumes: str, keys: bool, yes: bool, stack: str
+) -> None:
     """Save the lab and its volumes in one encrypted file.
+
+    APP limits the volumes to those of a stack.
 
     This is one backup, made now. The setting `cloudlet:backup` is something else: with it, the
     phones make scheduled backups of volumes.
@@ -26,6 +31,7 @@ def run(file: Path | None, volumes: str, keys: bool, yes: bool, stack: str) -> N
     from cloudlet.operations.services import foreign_lookup
     from components.project.sizes import format_size
 
+    volumes = app_argument.volumes(app, volumes)
     if keys:
         if file or volumes:
             raise OperationError(f"{option_hint('keys')} makes no backup; write no other option")

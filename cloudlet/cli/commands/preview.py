@@ -2,11 +2,12 @@ import contextlib
 import os
 import shutil
 import sys
+from dataclasses import replace
 
 import click
 
-from cloudlet.cli import daily_options, options, prepare
-from cloudlet.cli.root import Section, command
+from cloudlet.cli import app_argument, daily_options, options, prepare
+from cloudlet.cli.root import Section, command, echo
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.plan.model import Plan
 from cloudlet.pulumi_run import process
@@ -18,16 +19,21 @@ from components.project.run_options import RunOptions
 
 
 @command(Section.LAB)
+@app_argument.argument
 @daily_options.as_json
 @click.option("--markdown", is_flag=True, help="Print Markdown, for a pull request.")
 @click.option("--base", metavar="COMMIT", help="Without a state, compare with this commit.")
 @options.verbose
 @options.stack
-def run(as_json: bool, markdown: bool, base: str | None, verbose: bool, stack: str) -> int:
+def run(
+    app: tuple[str, ...], as_json: bool, markdown: bool, base: str | None, verbose: bool, stack: str
+) -> int:
     """Show what `up` would change, without contacting a phone.
 
     The plan shows the old and the new value of each change, and what restarts. It shows no secret.
+    With APP, it is that of `up APP`.
     """
+    apps = app_argument.names(app)
     forms = {"json": as_json, "markdown": markdown, "verbose": verbose}
     chosen = [option_hint(name) for name, is_on in forms.items() if is_on]
     if len(chosen) > 1:
@@ -36,16 +42,14 @@ def run(as_json: bool, markdown: bool, base: str | None, verbose: bool, stack: s
         raise OperationError(
             f"Pulumi's own display cannot compare with a commit; leave out {option_hint('verbose')}"
         )
+    if apps and base:
+        raise OperationError(f"a comparison with a commit shows the whole lab; leave out {apps[0]}")
     if verbose:
-        prepare.stack(stack, create=stack == DEFAULT_STACK)
-        words = ("preview", "--stack", stack, "--suppress-progress")
-        return process.run(
-            Launch(words), OutputFilter("preview"), RunOptions(previews_command=True)
-        )
+        return _show_pulumis_preview(stack, apps)
     from cloudlet.operations.plan import text
     from cloudlet.operations.plan.markdown import as_markdown
 
-    plan, status = _plan(stack, base, for_program=as_json or markdown)
+    plan, status = _plan(stack, apps, base, for_program=as_json or markdown)
     if as_json or markdown:
         print(text.as_json(plan) if as_json else as_markdown(plan))
     elif sys.stdout.isatty():
@@ -56,7 +60,20 @@ def run(as_json: bool, markdown: bool, base: str | None, verbose: bool, stack: s
     return status
 
 
-def _plan(stack: str, base: str | None, *, for_program: bool) -> tuple[Plan, int]:
+def _show_pulumis_preview(stack: str, apps: list[str]) -> int:
+    from cloudlet.operations.plan import limited
+
+    lab = prepare.stack(stack, create=stack == DEFAULT_STACK)
+    only = limited.prepare(lab, apps) if apps else None
+    words = ("preview", "--stack", stack, "--suppress-progress", *(only.arguments if only else ()))
+    run_options = RunOptions(previews_command=True, limit=only.limit.dump() if only else "")
+    status = process.run(Launch(words), OutputFilter("preview"), run_options)
+    for note in only.notes if only else ():
+        echo(note)
+    return status
+
+
+def _plan(stack: str, apps: list[str], base: str | None, *, for_program: bool) -> tuple[Plan, int]:
     """Runs Pulumi's preview, and returns its changes and exit code. With the flag ``for_program``
     (JSON or Markdown output), errors go into the result, and setup messages go to stderr."""
     from cloudlet.operations.plan import preview
@@ -68,6 +85,12 @@ def _plan(stack: str, base: str | None, *, for_program: bool) -> tuple[Plan, int
             from cloudlet.operations.plan import without_state
 
             return without_state.run(lab, base)
+        if apps:
+            from cloudlet.operations.plan import limited
+
+            only = limited.prepare(lab, apps)
+            plan, status = preview.run(stack, only.arguments, only.limit.dump())
+            return replace(plan, notes=(*plan.notes, *only.notes)), status
     except CloudletError as error:
         if not for_program:
             raise

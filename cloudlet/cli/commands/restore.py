@@ -1,3 +1,5 @@
+import os
+import re
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import partial
@@ -6,7 +8,7 @@ from pathlib import Path
 import click
 
 from cloudlet import lifecycle, project
-from cloudlet.cli import options, prepare
+from cloudlet.cli import app_argument, options, prepare
 from cloudlet.cli.root import Section, command, echo
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
@@ -33,6 +35,7 @@ class _Request:
 
 @command(Section.DATA)
 @click.argument("file", default="", type=click.Path(readable=False))
+@app_argument.argument
 @options.volumes
 @options.phone_option("Use this phone's copy.")
 @click.option("--at", default="", help="Use the last backup up to 2026-12-01T08:00, or 12h ago.")
@@ -44,6 +47,7 @@ class _Request:
 def run(  # noqa: PLR0913  one for each option
     *,
     file: str,
+    app: tuple[str, ...],
     volumes: str,
     phone: str,
     at: str,
@@ -55,11 +59,16 @@ def run(  # noqa: PLR0913  one for each option
 ) -> None:
     """Restore a backup file, or scheduled backups of volumes.
 
+    APP restores only that stack's volumes: from FILE, or else from their scheduled backups.
+
     Without FILE, --volumes names the stacks or volumes to restore from their scheduled backups, or
     replaced data that cloudlet kept, such as notes_data.moved-20261201-080000. The current data is
     kept in the same way. A name such as notes_dir-data.files-20261201-080000 restores the files
     that `up` replaced in a folder's volume.
     """
+    if not volumes and _names_stack(file):
+        file, app = "", (file, *app)
+    volumes = app_argument.volumes(app, volumes)
     request = _Request(
         file=file,
         volumes=volumes,
@@ -84,6 +93,12 @@ def run(  # noqa: PLR0913  one for each option
         _from_file(Path(file), stack, volumes, images=images, yes=yes)
     else:
         _from_scheduled_backups(request)
+
+
+def _names_stack(word: str) -> bool:
+    """Returns whether the first argument is APP. make leaves its FILE in the environment."""
+    is_file = Path(word).is_file() or word == os.environ.get("FILE")
+    return not is_file and re.fullmatch(r"[\w-]+", word) is not None
 
 
 def _keep_present_data(request: _Request) -> None:

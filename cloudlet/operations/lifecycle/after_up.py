@@ -3,7 +3,7 @@
 import json
 import shutil
 import sys
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 from functools import partial
 
@@ -24,16 +24,16 @@ from .summary import Row
 _LOGIN_TIMEOUT_SECONDS = 3.0
 
 
-def show(stack: PulumiStack, state: RecordedState) -> int:
+def show(stack: PulumiStack, state: RecordedState, only: Collection[str] = ()) -> int:
     """Prints the lab's URLs and phones, and returns the exit code of `up`. Problems come last, so
-    that they stay on the screen."""
+    that they stay on the screen. If ``only`` names stacks, those of the others are warnings."""
     try:
         lab = checked_lab.read(stack, state)
     except OperationError as error:
         check = partial(last_check.unchecked, error)
     else:
         refuse_replaced_phones(lab)
-        check = partial(last_check.run, lab)
+        check = partial(last_check.run, lab, only)
     outputs = state.outputs
     whole = summary.of(outputs, stack.name)
     replaced = stand_ins.summary(current_layout(), stack.name)

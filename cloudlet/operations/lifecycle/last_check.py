@@ -4,7 +4,7 @@ Pulumi compares its state only with the lab's configuration and compose files, s
 service that has failed or was removed since the last `up`.
 """
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from cloudlet.operations.errors import OperationError
@@ -42,14 +42,15 @@ class CheckResult:
         return ["", *lines, f"`{hint('status')}` checks the whole lab."] if lines else []
 
 
-def run(lab: CheckedLab) -> CheckResult:
-    """Returns the services' problems, after a wait for those that may pass by themselves."""
+def run(lab: CheckedLab, only: Collection[str] = ()) -> CheckResult:
+    """Returns the services' problems, after a wait for those that may pass by themselves. If
+    ``only`` names stacks, the problems of the others are no errors."""
     result = CheckResult()
     if not lab.recorded.stacks:
         return result
     for _ in poll(SETTLE_TIMEOUT_SECONDS, every=_SETTLE_POLL_SECONDS):
         try:
-            result = _check(lab, has_seen_errors=bool(result.errors))
+            result = _check(lab, only, has_seen_errors=bool(result.errors))
         except OperationError as error:
             result = unchecked(error)
         if not result.may_pass:
@@ -62,7 +63,7 @@ def unchecked(error: OperationError) -> CheckResult:
     return CheckResult(errors=[f"cloudlet cannot check the services: {error}"], may_pass=True)
 
 
-def _check(lab: CheckedLab, *, has_seen_errors: bool) -> CheckResult:
+def _check(lab: CheckedLab, only: Collection[str], *, has_seen_errors: bool) -> CheckResult:
     _, snapshot = running.ask_manager(lab.managers, TIMEOUT_SECONDS, phones=lab.hosts)
     # To a manager, a service in a crash loop looks healthy during each task's short life.
     if not has_seen_errors and not any(service_problems.of_services(snapshot, lab.recorded)):
@@ -72,6 +73,8 @@ def _check(lab: CheckedLab, *, has_seen_errors: bool) -> CheckResult:
     snapshot = failed_tasks.with_causes(lab.hosts, snapshot, failed_tasks.newest(snapshot))
     problems = list(service_problems.of_services(snapshot, lab.recorded, failures))
     errors = [problem for problem in problems if _is_error(problem, snapshot, lab.recorded)]
+    if only:
+        errors = [problem for problem in errors if lab.recorded.stacks[problem.subject] in only]
     return CheckResult(
         warnings=[problem.message for problem in problems if problem not in errors],
         errors=[problem.message for problem in errors],

@@ -64,6 +64,7 @@ class PreviewStep:
     new: Props
     outputs: Props
     changed_inputs: frozenset[str]
+    urn: str = ""
 
     @property
     def inputs(self) -> Props:
@@ -126,6 +127,7 @@ def steps(events: Iterable[Event]) -> list[PreviewStep]:
             new=_plain(step.new.get("inputs") or {}),
             outputs=_plain(step.old.get("outputs") or {}),
             changed_inputs=step.changed_inputs,
+            urn=step.urn,
         )
     return sorted(steps_by_urn.values(), key=lambda step: (natural(step.name), step.type))
 

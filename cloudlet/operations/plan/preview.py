@@ -13,7 +13,7 @@ from components.phones import cleanup
 from components.project.run_options import RunOptions
 
 from . import events, lab_wide, phones, secret_names, stacks
-from .model import STATE, Plan, PlanAction
+from .model import STATE, Item, Plan, PlanAction
 
 # Pulumi masks a secret inside a plain value only in its events, not in its usual JSON output.
 VARIABLES: Final = {"PULUMI_ENABLE_STREAMING_JSON_PREVIEW": "true"}
@@ -23,14 +23,18 @@ VARIABLES: Final = {"PULUMI_ENABLE_STREAMING_JSON_PREVIEW": "true"}
 _EMPTY_DUMP: Final = "we have dumped the STDOUT and STDERR streams of the plugin:"
 
 
-def run(lab: str) -> tuple[Plan, int]:
+def run(lab: str, options: Sequence[str] = (), limit: str = "") -> tuple[Plan, int]:
     """Runs `pulumi preview`, and returns the plan and Pulumi's exit code."""
-    engine_events, printed, status = events_of(lab, (), {})
+    engine_events, printed, status = events_of(lab, options, {}, limit=limit)
     return from_events(lab, engine_events, printed, status=status), status
 
 
 def events_of(
-    lab: str, options: Sequence[str], variables: Mapping[str, str], copy_root: str = ""
+    lab: str,
+    options: Sequence[str],
+    variables: Mapping[str, str],
+    copy_root: str = "",
+    limit: str = "",
 ) -> tuple[list[Event], str, int]:
     """Runs `pulumi preview` with more options and environment variables. Returns its events, its
     other output, and its exit code."""
@@ -39,7 +43,7 @@ def events_of(
         launch = Launch(words, variables={**VARIABLES, **variables})
     except ToolchainError as error:
         return [], str(error), 1
-    run_options = RunOptions(for_plan=True, previews_command=True, copy_root=copy_root)
+    run_options = RunOptions(for_plan=True, previews_command=True, copy_root=copy_root, limit=limit)
     done = process.capture(launch, run_options)
     raw_events, printed = split(done.stdout)
     return [*map(parse, raw_events)], printed + done.stderr, done.returncode
@@ -74,23 +78,10 @@ def from_events(
         )
         return secret_names.masked(failed, steps)
     count = sum(bool(step.action) and step.is_custom for step in steps)
-    cleaned = {
-        step.name
-        for step in steps
-        if step.type == "Phone" and cleanup.in_force(["volumes"], lab, step.name)
-    }
-    of_phones = [*phones.items(steps, cleaned=cleaned)] if count else []
-    items = (
-        *of_phones,
-        *stacks.items(steps),
-        *lab_wide.names(steps),
-        *lab_wide.settings(steps, phones_change=bool(of_phones)),
-        *lab_wide.own_resources(steps),
-    )
     errors = [error for error in messages.errors if not error.endswith(_EMPTY_DUMP)]
     plan = Plan(
         lab=lab,
-        items=items,
+        items=items_of(lab, steps),
         steps=count,
         base=STATE
         if not steps or any(step.action is not PlanAction.ADD for step in steps)
@@ -99,3 +90,21 @@ def from_events(
         warnings=(*errors, *messages.warnings),
     )
     return secret_names.masked(plan, steps)
+
+
+def items_of(lab: str, steps: Sequence[events.PreviewStep]) -> tuple[Item, ...]:
+    """Returns the entries of a plan for these steps. They may still contain a secret's value."""
+    cleaned = {
+        step.name
+        for step in steps
+        if step.type == "Phone" and cleanup.in_force(["volumes"], lab, step.name)
+    }
+    has_changes = any(step.action and step.is_custom for step in steps)
+    of_phones = [*phones.items(steps, cleaned=cleaned)] if has_changes else []
+    return (
+        *of_phones,
+        *stacks.items(steps),
+        *lab_wide.names(steps),
+        *lab_wide.settings(steps, phones_change=bool(of_phones)),
+        *lab_wide.own_resources(steps),
+    )

@@ -29,6 +29,7 @@ SOURCES = [
 PARAMETERS = {"usb": "cable", "list": "show", "phone_user": "user", "time": "seconds"}
 PARAMETERS |= {"all": "every", "json": "as_json", "get": "name", "set": "name", "task_user": "user"}
 PARAMETERS |= {"round": "only", "from": "source", "from_": "source", "to": "target"}
+PARAMETERS |= {"app": "service"}
 NUMBERS = {"port": "8080", "seed": "3", "round": "7"}
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from cloudlet.make.__main__ import main
 from cloudlet.make.checks import check
-from cloudlet.make.targets import TARGETS, MakeCall, UsageError
+from cloudlet.make.targets import TARGETS, MakeCall, UsageError, command
 from tests.unit.command_reference import ROOT
 
 # From the help, so that a new target needs no edit here.
@@ -147,16 +147,48 @@ def test_a_common_variable_is_no_typo(line):
     assert not refusal(line)
 
 
+def arguments(line, level="1", **environment):
+    make(line, level)
+    call = MakeCall(environment | environment_of(line, level))
+    return command(call.goals[-1], call)[3:]
+
+
+@pytest.mark.parametrize("target", ["up", "preview", "ps", "logs", "restart", "backup", "restore"])
+def test_app_names_one_application_but_only_on_the_command_line(target):
+    assert [*filter(None, arguments(f"{target} APP=wiki"))] == ["wiki"]
+    assert "wiki" not in arguments(target, APP="wiki")
+
+
+@pytest.mark.parametrize(
+    ("line", "level", "expected"),
+    [
+        ("add up APP=./wiki", "1", []),
+        ("remove preview APP=wiki", "1", []),
+        ("start ps APP=wiki", "1", []),
+        ("start logs APP=wiki SERVICE=wiki_web", "1", ["wiki_web"]),
+        ("backup APP=wiki VOLUMES=shop", "2", ["--volumes", "shop"]),
+        ("stop restore APP=wiki FILE=f.age", "1", ["f.age", "wiki"]),
+    ],
+)
+def test_a_line_that_had_a_meaning_without_app_keeps_it(line, level, expected):
+    assert arguments(line, level) == expected
+
+
+def test_update_does_not_advise_a_services_name_for_app():
+    assert "APP=larder_app" not in refusal("update SERVICE=larder_app")
+    assert "write APP=" in refusal("update SERVICE=larder_app")
+
+
 @pytest.mark.parametrize(
     ("line", "level", "warning"),
     [
-        ("ps APP=x", "1", "`make ps` ignores APP; it has SERVICE JSON WIDE"),
+        ("ps PHONE=x", "1", "`make ps` ignores PHONE; it has SERVICE APP JSON WIDE"),
         ("backup-test VOLUME=x", "1", "`make backup-test` ignores VOLUME; leave it out"),
         ("add APP=x SANDBOX=1", "1", f"`make add` has no SANDBOX, {PASSED}; it has APP NAME YES"),
         ("volumes SIZE=1", "1", f"`make volumes` has no SIZE, {PASSED}"),
         ("add APP=x SANDBOX=1", "2", ""),
         ("up CLOUDLET_OFFLINE=1 https_proxy=x NO_COLOR=1 TZ=UTC PYTHON=python3", "1", ""),
-        ("ps APP=x", "2", ""),
+        ("ps PHONE=x", "2", ""),
         ("add up APP=x", "1", ""),
         ("ps SERVICE=x STACK=dev CI=1 YES=1", "1", ""),
     ],

@@ -1,0 +1,40 @@
+"""The argument APP of the commands that work on the whole lab without it."""
+
+from collections.abc import Sequence
+from typing import Any
+
+import click
+
+from cloudlet.operations.errors import OperationError
+from components.project.folder import lab_folder
+from components.project.hints import option_hint
+
+from . import completers, daily_options
+
+
+def _check(context: click.Context, _parameter: click.Parameter, words: tuple[str, ...]) -> Any:
+    """Refuses a lab's name, and an empty word, which must not mean the whole lab."""
+    if context.resilient_parsing:
+        return words
+    if not all(names([word]) for word in words):
+        raise click.UsageError("APP is empty; name a stack, or leave it out for the whole lab")
+    for name in names(words):
+        is_lab = (lab_folder() / f"Pulumi.{name}.yaml").exists()
+        if is_lab and name not in (daily_options.lab_settings(context).get("stacks") or ()):
+            raise click.UsageError(f"to choose the lab, write {option_hint('stack', name)}")
+    return words
+
+
+argument = click.argument("app", nargs=-1, callback=_check, shell_complete=completers.stacks)
+
+
+def names(words: Sequence[str]) -> list[str]:
+    """Returns each named stack once. make passes several in one word."""
+    return [*dict.fromkeys(" ".join(words).replace(",", " ").split())]
+
+
+def volumes(words: Sequence[str], option: str) -> str:
+    """Returns the value of --volumes, for which APP is short. Raises OperationError for both."""
+    if words and option:
+        raise OperationError(f"write either {words[0]} or {option_hint('volumes', option)}")
+    return " ".join(words) or option

@@ -1,0 +1,76 @@
+"""Tells the Pulumi program and its providers to which stacks `up APP` or `preview APP` is limited.
+
+Such a command runs Pulumi twice. First a *survey* previews all edits. Then the limited run declares
+only the named stacks' resources, and excludes all others that the survey has seen.
+"""
+
+import hashlib
+import json
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import asdict, dataclass, field
+from typing import Any
+
+from . import identities, run_options
+from .hints import hint
+
+
+@dataclass(frozen=True, kw_only=True)
+class Limit:
+    """The limit of one run. Without ``stacks``, the run has none."""
+
+    stacks: Sequence[str] = ()
+    """The stacks that the user has named."""
+    deployed: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
+    """Each stack in the state, with Swarm's names of its services."""
+    volume_groups: Sequence[Mapping[str, Any]] = ()
+    """The fields of each ``VolumeGroup`` in the state. A waiting stack keeps its own."""
+    outputs: Mapping[str, Mapping[str, Any]] = field(default_factory=dict[str, Mapping[str, Any]])
+    """The outputs ``pages`` and ``applications`` in the state."""
+    declared: Sequence[str] | None = None
+    """The stacks that the run may change: the named ones, and perhaps the proxy's. None in the
+    survey, which has none of the following fields either."""
+    changes_storage: bool = False
+    """Whether the run changes the resources that serve the volumes of all stacks."""
+    changes_hostnames: bool = False
+    sent_images: Sequence[str] = ()
+    """The images that earlier runs have sent to the phones."""
+    borrowed: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
+    """By KIND/NAME, the stack, Docker id and name in Swarm of the objects of waiting stacks."""
+    checksum: str = ""
+    """:meth:`checksum_of` the state that the survey has seen."""
+
+    def names(self, stack: str) -> bool:
+        """Returns whether the user wants the stack deployed."""
+        return not self.stacks or stack in self.stacks
+
+    def waits(self, stack: str) -> bool:
+        """Returns whether this run must leave the stack as it is."""
+        return self.declared is not None and stack not in self.declared
+
+    def checksum_of(self, saved: identities.Saved) -> str:
+        """Returns a checksum of the waiting stacks' URNs. Pulumi would delete a new one."""
+        stacks = identities.docker_stacks(saved)
+        waiting = {urn for urn, stack in stacks.items() if self.waits(stack)}
+        urns = sorted(child["urn"] for child in saved if child.get("parent") in waiting)
+        return hashlib.sha256("\n".join(urns).encode()).hexdigest()
+
+    def refusal(self, reason: str, others: Iterable[str] = ()) -> str:
+        """Returns the error for an edit that needs the ``others``, or else the whole lab."""
+        remedy = f"Run `{hint('up')}`, which deploys all edits"
+        if more := sorted({*others} - {*self.stacks}):
+            both = hint("up", app=",".join([*self.stacks, *more]))
+            remedy = f"Run `{both}`, or `{hint('up')}` for all edits"
+        return f"{', '.join(self.stacks)} cannot be deployed alone: {reason}. {remedy}"
+
+    def dump(self) -> str:
+        return json.dumps(asdict(self))
+
+
+def parse(dumped: str) -> Limit:
+    """Reads the result of :meth:`Limit.dump`; no text is no limit."""
+    return Limit(**json.loads(dumped or "{}"))
+
+
+def current() -> Limit:
+    """Returns the limit of the run to which this program or provider belongs."""
+    return parse(run_options.current().limit)

@@ -1,0 +1,53 @@
+"""`backup` and `restore` take an application's name as `up` does."""
+
+from pathlib import Path
+
+import pytest
+
+from cloudlet import cli
+from cloudlet.cli.commands import restore
+
+
+@pytest.fixture
+def restored(monkeypatch, tmp_path):
+    """The file and the volumes of each restore."""
+    seen = []
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.delenv("FILE", raising=False)
+    monkeypatch.setattr(
+        restore, "_from_scheduled_backups", lambda ask: seen.append(("", ask.volumes))
+    )
+    monkeypatch.setattr(
+        restore, "_from_file", lambda file, _, volumes, **__: seen.append((str(file), volumes))
+    )
+    Path("wiki").mkdir()
+    Path("monday").touch()
+    return seen
+
+
+@pytest.mark.parametrize(
+    ("typed", "expected"),
+    [
+        ("wiki", ("", "wiki")),
+        ("wiki notes", ("", "wiki notes")),
+        ("old.age wiki", ("old.age", "wiki")),
+        ("monday", ("monday", "")),
+        ("absent --volumes wiki", ("absent", "wiki")),
+    ],
+)
+def test_restore_tells_an_application_from_a_file(restored, typed, expected):
+    assert cli.main(["restore", *typed.split()]) == 0
+    assert restored == [expected]
+
+
+def test_makes_file_is_never_taken_for_an_application(restored, monkeypatch):
+    monkeypatch.setenv("FILE", "notes")
+    assert cli.main(["restore", "notes"]) == 0
+    assert restored == [("notes", "")]
+
+
+@pytest.mark.parametrize("command", ["backup", "restore old.age"])
+def test_an_application_and_volumes_together_are_refused(restored, capsys, command):
+    assert cli.main([*command.split(), "wiki", "--volumes", "notes"]) == 1
+    assert "write either wiki or" in capsys.readouterr().err
+    assert restored == []

@@ -1,0 +1,109 @@
+"""`up APP` changes the application and its share of the lab, in previews of the real Pulumi."""
+
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+
+from cloudlet.operations import labs
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.plan import events, limited, preview, selection
+from cloudlet.operations.plan.shared_parts import stack_of
+from cloudlet.pulumi_run.events import parse
+from components.project.run_limit import Limit
+from tests.lab.support.school_edits import recorded
+
+DEPLOYED = {"site": [], "go_coffee": []}
+OF_SITE = [
+    *("new_secret", "config_content", "new_service_with_volume", "removed_service"),
+    *("renamed_volume", "new_network", "stopped_service", "published_port"),
+]
+OF_LAB = ["backup_schedule", "lab_settings", "wifi_password", "log_size", "phone_labels"]
+
+
+def steps_of(*edits):
+    """Returns the steps of a preview with all of these edits. A later one wins."""
+    merged = {}
+    for edit in edits:
+        for step in events.steps(map(parse, recorded()[edit][0])):
+            if step.action or step.urn not in merged:
+                merged[step.urn] = step
+    return [*merged.values()]
+
+
+def changed(stacks, *edits):
+    steps, limit = steps_of(*edits), Limit(stacks=stacks.split(), deployed=DEPLOYED)
+    _, chosen = selection.choose(limit, steps, preview.items_of("school", steps))
+    steps = [step for step in steps if step.action and step.urn in chosen]
+    return {stack_of(step) or step.type for step in steps} - {"SentImages"}
+
+
+@pytest.mark.parametrize("edit", [*OF_SITE, *OF_LAB, "new_stack_with_name"])
+def test_the_edit_of_a_different_stack_or_of_the_lab_waits(edit):
+    assert changed("go_coffee", edit, "variable_beside_secrets") == {"go_coffee"}
+
+
+@pytest.mark.parametrize("edit", OF_SITE)
+def test_a_stacks_own_edit_is_deployed_completely(edit):
+    every = {stack_of(step) or step.type for step in steps_of(edit) if step.action}
+    assert changed("site", edit) == every - {"SentImages"}
+
+
+def test_a_new_stack_gets_its_hostname_and_a_removed_one_gives_up_its_volumes():
+    edits = ("removed_stack", "new_stack_with_name")
+    assert changed("wiki", *edits) == {"wiki", "ProxySite"}
+    assert changed("go_coffee", *edits) == {"go_coffee", "Volumes", "VolumeLabels", "Copies"}
+
+
+def test_a_hostname_that_moves_between_two_stacks_needs_both():
+    with pytest.raises(OperationError, match=r"both change the hostnames.*APP=site,go_coffee`"):
+        changed("site", "name_to_different_service")
+    assert "ProxySite" in changed("site go_coffee", "name_to_different_service")
+
+
+@pytest.mark.parametrize("edit", ["new_phone", "removed_phone", "drained_phone", "phone_role"])
+def test_no_stack_is_placed_on_phones_that_only_the_labs_file_has(edit):
+    with pytest.raises(OperationError, match=r"changes where services may run\. Run `make up`"):
+        changed("site", edit)
+
+
+def test_a_service_that_pulumi_would_keep_for_a_waiting_stack_is_refused():
+    steps = steps_of("removed_service")
+    (removed,) = (step.urn for step in steps if step.name == "site-notes-rollout")
+    user = {"urn": "user", "parent": "urn::go_coffee", "dependencies": [removed]}
+    limit = Limit(stacks=["site"], deployed=DEPLOYED)
+    selection.refuse_kept_services(limit, steps, [], [user])
+    with pytest.raises(OperationError, match="go_coffee depends on the removed service site_notes"):
+        selection.refuse_kept_services(limit, steps, ["user"], [user])
+
+
+def test_a_resource_that_a_different_run_gives_a_waiting_stack_is_noticed():
+    def state(*children):
+        kind = "pulumi-python:dynamic/cloudlet:Compatibility"
+        return [
+            {"urn": urn, "type": kind, "parent": stack, "inputs": {"stack": stack}}
+            for stack, urn in (("site", "a"), ("shop", "b"), *children)
+        ]
+
+    limit = replace(Limit(stacks=["site"]), declared=["site"])
+    assert limit.checksum_of(state()) == limit.checksum_of(state(("site", "c")))
+    assert limit.checksum_of(state()) != limit.checksum_of(state(("shop", "c")))
+
+
+@pytest.mark.parametrize(
+    ("name", "message"),
+    [
+        ("wikki", "has no stack 'wikki'; did you mean wiki?"),
+        ("wiki_web", "for a service, name its stack: wiki"),
+        ("x", "has no stack 'x'; it has wiki"),
+        ("coded", "declares in code"),
+        ("wiki", "the lab is not up"),
+    ],
+)
+def test_a_wrong_name_or_a_lab_that_is_not_up_starts_no_run(monkeypatch, tmp_path, name, message):
+    configured = SimpleNamespace(stacks={"wiki": None}, program_stacks={"coded": None})
+    monkeypatch.setattr(labs, "configured", lambda _: configured)
+    lab = SimpleNamespace(name="school", file=tmp_path / "Pulumi.school.yaml", resources=list)
+    with pytest.raises(OperationError) as refusal:
+        limited.prepare(lab, [name])
+    assert message in str(refusal.value)
