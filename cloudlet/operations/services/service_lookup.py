@@ -5,7 +5,6 @@ from collections.abc import Mapping
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.recorded import RecordedState
 from components.compose.spelling import nearest
-from components.names.hostnames import owner
 from components.project.hints import hint
 
 from .running import SwarmService, SwarmSnapshot, Task
@@ -94,7 +93,8 @@ def refuse_completed(chosen: SwarmService) -> None:
 def _advice(name: str, stacks: Mapping[str, str]) -> str:
     new = f"A new service needs `{hint('up')}` first"
     # With the stack's name in both, any two of its services would seem alike.
-    if stack := owner(name, stacks.values()):
+    owners = (stack for stack in stacks.values() if stack and name.startswith(f"{stack}_"))
+    if stack := max(owners, key=len, default=""):
         keys = sorted(full.removeprefix(f"{stack}_") for full in stacks if stacks[full] == stack)
         if near := nearest(name.removeprefix(f"{stack}_"), keys):
             return f"did you mean {stack}_{near}?"
