@@ -47,6 +47,13 @@ class Limit:
         """Returns whether this run must leave the stack as it is."""
         return self.declared is not None and stack not in self.declared
 
+    @property
+    def waiting_services(self) -> list[str]:
+        """The deployed services that this run must leave as they are."""
+        return [
+            name for stack in filter(self.waits, self.deployed) for name in self.deployed[stack]
+        ]
+
     def checksum_of(self, saved: identities.Saved) -> str:
         """Returns a checksum of the waiting stacks' URNs. Pulumi would delete a new one."""
         stacks = identities.docker_stacks(saved)

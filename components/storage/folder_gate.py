@@ -14,7 +14,7 @@ from components.mounted_folders import releases, separate_files
 from components.mounted_folders.importer import Importer, Manager
 from components.mounted_folders.mirroring import Consent, forecasts
 from components.mounted_folders.receipts import Receipts
-from components.project import run_options
+from components.project import run_limit, run_options
 from components.project.folder import lab_folder
 from components.project.hook_threads import in_thread
 from components.remote.ssh import Host
@@ -58,7 +58,8 @@ class FolderGate:
 
     async def bring(self, stack: str) -> Ruling:
         """Copies local folders into a stack's volumes, including those another stack defines."""
-        volumes, specs = pinned_volumes(self._specs[stack]), self._specs.values()
+        volumes, limit = pinned_volumes(self._specs[stack]), run_limit.current()
+        specs = [spec for spec in self._specs.values() if not limit.waits(spec.name)]
         folders = [
             folder for spec in specs for folder in spec.data_folders if folder.volume in volumes
         ]

@@ -21,7 +21,7 @@ from components.images.lock_file import LockFile, unfinished
 from components.mounted_folders.importer import Manager
 from components.names import proxy
 from components.placement import writers
-from components.project import run_log, run_options
+from components.project import run_limit, run_log, run_options
 from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.project.hook_threads import in_thread
@@ -247,7 +247,9 @@ class Gates:
     def _admission(self) -> asyncio.Future[Admission]:
         async def when_homes_are_labelled() -> Admission:
             hosts, manager, homes = await self._phones()
-            declared = downgrade_inputs.declared(self._specs.values())
+            # A waiting stack's service is no removed one, even if its file lacks it.
+            waiting = run_limit.current().waiting_services
+            declared = [*downgrade_inputs.declared(self._specs.values()), *waiting]
             # Only a task's own phone has its ports, and the results of its health check.
             host_cache.remember_all(hosts)
             site = Site(hosts=hosts, manager=manager, echo=logger(), show=logger(is_status=True))
