@@ -25,15 +25,17 @@ from .phone import Phone, PhoneArgs
 from .phones.phones_only import Admitted
 from .placement.constraints import Node
 from .placement.groups import volume_groups
-from .project import identities
 from .project.argument_errors import ArgumentValueError
 from .project.arguments import check_choice, check_keywords, check_one_form, check_plain, check_type
-from .project.saved_state import of_type
 from .pulumi_compat import is_mocked, pass_on_aliases
 from .remote import pace
 from .remote.swarm_api import Access
 from .services import privileges
 from .services.provider_retries import retry_hooks
+from .state import identities
+from .state.phones import endpoint
+from .state.records import Saved
+from .state.swarms import DeployedMember, DeployedSwarm
 from .storage.cluster import Cluster
 from .storage.declaration import DECLARATION, Declaration
 from .storage.declared_stacks import DeclaredStacks
@@ -270,9 +272,7 @@ class Swarm(pulumi.ComponentResource):
             ],
             managers=self._managers,
             endpoints=[
-                pulumi.Output.all(**self.phones[key].args.host.to_inputs()).apply(
-                    identities.endpoint
-                )
+                pulumi.Output.all(**self.phones[key].args.host.to_inputs()).apply(endpoint)
                 for key in names
             ],
             opts=pulumi.ResourceOptions(parent=self),
@@ -329,7 +329,7 @@ class Swarm(pulumi.ComponentResource):
             }
         )
 
-        async def before_rename(saved: identities.Saved) -> identities.Saved:
+        async def before_rename(saved: Saved) -> Sequence[DeployedMember]:
             contact, swarm_id = await member.phone.contact.saved(), await self.init.id.future()
             return identities.membership(saved, swarm_id, contact) if contact else ()
 
@@ -348,7 +348,7 @@ class Swarm(pulumi.ComponentResource):
                 parent=self,
                 depends_on=[member.phone, *after, *self.args.after],
                 deleted_with=self.end,
-            ).merge(aliases.from_state("Membership", name, self, before_rename)),
+            ).merge(aliases.from_state(DeployedMember, name, self, before_rename)),
         )
         self.node_ids[phone_name] = made.id
         self._memberships.append(made)
@@ -420,7 +420,7 @@ def _check_firewalls(args: SwarmArgs) -> None:
         f"Swarm: its data_path_port is {port}, but the firewall of {', '.join(others)} opens a "
         f"different one; write data_path_port={port} for each Phone"
     )
-    if not of_type(program_state.reader()(), "SwarmInit"):
+    if not DeployedSwarm.all(program_state.reader()()):
         raise pulumi.RunError(message)
     pulumi.warn(message)
 

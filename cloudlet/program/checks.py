@@ -8,6 +8,7 @@ from pulumi.runtime import config as given
 from cloudlet import shipped_files
 from components import config
 from components.dynamic import interruption, plan_words, program_state
+from components.handover import limited
 from components.phones.roll_call import RollCall
 from components.project import run_limit, run_options
 from components.project.errors import CloudletError
@@ -63,6 +64,6 @@ def _read() -> tuple[inputs.LabArgs, stack_order.StackOrder]:
     if lab.names and lab.names.ungenerated and not (options.previews_command or is_mocked()):
         raise config.ConfigError(lab.names.ungenerated)
     limit = run_limit.current()
-    if limit.checksum and limit.checksum != limit.checksum_of(program_state.reader()()):
+    if limit.checksum and limit.checksum != limited.checksum(program_state.reader()(), limit):
         raise CloudletError("a different run has just changed the lab; repeat the command")
     return lab, stack_order.arrange(lab.stacks)

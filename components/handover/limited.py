@@ -1,22 +1,35 @@
-"""Keeps handovers inside the stacks to which a run is limited. Does no I/O."""
+"""Keeps handovers and deletions inside the stacks to which a run is limited. Does no I/O."""
 
+import hashlib
 from collections.abc import Iterator, Mapping
 
 from components.compose import StackSpec
 from components.compose.identifiers import PROXY_STACKS
 from components.project import run_limit
-from components.project.identities import Saved, docker_stacks
+from components.state.identities import docker_stacks
+from components.state.records import Record, Saved
 
 from . import name_plan, network_plan, service_plan
 
 Specs = Mapping[str, StackSpec]
 
 
+def waiting_urns(saved: Saved, limit: run_limit.Limit) -> list[str]:
+    """Returns the URNs that the resources of the waiting stacks have in the state."""
+    stacks = {urn for urn, stack in docker_stacks(saved).items() if limit.waits(stack)}
+    return sorted(child.urn for child in Record.all(saved) if child.is_child_of(stacks))
+
+
+def checksum(saved: Saved, limit: run_limit.Limit) -> str:
+    """Returns the value for ``Limit.checksum``."""
+    return hashlib.sha256("\n".join(waiting_urns(saved, limit)).encode()).hexdigest()
+
+
 def without_waiting(saved: Saved, specs: Specs) -> tuple[Saved, Specs]:
     """Returns the stacks' resources and files without those that this run leaves alone."""
     limit, stacks = run_limit.current(), docker_stacks(saved)
     return (
-        [child for child in saved if not limit.waits(stacks[child["parent"]])],
+        [child.resource for child in Record.all(saved) if not limit.waits(stacks[child.parent])],
         {name: spec for name, spec in specs.items() if not limit.waits(name)},
     )
 

@@ -4,13 +4,12 @@ Such a command runs Pulumi twice. First a *survey* previews all edits. Then the 
 only the named stacks' resources, and excludes all others that the survey has seen.
 """
 
-import hashlib
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
-from . import identities, run_options
+from . import run_options
 from .hints import hint
 
 
@@ -37,7 +36,7 @@ class Limit:
     borrowed: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
     """By KIND/NAME, the stack, Docker id and name in Swarm of the objects of waiting stacks."""
     checksum: str = ""
-    """:meth:`checksum_of` the state that the survey has seen."""
+    """Of the waiting stacks' resources that the survey has seen. Pulumi would delete a new one."""
 
     def names(self, stack: str) -> bool:
         """Returns whether the user wants the stack deployed."""
@@ -53,13 +52,6 @@ class Limit:
         return [
             name for stack in filter(self.waits, self.deployed) for name in self.deployed[stack]
         ]
-
-    def checksum_of(self, saved: identities.Saved) -> str:
-        """Returns a checksum of the waiting stacks' URNs. Pulumi would delete a new one."""
-        stacks = identities.docker_stacks(saved)
-        waiting = {urn for urn, stack in stacks.items() if self.waits(stack)}
-        urns = sorted(child["urn"] for child in saved if child.get("parent") in waiting)
-        return hashlib.sha256("\n".join(urns).encode()).hexdigest()
 
     def refusal(self, reason: str, others: Iterable[str] = ()) -> str:
         """Returns the error for an edit that needs the ``others``, or else the whole lab."""

@@ -8,10 +8,11 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.compose.identifiers import PROXY_STACKS
 from components.compose.spelling import misspelt
-from components.project import identities
+from components.handover.limited import checksum
 from components.project.hints import hint
 from components.project.own_program import is_own_program
 from components.project.run_limit import Limit
+from components.state import identities
 
 from . import events, preview, selection, shared_parts
 from .model import ItemKind, Plan
@@ -94,7 +95,7 @@ def prepare(lab: PulumiStack, names: Sequence[str]) -> LimitedRun:
     }
     own = (item for item in plan.items if item.kind is ItemKind.STACK and item.name in names)
     return LimitedRun(
-        limit=replace(limit, checksum=limit.checksum_of(state.resources)),
+        limit=replace(limit, checksum=checksum(state.resources, limit)),
         arguments=[f"--exclude={urn}" for urn in sorted(excluded)],
         plan=replace(plan, items=tuple(own)),
         waiting=sorted(waiting - {*names, *PROXY_STACKS}, key=events.natural),

@@ -5,11 +5,10 @@ from dataclasses import replace
 from typing import Final
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.pulumi_run.events import name_of
 from components.compose.identifiers import PROXY_STACKS
-from components.project.identities import Saved
 from components.project.run_limit import Limit
 from components.services.spec_changes import NOT_KNOWN_YET
+from components.state.records import Record, Saved
 
 from . import shared_parts
 from .events import PreviewStep
@@ -134,12 +133,12 @@ def refuse_kept_services(
         if step.type == "Rollout" and step.action is PlanAction.REMOVE and step.urn not in excluded
     }
     # The state lists a resource after its dependencies.
-    for resource in saved:
-        needed = [removed[urn] for urn in resource.get("dependencies", ()) if urn in removed]
-        if needed and resource["urn"] in excluded:
-            stack = {name_of(resource.get("parent", ""))} & (limit.deployed.keys() - PROXY_STACKS)
-            user = next(iter(stack), name_of(resource["urn"]))
+    for resource in Record.all(saved):
+        needed = [removed[urn] for urn in resource.dependencies or () if urn in removed]
+        if needed and resource.urn in excluded:
+            stack = {resource.parent_name} & (limit.deployed.keys() - PROXY_STACKS)
+            user = next(iter(stack), resource.resource_name)
             reason = f"{user} depends on the removed service {needed[0]}"
             raise OperationError(limit.refusal(reason, stack))
         if needed:
-            removed.setdefault(resource["urn"], needed[0])
+            removed.setdefault(resource.urn, needed[0])

@@ -10,6 +10,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.plan import events, limited, preview, selection
 from cloudlet.operations.plan.shared_parts import stack_of
 from cloudlet.pulumi_run.events import parse
+from components.handover.limited import checksum
 from components.project.run_limit import Limit
 from tests.lab.support.school_edits import recorded
 
@@ -86,8 +87,8 @@ def test_a_resource_that_a_different_run_gives_a_waiting_stack_is_noticed():
         ]
 
     limit = replace(Limit(stacks=["site"]), declared=["site"])
-    assert limit.checksum_of(state()) == limit.checksum_of(state(("site", "c")))
-    assert limit.checksum_of(state()) != limit.checksum_of(state(("shop", "c")))
+    assert checksum(state(), limit) == checksum(state(("site", "c")), limit)
+    assert checksum(state(), limit) != checksum(state(("shop", "c")), limit)
 
 
 @pytest.mark.parametrize(

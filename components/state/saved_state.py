@@ -12,22 +12,23 @@ import json
 import os
 import subprocess
 import zlib
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from threading import Lock
 from typing import Any
 
+from components.project import run_options
+from components.project.errors import CloudletError
+from components.project.processes import capture
 from components.run import shared
 
-from . import run_options
-from .errors import CloudletError
-from .processes import capture
+from . import migration
+from .records import Record, Saved, current
 
 # What `pulumi stack export` prints. Its key `deployment` always has a dictionary.
 State = dict[str, Any]
-SavedResource = Mapping[str, Any]
 
 # The organization of every stack outside of Pulumi Cloud. Older backends refuse it in a name.
 NO_ORGANIZATION = "organization"
@@ -80,6 +81,17 @@ def read(
     raise UnreadableStateError(stack, reason or f"pulumi ended with status {done.returncode}")
 
 
+def resources_in(state: Mapping[str, Any]) -> Saved:
+    """Returns the resources of a whole state, such as a backup's, in today's form."""
+    return migration.resources(state.get("deployment", {}).get("resources") or ())
+
+
+def pending(state: Mapping[str, Any]) -> list[tuple[str, Record]]:
+    """Returns what a run has begun and not ended, such as ``creating``, each with its resource."""
+    operations: Sequence[Any] = state.get("deployment", {}).get("pending_operations") or ()
+    return [(operation["type"], Record(operation["resource"])) for operation in operations]
+
+
 def from_file(file: Path) -> State | None:
     """Returns the state in a local backend's file; None if only Pulumi may be able to read it."""
     wrong_json = (ValueError, KeyError, TypeError, AttributeError, RecursionError)
@@ -93,13 +105,11 @@ def from_file(file: Path) -> State | None:
 
 class _FirstReads:
     def __init__(self) -> None:
-        self.results: dict[tuple[str, bool], list[SavedResource] | UnreadableStateError] = {}
+        self.results: dict[tuple[str, bool], Saved | UnreadableStateError] = {}
         self.mutex = Lock()
 
 
-def resources(
-    stack: str, organization: str = "", *, decrypt: bool = False
-) -> Sequence[SavedResource]:
+def resources(stack: str, organization: str = "", *, decrypt: bool = False) -> Saved:
     """Returns the resources of the Pulumi stack whose run this is, as of the first call. So all
     resources decide on the same facts, while the run changes the state.
 
@@ -117,7 +127,7 @@ def resources(
     return result
 
 
-def _read_in_run(stack: str, *, decrypt: bool) -> list[SavedResource] | UnreadableStateError:
+def _read_in_run(stack: str, *, decrypt: bool) -> Saved | UnreadableStateError:
     file = Path(run_options.current().state_file)
     # A program may start Pulumi for a second stack.
     is_usable = file.name.rpartition(".json")[0] == stack and not decrypt
@@ -131,22 +141,7 @@ def _read_in_run(stack: str, *, decrypt: bool) -> list[SavedResource] | Unreadab
     for _ in range(_ATTEMPTS_IN_RUN):
         try:
             if state := read(stack, file if is_usable else None, export):
-                saved = state["deployment"].get("resources") or ()
-                return [resource for resource in saved if not resource.get("delete")]
+                return current(resources_in(state))
         except UnreadableStateError as error:
             failure = error
     return failure
-
-
-def of_type(saved: Iterable[SavedResource], noun: str) -> list[SavedResource]:
-    """Returns cloudlet's dynamic resources of one type, such as ``RollCall``."""
-    return [resource for resource in saved if resource["type"].endswith(f"/cloudlet:{noun}")]
-
-
-def plain(value: Any) -> Any:
-    """Returns a property of a decrypted state without Pulumi's wrapper around a secret."""
-    match value:
-        case {"4dabf18193072939515e22adb298388d": _, "plaintext": str(text)}:
-            return plain(json.loads(text))
-        case _:
-            return value
