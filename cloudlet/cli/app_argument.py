@@ -13,12 +13,14 @@ from . import completers, daily_options
 
 
 def _check(context: click.Context, _parameter: click.Parameter, words: tuple[str, ...]) -> Any:
-    """Refuses a lab's name, and an empty word, which must not mean the whole lab."""
+    """Refuses a lab's name, a file, and an empty word, which must not mean the whole lab."""
     if context.resilient_parsing:
         return words
     if not all(names([word]) for word in words):
         raise click.UsageError("APP is empty; name a stack, or leave it out for the whole lab")
     for name in names(words):
+        if "/" in name or name.endswith(".age"):
+            raise click.UsageError(f"APP is the name of a stack, not a file such as {name}")
         is_lab = (lab_folder() / f"Pulumi.{name}.yaml").exists()
         if is_lab and name not in (daily_options.lab_settings(context).get("stacks") or ()):
             raise click.UsageError(f"to choose the lab, write {option_hint('stack', name)}")
@@ -31,6 +33,17 @@ argument = click.argument("app", nargs=-1, callback=_check, shell_complete=compl
 def names(words: Sequence[str]) -> list[str]:
     """Returns each named stack once. make passes several in one word."""
     return [*dict.fromkeys(" ".join(words).replace(",", " ").split())]
+
+
+def refuse_others(apps: Sequence[str], **options: str) -> None:
+    """Raises OperationError if an option names a stack, service or volume outside the ``apps``."""
+    for option, value in options.items() if apps else ():
+        for name in names([value]):
+            if not any(name == app or name.startswith(f"{app}_") for app in apps):
+                raise OperationError(
+                    f"{option_hint(option, value)} names {name}, but this command deploys only "
+                    f"{', '.join(apps)}; leave it out, or name its stack, too"
+                )
 
 
 def volumes(words: Sequence[str], option: str) -> str:

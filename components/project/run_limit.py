@@ -1,7 +1,7 @@
 """Tells the Pulumi program and its providers to which stacks `up APP` or `preview APP` is limited.
 
 Such a command runs Pulumi twice. First a *survey* previews all edits. Then the limited run declares
-only the named stacks' resources, and excludes all others that the survey has seen.
+only the named stacks' resources, and excludes all others of the survey and of the state.
 """
 
 import json

@@ -54,6 +54,7 @@ def run(  # noqa: PLR0913  one for each option
     With APP, the edits of other stacks, of the phones and of the lab's settings wait.
     """
     apps = app_argument.names(app)
+    app_argument.refuse_others(apps, force=force, prune=prune, renew=renew)
     if unattended:
         from cloudlet.cli import unattended as unattended_run
 

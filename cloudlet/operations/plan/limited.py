@@ -8,7 +8,8 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.compose.identifiers import PROXY_STACKS
 from components.compose.spelling import misspelt
-from components.handover.limited import checksum
+from components.handover.limited import checksum, waiting_urns
+from components.names.hostnames import owner
 from components.project.hints import hint
 from components.project.own_program import is_own_program
 from components.project.run_limit import Limit
@@ -47,7 +48,7 @@ def check_names(lab: PulumiStack, names: Sequence[str]) -> Collection[str]:
     deployed = identities.docker_stacks(lab.resources()).values()
     known = sorted({*configured.stacks, *deployed} - {*PROXY_STACKS})
     for name in (name for name in names if name not in known):
-        if meant := next((one for one in known if name.startswith(f"{one}_")), ""):
+        if meant := owner(name, known):
             advice = f"for a service, name its stack: {meant}"
         elif meant := misspelt(name, known):
             advice = f"did you mean {meant}?"
@@ -75,14 +76,15 @@ def prepare(lab: PulumiStack, names: Sequence[str]) -> LimitedRun:
         raise OperationError(limit.refusal("the lab is not up, or this computer lacks its state"))
 
     survey, printed, status = preview.events_of(lab.name, (), {}, limit=limit.dump())
-    plan, steps = (
-        preview.from_events(lab.name, survey, printed, status=status),
-        events.steps(survey),
-    )
+    plan = preview.from_events(lab.name, survey, printed, status=status)
     if plan.errors:
         raise OperationError("\n".join(plan.errors))
+    steps = events.steps(survey)
     limit, chosen = selection.choose(limit, steps, plan.items)
-    excluded = {step.urn for step in events.begun(survey)} - chosen
+    # If a waiting edit renames a resource, the survey has only the new URN. The limited run
+    # declares no alias for it, so Pulumi would delete the old one.
+    known = {*(step.urn for step in events.begun(survey)), *waiting_urns(state.resources, limit)}
+    excluded = known - chosen
     selection.refuse_kept_services(limit, steps, excluded, state.resources)
 
     surveyed = {step.name for step in steps if step.type == "Stack"}

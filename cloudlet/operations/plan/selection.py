@@ -18,7 +18,7 @@ from .shared_parts import HOSTNAMES, STORAGE, SharedPart, stack_of
 # These lock the lab, tell the providers the phones' logins, and send only the run's own images.
 _ALWAYS: Final = ("RollCall", "SwarmEnd", "SentImages")
 # A stack's resources depend on these, and Pulumi saves an invalid state if it skips their creation.
-_NEEDED: Final = {"Registry": "registry", "Acme": "acme", "SwarmInit": "swarm"}
+_NEEDED: Final = {"Registry": "registry", "Acme": "acme"}
 _OF_MEMBER: Final = ("name", "role", "address", "availability")
 
 
@@ -91,6 +91,8 @@ def _refuse_skipped_creations(
     for step in excluded:
         if step.action is PlanAction.ADD and step.type in _NEEDED:
             raise OperationError(limit.refusal(f"it needs the new {_NEEDED[step.type]} setting"))
+        if step.action is PlanAction.ADD and step.parent[0] == "Swarm":
+            raise OperationError(limit.refusal("the swarm's setup is not complete"))
         if step.action is PlanAction.ADD and step.parent[0] == "Phone" and parts:
             raise OperationError(limit.refusal(f"it needs the new setup of {step.parent[1]}"))
         if step.action is PlanAction.REMOVE and step.type.startswith("pulumi:providers:"):
@@ -136,9 +138,9 @@ def refuse_kept_services(
     for resource in Record.all(saved):
         needed = [removed[urn] for urn in resource.dependencies or () if urn in removed]
         if needed and resource.urn in excluded:
-            stack = {resource.parent_name} & (limit.deployed.keys() - PROXY_STACKS)
-            user = next(iter(stack), resource.resource_name)
+            is_of_stack = resource.parent_name in limit.deployed.keys() - PROXY_STACKS
+            user = resource.parent_name if is_of_stack else resource.resource_name
             reason = f"{user} depends on the removed service {needed[0]}"
-            raise OperationError(limit.refusal(reason, stack))
+            raise OperationError(limit.refusal(reason, [user] if is_of_stack else ()))
         if needed:
             removed.setdefault(resource.urn, needed[0])

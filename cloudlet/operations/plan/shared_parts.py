@@ -40,7 +40,9 @@ class SharedPart:
 
 def stack_of(step: PreviewStep) -> str:
     """Returns the stack that a resource belongs to; empty if none."""
-    return step.name if step.type == "Stack" else step.parent[1] * (step.parent[0] == "Stack")
+    if step.type == "Stack":
+        return step.name
+    return step.parent[1] if step.parent[0] == "Stack" else ""
 
 
 def changing(
@@ -91,13 +93,16 @@ def _of_storage(
         elif step.type == "Copies" and step.old and step.new:
             # Another stack's line only decides whether an idle volume is backed up again.
             yield from {owner(line, stacks) for line in _differing(step, "declared")} & {*named}
-        elif step.type == "Rollout":
-            old, new = (_labels(side, BACKUP_LABEL) for side in (step.old, step.new))
-            yield stack_of(step) * (old != new)
+        elif step.type == "Rollout" and _backup_labels_differ(step):
+            yield stack_of(step)
     # The first volume brings the default backups.
     yield from _settings([item for item in items if item.action is not PlanAction.ADD], "backup")
     # The labels decide which phone gets a volume.
     yield from (item.name for item in items if item.kind is ItemKind.PHONE and new_labels(item))
+
+
+def _backup_labels_differ(rollout: PreviewStep) -> bool:
+    return _labels(rollout.old, BACKUP_LABEL) != _labels(rollout.new, BACKUP_LABEL)
 
 
 def _of_hostnames(steps: Sequence[PreviewStep], items: Sequence[Item]) -> Iterator[str]:
@@ -108,12 +113,16 @@ def _of_hostnames(steps: Sequence[PreviewStep], items: Sequence[Item]) -> Iterat
         if step.type == "ProxySite":
             old, new = (section(side, "routes").items() for side in sides)
             yield from (_target_stack(target, stacks) for _, target in {*old} ^ {*new})
-            yield from _settings(items, "names", "floatingAddress", "acme" * all(sides))
+            yield from _settings(items, "names", "floatingAddress")
+            if step.old and step.new:
+                yield from _settings(items, "acme")
         elif step.type == "External" and step.old.get("object") != step.new.get("object"):
-            yield stack_of(step) * (step.inputs.get("maker") in PROXY_STACKS)
+            if step.inputs.get("maker") in PROXY_STACKS:
+                yield stack_of(step)
         elif step.type == "Rollout" and stack_of(step) in routed:
             old, new = (OWNER_STOPPED_LABEL in _labels(side) for side in sides)
-            yield stack_of(step) * (old != new)
+            if old != new:
+                yield stack_of(step)
 
 
 def _programs(steps: Sequence[PreviewStep], items: Sequence[Item], edited: set[str]) -> SharedPart:

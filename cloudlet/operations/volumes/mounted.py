@@ -180,7 +180,8 @@ def select_volumes(words: str, known: Mapping[str, str]) -> set[str]:
     if unknown := [word for word in given if word not in {*known, *known.values()}]:
         there = ", ".join(sorted({*known, *known.values()})) or "no volume"
         raise OperationError(
-            f"VOLUMES: there is no stack or volume {', '.join(unknown)}; there is {there}"
+            f"there is no volume, and no stack with volumes, named {', '.join(unknown)}; "
+            f"there is {there}"
         )
     return {name for name, stack in known.items() if name in given or stack in given}
 

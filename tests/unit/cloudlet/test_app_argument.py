@@ -1,4 +1,4 @@
-"""`backup` and `restore` take an application's name as `up` does."""
+"""`up`, `backup` and `restore` take an application's name in the same way."""
 
 from pathlib import Path
 
@@ -51,3 +51,16 @@ def test_an_application_and_volumes_together_are_refused(restored, capsys, comma
     assert cli.main([*command.split(), "wiki", "--volumes", "notes"]) == 1
     assert "write either wiki or" in capsys.readouterr().err
     assert restored == []
+
+
+@pytest.mark.parametrize("typed", ["backup monday.age", "restore wiki backups/monday"])
+def test_a_file_in_the_place_of_the_application_is_refused(restored, capsys, typed):
+    assert cli.main(typed.split())
+    assert "APP is the name of a stack, not a file" in capsys.readouterr().err
+    assert restored == []
+
+
+@pytest.mark.parametrize("option", ["--force notes", "--renew wiki_web,notes", "--prune wiki-2_a"])
+def test_an_option_for_an_application_that_waits_is_refused(restored, capsys, option):
+    assert cli.main(["up", "wiki", *option.split()]) == 1
+    assert "but this command deploys only wiki" in capsys.readouterr().err

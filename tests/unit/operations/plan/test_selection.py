@@ -8,6 +8,7 @@ import pytest
 from cloudlet.operations import labs
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.plan import events, limited, preview, selection
+from cloudlet.operations.plan.model import PlanAction
 from cloudlet.operations.plan.shared_parts import stack_of
 from cloudlet.pulumi_run.events import parse
 from components.handover.limited import checksum
@@ -68,6 +69,32 @@ def test_no_stack_is_placed_on_phones_that_only_the_labs_file_has(edit):
         changed("site", edit)
 
 
+def test_no_stack_is_deployed_on_a_swarm_that_lacks_one_of_its_resources():
+    steps = [
+        replace(step, action=PlanAction.ADD) if step.type == "KnownManagers" else step
+        for step in steps_of("new_secret")
+    ]
+    with pytest.raises(OperationError, match=r"the swarm's setup is not complete\. Run `make up`"):
+        selection.choose(Limit(stacks=["site"], deployed=DEPLOYED), steps, ())
+
+
+def test_a_resource_that_a_waiting_edit_renames_is_not_deleted(monkeypatch):
+    """For an alias, the survey has only a step with the new URN."""
+    survey = [*map(parse, recorded()["new_secret"][0])]
+    (noted,) = (step for step in events.begun(survey) if step.urn.endswith("site-compatibility"))
+    saved = [
+        {"urn": "root", "type": "pulumi:pulumi:Stack", "outputs": {"swarmId": "s", "phones": {}}},
+        {"urn": noted.urn, "type": noted.type, "parent": noted.parent, "inputs": {"stack": "site"}},
+        {"urn": "old-name", "type": "docker:index/secret:Secret", "parent": noted.parent},
+    ]
+    configured = SimpleNamespace(stacks=DEPLOYED, program_stacks={})
+    monkeypatch.setattr(labs, "configured", lambda _: configured)
+    monkeypatch.setattr(preview, "events_of", lambda *_, **__: (survey, "", 0))
+    lab = SimpleNamespace(name="school", resources=lambda: saved)
+    assert "--exclude=old-name" in limited.prepare(lab, ["go_coffee"]).arguments
+    assert "--exclude=old-name" not in limited.prepare(lab, ["site"]).arguments
+
+
 def test_a_service_that_pulumi_would_keep_for_a_waiting_stack_is_refused():
     steps = steps_of("removed_service")
     (removed,) = (step.urn for step in steps if step.name == "site-notes-rollout")
@@ -96,13 +123,14 @@ def test_a_resource_that_a_different_run_gives_a_waiting_stack_is_noticed():
     [
         ("wikki", "has no stack 'wikki'; did you mean wiki?"),
         ("wiki_web", "for a service, name its stack: wiki"),
+        ("wiki_db_main", "for a service, name its stack: wiki_db"),
         ("x", "has no stack 'x'; it has wiki"),
         ("coded", "declares in code"),
         ("wiki", "the lab is not up"),
     ],
 )
 def test_a_wrong_name_or_a_lab_that_is_not_up_starts_no_run(monkeypatch, tmp_path, name, message):
-    configured = SimpleNamespace(stacks={"wiki": None}, program_stacks={"coded": None})
+    configured = SimpleNamespace(stacks=["wiki", "wiki_db"], program_stacks={"coded": None})
     monkeypatch.setattr(labs, "configured", lambda _: configured)
     lab = SimpleNamespace(name="school", file=tmp_path / "Pulumi.school.yaml", resources=list)
     with pytest.raises(OperationError) as refusal:

@@ -102,8 +102,8 @@ def test_a_name_that_is_wrong_is_reported_with_those_that_are_right() -> None:
     with pytest.raises(OperationError) as caught:
         select_volumes("shop shpo", KNOWN)
     assert str(caught.value) == (
-        "VOLUMES: there is no stack or volume shpo; there is shop, shop_data, shop_page, "
-        "watch, watch_log"
+        "there is no volume, and no stack with volumes, named shpo; there is shop, shop_data, "
+        "shop_page, watch, watch_log"
     )
 
 
