@@ -14,7 +14,6 @@ from pydantic import SecretStr
 from components import config
 from components.compose import StackSpec, secret_places
 from components.compose.units import parse_duration
-from components.config.model import Availability, Role
 from components.config.paths import portable
 from components.images import lab_images, lock_file, registry_login
 from components.images.build_context import Context
@@ -30,13 +29,14 @@ from components.phone import FirewallPorts, PhoneArgs, Wifi
 from components.phones import copy_places, ssh_login
 from components.phones.admission import Admission
 from components.phones.copy_places import ssh_place
-from components.phones.keywords import phone_fields
 from components.phones.wifi import Static
 from components.placement import dns_port
 from components.project.errors import CloudletError
 from components.project.own_program import Form, record_form
 from components.pulumi_compat import is_mocked
+from components.remote.ssh import Host
 from components.storage import planning
+from components.storage.swarm_storage import StorageArgs
 from components.volumes.copies import CopiesArgs
 
 from . import applications, host_names, key_in_git, other_stacks, public_passwords, stack_variables
@@ -45,8 +45,6 @@ from .stack_files import LabStacks, hostnames_of, read_stacks, text_of
 
 # Secrets with this prefix are credentials for an S3 bucket that stores volume backups.
 _BUCKET_SECRET_PREFIX = "AWS_"
-# These settings of a phone go to the swarm. Each other one is an argument of the Phone.
-_OF_MEMBER = ("name", "role", "labels", "availability")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -54,31 +52,21 @@ class LabArgs:
     """The validated arguments of all components. Per-phone mappings are keyed by phone name.
 
     ``stacks`` are ready to deploy. ``contexts`` has the build contexts by stack and service.
-    ``upstream`` is the registry behind the pull-through cache, or ``None`` for Docker Hub.
     ``registry_auth`` has Docker's auth header for each private registry. ``secret_values`` are
-    plain text: never print one. ``backup`` has each phone's settings for scheduled backups, if any.
-    ``ssh_places`` are the phones' SSH endpoints as ``known_hosts`` has them. ``address_holders``
-    has the static IP of each manager that may hold the virtual IP ``floating_address``, preferred
-    ones first. ``stores`` has the size in MB of each failover stack's btrfs disk image.
+    plain text: never print one. ``address_holders`` has the static IP of each manager that may hold
+    the virtual IP ``floating_address``, preferred ones first.
     """
 
     phones: Mapping[str, PhoneArgs]
     password: pulumi.Output[str]
-    roles: Mapping[str, Role]
-    labels: Mapping[str, Mapping[str, str]]
-    availability: Mapping[str, Availability]
+    members: Mapping[str, config.PhoneConfig]
+    """Has each phone's role, labels and availability."""
     swarm: SwarmSettings
     stacks: Mapping[str, StackSpec]
     contexts: Mapping[str, Mapping[str, Context]]
-    backup: Mapping[str, CopiesArgs]
-    backup_is_default: bool
-    stores: Mapping[str, int]
-    ssh_places: Mapping[str, str]
+    storage: StorageArgs
     registry: RegistryPlace | None
     cache_mb: int
-    upstream: str | None
-    lock: LockFile
-    registries: Registries
     entry_address: str
     floating_address: str | None
     address_holders: Mapping[str, str]
@@ -141,9 +129,7 @@ def read(
     return LabArgs(
         phones=_phones(lab, root, stacks),
         password=_password(lab.password),
-        roles={name: phone.role for name, phone in lab.phones.items()},
-        labels={name: dict(phone.labels) for name, phone in lab.phones.items()},
-        availability={name: phone.availability for name, phone in lab.phones.items()},
+        members=lab.phones,
         swarm=SwarmSettings(
             address_pool=lab.swarm.address_pool,
             address_pool_mask=lab.swarm.address_pool_mask,
@@ -155,15 +141,17 @@ def read(
         ),
         stacks=specs,
         contexts=contexts,
-        backup=backup_args(lab, specs),
-        backup_is_default=bool(lab.backup and lab.backup.is_default),
-        stores=lab.stores,
-        ssh_places={name: ssh_place(phone) for name, phone in lab.phones.items()},
+        storage=StorageArgs(
+            prefix="",
+            lock=lock,
+            registries=Registries(mirror=lab.engine.registry_mirror, logins=lab.logins),
+            backup=backup_args(lab, specs),
+            backup_is_default=bool(lab.backup and lab.backup.is_default),
+            stores=lab.stores,
+            ssh_places={name: ssh_place(phone) for name, phone in lab.phones.items()},
+        ),
         registry=registry_place(lab),
         cache_mb=lab.registry.cache_mb if lab.registry else 0,
-        upstream=lab.engine.registry_mirror,
-        lock=lock,
-        registries=Registries(mirror=lab.engine.registry_mirror, logins=lab.logins),
         entry_address=lab.entry_address,
         at_localhost=stack_variables.is_at_localhost(lab),
         floating_address=lab.floating_address,
@@ -203,32 +191,35 @@ def _phones(lab: config.LabConfig, root: Path, stacks: LabStacks) -> dict[str, P
     specs, ssh = stacks.specs, lab.ssh
     admission = Admission(cable_only=ssh.allow_passwords == "cable", admins=ssh.admins)
     ssh_login.check(ssh.private_key_file, admission)
-    common: dict[str, Any] = {
-        **dict(lab.engine),
-        **dict(lab.battery),
-        "admission": admission,
-        "key_file": portable(ssh.private_key_file, root),
-        "routing": lab.routing,
-        "registry": registry_place(lab),
-        "data_path_port": lab.swarm.data_path_port,
-        "cleanup": tuple(sorted(lab.cleanup)),
-        "dns_port": dns_port.SPARE_PORT if dns_port.is_wanted(specs.values()) else 0,
-        "closed_to_tunnels": public.closed_to_tunnels(lab, specs),
-    }
-
-    def keywords(phone: config.PhoneConfig) -> dict[str, Any]:
-        return {key: setting for key, setting in vars(phone).items() if key not in _OF_MEMBER} | {
-            "host_key": phone.host_key or "",
-            "password": _password(phone.password),
-            "wifi": _wifi(phone.wifi, phone.address),
-            "open_ports": FirewallPorts(
+    return {
+        name: PhoneArgs(
+            host=Host(
+                name=name,
+                host=phone.ssh_host,
+                port=phone.ssh_port,
+                user=phone.user,
+                key_file=portable(ssh.private_key_file, root),
+                host_key=phone.host_key or "",
+            ),
+            address=phone.address,
+            password=_password(phone.password),
+            admission=admission,
+            wifi=_wifi(phone.wifi, phone.address),
+            graphical_interface=phone.graphical_interface,
+            routing=lab.routing,
+            registry=registry_place(lab),
+            data_path_port=lab.swarm.data_path_port,
+            cleanup=tuple(sorted(lab.cleanup)),
+            dns_port=dns_port.SPARE_PORT if dns_port.is_wanted(specs.values()) else 0,
+            closed_to_tunnels=public.closed_to_tunnels(lab, specs),
+            open_ports=FirewallPorts(
                 proxied=host_routes.proxied_ports(stacks.routes, phone.address),
                 proxies=tuple(manager.address for manager in lab.managers),
             ),
-        }
-
-    return {
-        name: PhoneArgs(**phone_fields(name, **common, **keywords(phone)))
+            # Each of these settings is the field of the same name.
+            **dict(lab.engine),
+            **dict(lab.battery),
+        )
         for name, phone in lab.phones.items()
     }
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterable
 from contextlib import contextmanager
-from copy import deepcopy
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -18,7 +17,7 @@ from pulumi.dynamic import CheckResult, CreateResult, DiffResult, ReadResult, Re
 
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.units import whole_numbers
-from components.dynamic import Provider, echo, echo_once, plan_words, show
+from components.dynamic import Provider, echo, echo_once, plan_words, show, targeting
 from components.dynamic.props import DRIFT, UNSETTLED
 from components.handover import unfinished
 from components.handover.name_plan import becomes_job
@@ -29,7 +28,7 @@ from components.mounted_folders import mirror_undo
 from components.mounted_folders.last_deployment import image_record_in
 from components.project import run_log
 from components.project.errors import CloudletError
-from components.project.plan_data import SERVICE_PLAN
+from components.project.plan_data import FIRST_SPEC, SERVICE_PLAN
 from components.pulumi_compat import recorded_inputs
 from components.remote import host_cache
 from components.remote.engine_api import Engine, EngineError
@@ -40,14 +39,9 @@ from components.services import allocation, filled_folders, leftovers, one_time,
 from components.services.adoption import keep_equivalent_parts
 from components.services.convergence import is_kept_ended, without_recovered_failures
 from components.services.disk_marks import mounts_of
-from components.services.drift import (
-    changed_keys,
-    changed_since_first_release,
-    touches,
-)
+from components.services.drift import changed_keys, touches
 from components.services.early_start import EARLY_LABEL
 from components.services.explanation import explain
-from components.services.fingerprints import is_digest
 from components.services.sending import create_service, replicas_of, update_service
 from components.services.spec_changes import (
     KNOWN_SECRETS,
@@ -58,6 +52,7 @@ from components.services.spec_changes import (
 from components.services.waiting import (
     progress_of,
 )
+from components.state.secrets import rotation_warning
 from components.state.stacks import DeployedDrain, DeployedService
 from components.updates.swarm_lab import Site
 from components.updates.trial import Trial, taking_part
@@ -68,6 +63,7 @@ from . import attempts, rollout_changes, rollout_drift, rollout_plan, rollout_re
 from .drain import Drain
 from .external import look_up
 from .rollout_args import RolloutArgs, inputs_of
+from .rollout_changes import Resume, Running, Send, decide
 from .rollout_props import (
     DRIFTED_KEYS,
     HANDOVER,
@@ -118,7 +114,7 @@ class RolloutProvider(Provider):
                 echo_once(f"{news['service']}: {rollout_restarts.reason(changed)}")
 
         if has_spec(news):
-            if _olds and (warning := rollout_plan.rotation_warning(_olds, news)):
+            if _olds and (warning := rotation_warning(_olds, news, targeting.state)):
                 echo_once(warning)
             run_log.hide(news.get("known_secrets", ()))
         if not plan_words.is_for_plan():
@@ -130,6 +126,10 @@ class RolloutProvider(Provider):
         and reverts services without recording that in Pulumi's state."""
         diff = super().diff(_id, _olds, _news)
         diff.changes = diff.changes or rollout_changes.is_new_attempt(_olds, _news)
+        if rollout_changes.is_first_spec(_olds, _news):
+            diff.changes = True
+            if not plan_words.is_for_plan():
+                echo_once(f"{_news['service']}: {FIRST_SPEC}")
         if "hostname_ports" in _news and rollout_plan.gets_hostname_port(recorded_inputs(), _news):
             diff.changes = True
         diff.changes = rollout_plan.follows_update(_olds, _news) or diff.changes
@@ -162,10 +162,7 @@ class RolloutProvider(Provider):
         yield from rollout_drift.plan_lines(olds, news)
         if olds["spec_digest"] == news["spec_digest"]:
             return
-        if not is_digest(olds["spec_digest"]):
-            # A refresh by the first release stored its finding in place of the digest.
-            yield f"{olds['spec_digest']}; `up` waits until all tasks run"
-        elif "file_digest" in olds and olds["file_digest"] == news["file_digest"]:
+        if "file_digest" in olds and olds["file_digest"] == news["file_digest"]:
             yield f"{name}: the names of its stack lead to a different address"
         elif "parts" in olds and not plan_words.is_for_plan():
             # Only the state's inputs are certain to match their legend.
@@ -181,9 +178,6 @@ class RolloutProvider(Provider):
                 outs["docker_id"] = _own_job(manager, spec, props.get("login", ""))
             with handover.own_turn() as running:
                 changed = changed_keys(spec, running["Spec"])
-                if changed and not changed_since_first_release(spec, running["Spec"]):
-                    del outs["spec"]
-                    changed = []
                 was_running = bool(changed) and rollout_wait.was_healthy(manager, running, trial)
                 if was_running:
                     words = rollout_drift.format_keys(changed)
@@ -194,10 +188,12 @@ class RolloutProvider(Provider):
                 ports = rollout_wait.choose_ports(
                     manager, props, handover, trial, rolls_back=rolls_back
                 )
-                restarts = rollout_changes.changes_default_check(props, running)
+                restarts = rollout_changes.changes_default_check(
+                    props, running["Spec"], is_in_doubt=attempts.is_in_doubt(props)
+                )
                 if changed or restarts or renewal.wanted(spec):
                     rolls_back &= _send(manager, props, spec, running, handover, restarts=restarts)
-                elif "spec" in outs and rollout_changes.needs_login(props, running):
+                elif rollout_changes.needs_login(props, running):
                     same = keep_equivalent_parts(spec, running["Spec"])
                     update_service(manager, props["service"], same, props.get("login", ""))
                 else:
@@ -243,49 +239,25 @@ class RolloutProvider(Provider):
         return ReadResult(id_, {**known, "replicas": replicas})
 
     def update(self, _id: str, _olds: RolloutOutputs, _news: RolloutInputs) -> UpdateResult:
-        # The spec that was sent last; ``None`` if the first release created the service.
-        sent: ServiceSpec | None = _olds.get("spec")
         with _deploying(_news) as (manager, handover, trial):
-            job_id = _olds.get("docker_id", "")
-            is_edited = _olds["spec_digest"] != _news["spec_digest"]
-            if _news.get("job") and (is_edited or _news.get(HANDOVER, {}).get("is_forced")):
-                # A run that was to make it a service may have deleted it.
-                job_id = _own_job(manager, whole_numbers(_news["spec"]), _news.get("login", ""))
-            with handover.own_turn() as running:
-                rolls_back = rollout_changes.is_new_version(
-                    _olds, _news
-                ) and rollout_wait.should_roll_back(manager, _news, running, trial)
+            job_id = _job_id(manager, _olds, _news)
+            with handover.own_turn() as service:
+                action = decide(_olds, _news, _observe(manager, _news, service, handover, trial))
                 may_end = bool(_news.get("may_end"))
-                was_running = may_end and rollout_wait.was_healthy(manager, running, trial)
+                was_running = may_end and rollout_wait.was_healthy(manager, service, trial)
                 ports = rollout_wait.choose_ports(
-                    manager, _news, handover, trial, _olds, rolls_back=rolls_back
+                    manager, _news, handover, trial, _olds, rolls_back=action.rolls_back
                 )
-                spec = whole_numbers(_news["spec"])
-                if sent is None:
-                    spec = rollout_changes.keep_legacy_form(spec, running["Spec"], _olds, _news)
-
-                renews = bool(renewal.wanted(spec))
-                applies_spec = (
-                    renews
-                    or handover.was_stopped
-                    or rollout_changes.applies_spec(_olds, _news, running)
-                )
-                has_new_login = _news.get("login", "") != _olds.get("login", "")
-                restarts = rollout_changes.needs_restart(_olds, _news, running)
-                is_forced = renews or has_new_login or restarts
-                if not is_forced and _stays_ended(manager, _olds, _news, running):
-                    spec = deepcopy(spec)
-                    one_time.mark_ended(spec)
-                if applies_spec and (is_forced or changed_keys(spec, running["Spec"])):
-                    rolls_back &= _send(manager, _news, spec, running, handover, restarts=restarts)
-                else:
-                    # Unless the file has changed, Swarm's previous spec is from an older update.
-                    rolls_back &= is_edited
-                    rollout_wait.resume_update(manager, running, rolls_back=rolls_back)
-
-            keeps_legacy_tasks = spec["TaskTemplate"] is running["Spec"]["TaskTemplate"]
-            if applies_spec and not keeps_legacy_tasks:
-                sent = _news["spec"]
+                if rollout_changes.is_first_spec(_olds, _news):
+                    spec = whole_numbers(_news["spec"])
+                    anonymous_volumes.refuse_upgrade(manager, service["Spec"], spec)
+                match action:
+                    case Send(spec=spec, restarts=restarts, rolls_back=rolls_back):
+                        rolls_back &= _send(
+                            manager, _news, spec, service, handover, restarts=restarts
+                        )
+                    case Resume(rolls_back=rolls_back):
+                        rollout_wait.resume_update(manager, service, rolls_back=rolls_back)
             rollout_wait.wait_or_roll_back(
                 manager,
                 _news,
@@ -295,10 +267,10 @@ class RolloutProvider(Provider):
                 rolls_back=rolls_back,
                 was_running=was_running,
             )
-        outs = {key: value for key, value in _outputs_of(_news).items() if key != "spec"}
-        if sent is not None:
-            outs["spec"] = sent
-        return UpdateResult({**outs, "docker_id": job_id})
+        outs = {**_outputs_of(_news), "docker_id": job_id}
+        if isinstance(action, Resume) and not action.has_new_spec:
+            outs["spec"] = _olds.get("spec")
+        return UpdateResult(outs)
 
     def delete(self, _id: str, _props: RolloutOutputs) -> None:
         # The states of older releases have no ``Drain``, which would stop the tasks.
@@ -404,14 +376,32 @@ def _outputs_of(props: RolloutInputs) -> dict[str, Any]:
     return outputs
 
 
-def _stays_ended(
-    manager: Engine, olds: RolloutOutputs, news: RolloutInputs, running: ServiceObject
-) -> bool:
-    """Returns whether the service has completed, as a migration does, and need not run again."""
-    if not rollout_changes.gets_only_new_networks(olds, news, running):
-        return False
-    return is_kept_ended(running) or one_time.has_completed(
-        running["Spec"], manager.get("/tasks", filters={"service": [news["service"]]})
+def _job_id(manager: Engine, olds: RolloutOutputs, news: RolloutInputs) -> str:
+    """Returns the id of a job, or "" for a service."""
+    is_edited = olds["spec_digest"] != news["spec_digest"]
+    if news.get("job") and (is_edited or rollout_changes.is_forced(news)):
+        # A run that was to make it a service may have deleted it.
+        return _own_job(manager, whole_numbers(news["spec"]), news.get("login", ""))
+    return olds.get("docker_id", "")
+
+
+def _observe(
+    manager: Engine,
+    props: RolloutInputs,
+    service: ServiceObject,
+    handover: ServiceHandover,
+    trial: Trial | None,
+) -> Running:
+    has_completed = rollout_changes.is_forced(props) and one_time.has_completed(
+        service["Spec"], manager.get("/tasks", filters={"service": [props["service"]]})
+    )
+    return Running(
+        service=service,
+        can_roll_back=rollout_wait.should_roll_back(manager, props, service, trial),
+        has_completed=has_completed,
+        was_stopped=handover.was_stopped,
+        is_in_doubt=attempts.is_in_doubt(props),
+        is_renewed=bool(renewal.wanted(props["spec"])),
     )
 
 
