@@ -9,6 +9,7 @@ import pulumi
 
 from .compose import StackSpec
 from .images import build_secrets
+from .project import run_limit
 from .project.arguments import check_one_form
 from .pulumi_compat import pass_on_aliases
 from .services.early_start import EarlyStarts
@@ -23,6 +24,7 @@ from .stacks.stack_objects import StackObjects
 from .stacks.stack_scope import StackScope
 from .stacks.stack_services import StackServices
 from .storage.gates import Gate
+from .swarm import Swarm
 
 __all__ = ["Gate", "Stack", "StackArgs", "in_dependency_order"]
 
@@ -77,6 +79,9 @@ class Stack(pulumi.ComponentResource):
         spec = replace(spec, secret_values=args.secret_values | spec.secret_values)
         swarm = args.swarm
         swarm.stacks.add(spec)
+        if run_limit.current().waits(spec.name):
+            self._wait(swarm, spec)
+            return
         labels, gate = swarm.storage.add(self, spec)
         contents = (*spec.secrets.values(), *spec.configs.values())
         swarm.inventory.add(spec, [one for one in contents if args.placeholders.used_in(one)])
@@ -113,6 +118,16 @@ class Stack(pulumi.ComponentResource):
         self.ports = self.service_ids.apply(lambda _: _published_ports(spec))
         # The rollouts already have the ids and the ports.
         self.register_outputs({"source": args.source} if args.source else {})
+
+    def _wait(self, swarm: Swarm, spec: StackSpec) -> None:
+        """Declares no resource, so that nothing is looked up, built, checked or sent for the stack.
+        The command has excluded those of the state. The other stacks must still fit this one."""
+        swarm.inventory.add(spec, [])
+        swarm.storage.add_waiting(self, spec)
+        self.prerequisites, self.unblocked = [], self.urn
+        self.running_ids = dict.fromkeys(spec.services, pulumi.Output.from_input(""))
+        self.service_ids = pulumi.Output.from_input(dict[str, Any](self.running_ids))
+        self.ports = self.service_ids.apply(lambda _: _published_ports(spec))
 
 
 def _conceal(secret_values: frozenset[str], text: str) -> pulumi.Input[str]:

@@ -8,6 +8,7 @@ from typing import Any
 from cloudlet.operations import plain_file
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lifecycle import real_phones
+from cloudlet.operations.plan.model import Plan
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.toolchain.terminal import say
@@ -29,6 +30,14 @@ def before_up(stack: PulumiStack, *, yes: bool) -> None:
     # A preview that fails removes nothing, and `up` then prints the same error.
     question, _ = _removals(stack)
     if question:
+        confirm(question, yes=False)
+
+
+def before_limited_up(stack: PulumiStack, plan: Plan, *, yes: bool) -> None:
+    """Works like :func:`before_up`, for the ``plan`` of some stacks."""
+    from cloudlet.operations.lifecycle import removals
+
+    if _may_ask(stack, yes=yes) and (question := removals.removed_by_up(stack.resources(), plan)):
         confirm(question, yes=False)
 
 

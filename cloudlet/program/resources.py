@@ -20,6 +20,7 @@ from components.names.floating_address import FloatingAddress, FloatingAddressAr
 from components.phone import Phone
 from components.phones.roll_call import RollCall
 from components.placement.constraints import Node
+from components.project import run_limit
 from components.services.stack_order import StackOrder, in_dependency_order
 from components.stack import Stack, StackArgs
 from components.stacks.stack_links import StackLinks
@@ -46,11 +47,14 @@ def sent_images(lab: LabArgs, plan: StackOrder, phones: Mapping[str, Phone]) -> 
         Node(name=name, role=member.role, labels=member.labels, availability=member.availability)
         for name, member in lab.members.items()
     ]
+    limit = run_limit.current()
     services = [
         replace(service, image=image_lock.reference(lab.storage.lock.of(name), service.image))
         for name in plan.order
         for service in in_dependency_order(lab.stacks[name].services)
         if service.image not in lab.stacks[name].secret_values
+        if not limit.waits(name)
+        or image_lock.reference(lab.storage.lock.of(name), service.image) in limit.sent_images
     ]
     images = [
         transfer

@@ -29,6 +29,7 @@ class Record:
     id = Always[str]("id")
     parent = Always[str]("parent")
     swarm_id = Maybe[str]("inputs.swarm_id")
+    dependencies = Maybe[list[str]]("dependencies")
     created = Maybe[str]("created")
     deleted_with = Maybe[str]("deletedWith")
     creation_errors = Maybe[list[str]]("initErrors")

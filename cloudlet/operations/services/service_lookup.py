@@ -91,9 +91,17 @@ def refuse_completed(chosen: SwarmService) -> None:
 
 
 def _advice(name: str, stacks: Mapping[str, str]) -> str:
+    new = f"A new service needs `{hint('up')}` first"
+    # With the stack's name in both, any two of its services would seem alike.
+    owners = (stack for stack in stacks.values() if stack and name.startswith(f"{stack}_"))
+    if stack := max(owners, key=len, default=""):
+        keys = sorted(full.removeprefix(f"{stack}_") for full in stacks if stacks[full] == stack)
+        if near := nearest(name.removeprefix(f"{stack}_"), keys):
+            return f"did you mean {stack}_{near}?"
+        return f"{stack} has {', '.join(f'{stack}_{key}' for key in keys)}. {new}"
     spellings = {full.removeprefix(f"{stack}_"): full for full, stack in stacks.items()}
     spellings |= {known: known for known in (*stacks, *stacks.values()) if known}
     if near := nearest(name, spellings):
         return f"did you mean {spellings[near]}?"
     known = ", ".join(sorted(stacks)) or "none"
-    return f"it has {known}. A new service needs `{hint('up')}` first"
+    return f"it has {known}. {new}"
