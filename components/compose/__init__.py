@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from .data_folders import DataFolder
-    from .loader import ComposeFile, load, load_compose, load_files, required_variables
+    from .loader import ComposeFile, load, load_compose, load_files
     from .model import (
         Attachment,
         Build,
@@ -55,7 +55,6 @@ __all__ = [
     "load_compose",
     "load_files",
     "misspelt_secrets",
-    "required_variables",
     "unused_variables",
 ]
 _MODULES = ("model", "origin", "report", "stack_conflicts", "unused", "loader")

@@ -8,7 +8,7 @@ from . import secret_marks, secret_places, specification
 from .build import share_builds
 from .data_folders import KnownFolder
 from .dependencies import check_cycles, check_ends
-from .files import FROM_VARIABLE, contents
+from .files import contents
 from .identifiers import check_network_name
 from .keys import TOP_IGNORED, TOP_KEYS, top_refusals
 from .model import Content, Service, StackSpec
@@ -32,7 +32,7 @@ from .sections import (
 )
 from .services import FileContext, service
 from .stand_ins import STAND_INS, warn_of_stand_ins
-from .substitution import fill, variables_wanted
+from .substitution import fill
 from .tag_variables import tag_variables
 from .translation import releases
 from .translation.companions import check_companions
@@ -268,21 +268,6 @@ def _for_builds_alone(key: str, content: Content, services: Collection[Service])
     ]
     runs = [item.source for service in services for item in service.secrets]
     return bool(built) and key not in runs
-
-
-def required_variables(text: str, *, source: str) -> frozenset[str]:
-    """Returns the ``${NAME}`` variables that a compose file uses without a default. Raises
-    :class:`ComposeError` if the file is not valid YAML."""
-    file = ComposeFile(source=source, text=text)
-    names: set[str] = set()
-    for key, value in _top(file, Report(source=source)).items():
-        names |= variables_wanted(value)
-        if key in ("secrets", "configs") and isinstance(value, dict):
-            for entry in value.values():
-                if isinstance(entry, dict):
-                    wanted = entry.get(FROM_VARIABLE, entry.get("environment"))
-                    names |= {wanted} if isinstance(wanted, str) and "$" not in wanted else set()
-    return frozenset(names - STAND_INS.keys())
 
 
 def _top(file: ComposeFile, report: Report) -> dict[str, Value]:

@@ -103,14 +103,6 @@ def _option(word: Value) -> str:
     return word if isinstance(word, str) and word.startswith("-") and "=" not in word else ""
 
 
-def variables_wanted(value: Value) -> frozenset[str]:
-    """Returns the ``${NAME}`` variables that ``value`` uses without a default."""
-    places: dict[Missing, list[str]] = {}
-    report = Report(source="")
-    _fill(value, {}, "", report, places)
-    return frozenset(missing.name for missing in places) | frozenset(report.unset)
-
-
 def not_set(name: str) -> str:
     """Returns the error message for a value that is invalid because ``name`` is undefined."""
     return _undefined(Missing(name=name), 0)

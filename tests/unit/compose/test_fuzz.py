@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import json
 import os
 from collections.abc import Mapping
@@ -20,7 +19,6 @@ from components.compose import (
     StackSpec,
     keys,
     load_files,
-    required_variables,
 )
 from tests.unit.compose_goldens import as_json
 from tests.unit.compose_strategies import (
@@ -82,14 +80,6 @@ def test_no_file_raises_anything_but_its_own_error(
     result = tried(files, values, content)
     if isinstance(result, StackSpec) and not isinstance(content, bytes):
         as_json(result).encode()
-
-
-@fuzzed
-@given(text=texts)
-@pytest.mark.integration
-def test_the_variables_of_any_file_can_be_asked_for(text: str) -> None:
-    with contextlib.suppress(ComposeError):
-        assert all(required_variables(text, source="a.yml"))
 
 
 @fuzzed

@@ -13,7 +13,6 @@ from components.compose import (
     StackSpec,
     load,
     load_files,
-    required_variables,
 )
 from components.project.user_files import decoded
 from tests.unit.compose_goldens import MISTAKES, lines, mistakes
@@ -295,31 +294,6 @@ def test_a_file_nested_too_deeply_is_refused() -> None:
 def test_a_long_name_is_refused_quickly() -> None:
     with pytest.raises(ComposeError, match="Swarm refuses this name"):
         stack("services:\n  " + "w" * 1000 + ".: {image: shop}\n")
-
-
-def test_only_variables_without_a_default_are_required() -> None:
-    text = """
-x-unused: ${NOBODY}
-services:
-  web:
-    image: shop:${TAG:-1}
-    environment:
-      A: ${PLAIN} $UNBRACED ${DEMANDED:?why} ${ALSO_DEMANDED?}
-      B: ${EITHER:-${OR}} ${WITH:+${WITHOUT}}
-      C: $$NOT
-secrets:
-  a: {environment: IN_A_SECRET}
-  b: {external: true, x-cloudlet-environment: OUTSIDE_DOCKER}
-"""
-    assert required_variables(text, source="shop.yml") == {
-        "PLAIN",
-        "UNBRACED",
-        "DEMANDED",
-        "ALSO_DEMANDED",
-        "OR",
-        "IN_A_SECRET",
-        "OUTSIDE_DOCKER",
-    }
 
 
 def test_fifty_services_load_in_a_blink() -> None:

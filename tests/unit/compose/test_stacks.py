@@ -10,7 +10,6 @@ from components.compose import (
     StackSpec,
     load,
     load_files,
-    required_variables,
 )
 from tests.unit.compose_goldens import STACKS, VARIABLES, loaded
 
@@ -57,7 +56,6 @@ def test_every_service_has_a_memory_limit_and_all_fit_on_one_phone(name: str) ->
 )
 def test_no_password_has_a_default(name: str, wanted: set[str]) -> None:
     text = (STACKS / f"{name}.yml").read_text(encoding="utf-8")
-    assert required_variables(text, source=name) == wanted
     with pytest.raises(ComposeError) as caught:
         load(text, source=name, stack=name, variables={}, read=lambda path: path)
     for variable in wanted:
