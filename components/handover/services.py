@@ -8,7 +8,6 @@ from functools import partial
 from threading import Lock
 from typing import TypedDict
 
-from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.storage import home_constraint
 from components.dynamic import show
 from components.project.errors import CloudletError
@@ -18,7 +17,7 @@ from components.remote.swarm_api import inspect_service
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.run import shared
 from components.services.convergence import Progress
-from components.services.docker_spec import constraints_of
+from components.services.docker_spec import constraints_of, stack_of
 from components.services.drift import changed_keys
 from components.services.ports import ContainerPort
 from components.services.sending import update_service, wants_tasks
@@ -113,9 +112,9 @@ class ServiceHandover:
         """
         if self._old_spec is None:
             return False
-        stack = _stack_of(self._old_spec)
+        stack = stack_of(self._old_spec)
         for name, (before, taken) in [*self._run.before.items()]:
-            if stack not in self._run.changed_stacks and _stack_of(before["Spec"]) == stack:
+            if stack not in self._run.changed_stacks and stack_of(before["Spec"]) == stack:
                 with suppress(PhoneError):
                     tasks = self._manager.get("/tasks", filters={"service": [name]})
                     if has_new_version_run(before, tasks, taken):
@@ -218,7 +217,7 @@ class ServiceHandover:
 
             def may_have_new_data(old: ServiceSpec) -> bool:
                 is_predecessor = old["Name"] in self._stopped
-                return (has_run and is_predecessor) or _stack_of(old) in self._run.changed_stacks
+                return (has_run and is_predecessor) or stack_of(old) in self._run.changed_stacks
 
             self._withdraw()
             self._release_predecessors()
@@ -304,10 +303,6 @@ class ServiceHandover:
                 return {}
             predecessors.resume(self._manager, name)
             return {name: record}
-
-
-def _stack_of(spec: ServiceSpec) -> str:
-    return spec.get("Labels", {}).get(NAMESPACE_LABEL, "")
 
 
 def _only_waits(progress: Progress) -> bool:

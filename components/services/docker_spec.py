@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from typing import Any, TypeVar, cast
 
 from components.compose import Attachment, FileReference, Mount, Port, Service, UpdatePolicy
-from components.compose.identifiers import PERIODIC_LABEL
+from components.compose.identifiers import NAMESPACE_LABEL, PERIODIC_LABEL
 from components.compose.labels import closed_pages
 from components.compose.model import Healthcheck, RestartPolicy
 from components.compose.storage import folders_constraint, home_constraint, is_remote
@@ -111,6 +111,11 @@ def is_remote_mount(mount: MountSpec) -> bool:
     driver = options.get("DriverConfig") or {}
     settings: dict[str, str] = driver.get("Options") or {}
     return is_remote(driver.get("Name"), settings)
+
+
+def stack_of(spec: ServiceSpec) -> str:
+    """Returns the name of a service's stack; empty if it has none."""
+    return (spec.get("Labels") or {}).get(NAMESPACE_LABEL, "")
 
 
 def constraints_of(spec: ServiceSpec) -> list[str]:

@@ -16,6 +16,7 @@ from components.project.sizes import format_size
 from components.remote.engine_api import Engine
 from components.remote.parallel import query_reachable
 from components.remote.ssh import Host, PhoneError
+from components.services.docker_spec import stack_of
 from components.volumes import (
     anonymous_volumes,
     downgrade_inputs,
@@ -145,7 +146,7 @@ def check_stop(
         return
     with manager() as client:
         stopping = services.members(client, stack, homes)
-        stacks = {services.stack_of(service["Spec"]) for service in stopping.values()}
+        stacks = {stack_of(service["Spec"]) for service in stopping.values()}
         refuse_unnamed(client, hosts, stopping, stacks)
     on_phones.refuse_unmanaged(hosts, {volume: [home] for volume, home in homes.items()})
 

@@ -6,7 +6,7 @@ from datetime import datetime
 from functools import partial
 from graphlib import TopologicalSorter
 
-from components.compose.identifiers import NAMESPACE_LABEL, OWNER_STOPPED_LABEL, ROLLED_BACK_LABEL
+from components.compose.identifiers import OWNER_STOPPED_LABEL, ROLLED_BACK_LABEL
 from components.handover import held_spec, predecessors
 from components.images.image_lock import Locked
 from components.project.polling import poll
@@ -16,6 +16,7 @@ from components.remote.swarm_objects import ServiceObject, ServiceSpec, TaskObje
 from components.services import holds, job_runs, jobs, stopping, task_history
 from components.services.activity import busy
 from components.services.convergence import is_done, is_kept_ended
+from components.services.docker_spec import stack_of
 from components.services.drift import changed_keys
 from components.services.health_checks import declares_health_check
 from components.services.holds import Hold
@@ -291,8 +292,3 @@ def _has_ended(manager: Engine, service: ServiceObject) -> bool:
 def _is_idle(spec: ServiceSpec) -> bool:
     """Returns whether the docker provider has created the service, and no rollout has followed."""
     return image_of(spec) == downgrade_inputs.NO_IMAGE
-
-
-def stack_of(spec: ServiceSpec) -> str:
-    """Returns the name of a service's stack; empty if it has none."""
-    return (spec.get("Labels") or {}).get(NAMESPACE_LABEL, "")

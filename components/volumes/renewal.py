@@ -8,7 +8,6 @@ from functools import partial
 from pathlib import Path
 
 from components.compose.data_folders import key_of
-from components.compose.identifiers import NAMESPACE_LABEL
 from components.dynamic import echo_once
 from components.project import run_options
 from components.project.hints import hint
@@ -18,18 +17,15 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_objects import ServiceSpec
 from components.services import holds, job_runs, stopping
 from components.services.disk_marks import mounts_of
+from components.services.docker_spec import stack_of
 from components.services.holds import Hold
 
 from . import in_swarm, replacing
 
 
-def _stack_of(spec: ServiceSpec) -> str:
-    return spec.get("Labels", {}).get(NAMESPACE_LABEL, "")
-
-
 def anonymous_volumes(spec: ServiceSpec) -> dict[str, str]:
     """Returns the path of each volume that cloudlet has named for the service."""
-    prefix = f"{_stack_of(spec)}_"
+    prefix = f"{stack_of(spec)}_"
     return {
         name: mount["Target"]
         for mount in mounts_of(spec)
@@ -43,7 +39,7 @@ def wanted(spec: ServiceSpec) -> list[str]:
     names = os.environ.get(run_options.RENEW, "").split()
     if not names or spec["Name"] in run_options.current().renewed.split():
         return []
-    return [*anonymous_volumes(spec)] if {spec["Name"], _stack_of(spec)} & {*names} else []
+    return [*anonymous_volumes(spec)] if {spec["Name"], stack_of(spec)} & {*names} else []
 
 
 def advice(spec: ServiceSpec) -> str:
@@ -69,7 +65,7 @@ def renew(manager: Engine, spec: ServiceSpec) -> bool:
     for volume in volumes:
         for host in (hosts[phone] for phone in homes.get(volume, hosts) if phone in hosts):
             if replacing.room(host, volume).used:
-                new = replacing.VolumeReplacement(volume=volume, stack=_stack_of(spec), host=host)
+                new = replacing.VolumeReplacement(volume=volume, stack=stack_of(spec), host=host)
                 replacing.replace([new], partial(replacing.stage_empty, host, volume), echo_once)
     return True
 
