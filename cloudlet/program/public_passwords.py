@@ -6,6 +6,7 @@ from pathlib import Path
 
 from components import config
 from components.config.names import Target
+from components.names import hostnames
 from components.project import lab_key, public_passphrase, stack_settings
 from components.project.hints import hint
 from components.project.run_log import CONFIG_FILE
@@ -48,9 +49,9 @@ def _exposed(lab: config.LabConfig, deployed: Collection[str]) -> Iterator[str]:
         # A real lab that runs with them gets a warning instead, so that it can still be repaired.
         return is_simulated(lab.name) or not runs
 
-    running = {_stack_of(service, lab) for service in deployed}
+    running = {hostnames.owner(service, lab.stacks) for service in deployed}
     public = {
-        _stack_of(target.service, lab)
+        hostnames.owner(target.service, lab.stacks)
         for main in names.values()
         if main.public
         for target in (main, *main.paths.values())
@@ -61,8 +62,3 @@ def _exposed(lab: config.LabConfig, deployed: Collection[str]) -> Iterator[str]:
     for name, target in names.items():
         if target.login and is_exposed(is_public=target.public, runs=target.service in deployed):
             yield f"namePasswords.{name}"
-
-
-def _stack_of(service: str, lab: config.LabConfig) -> str:
-    """Returns the stack of a service in Swarm, or "". A stack's name may have underscores, too."""
-    return max((name for name in lab.stacks if service.startswith(f"{name}_")), key=len, default="")
