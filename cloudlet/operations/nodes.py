@@ -93,13 +93,13 @@ def list_nodes_from(host: Host, seconds: float = LIST_TIMEOUT_SECONDS) -> list[S
         return parse(nodes_by_id(client).values())
 
 
-def list_nodes(managers: Sequence[Host], seconds: float = LIST_TIMEOUT_SECONDS) -> list[SwarmNode]:
+def list_nodes(managers: Sequence[Host]) -> list[SwarmNode]:
     """Queries all managers in parallel, and returns the nodes from the first that answers.
 
     Raises:
         OperationError: no manager answers; the message has each one's error.
     """
-    return first_answer(managers, list_nodes_from, seconds, WHAT)[1]
+    return first_answer(managers, list_nodes_from, LIST_TIMEOUT_SECONDS, WHAT)[1]
 
 
 def first_list(answers: Iterable[list[SwarmNode] | PhoneError]) -> list[SwarmNode] | None:

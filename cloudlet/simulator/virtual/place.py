@@ -20,8 +20,6 @@ _OVER_WIFI = {WIFI_PORT: 22, WEB_PORT: 8080, HTTP_PORT: 80, HTTPS_PORT: 443}
 ADDRESS = "192.168.8.11"
 ROUTER = "192.168.8.1"
 _ROUTER_UPLINK = "10.0.3.15"
-PASSWORD = "1234"
-WIFI_PASSWORD = "my-secure-password"
 
 
 @dataclass(frozen=True, kw_only=True)
