@@ -7,12 +7,10 @@ from .lab import (
     LabConfig,
     PhoneConfig,
     RegistryLogin,
-    SshConfig,
     StackConfig,
     WifiConfig,
 )
 from .loading import load
-from .model import WrittenEngine, WrittenSwarm
 from .namespaces import stray_keys
 from .problems import ConfigError
 
@@ -22,11 +20,8 @@ __all__ = [
     "LabConfig",
     "PhoneConfig",
     "RegistryLogin",
-    "SshConfig",
     "StackConfig",
     "WifiConfig",
-    "WrittenEngine",
-    "WrittenSwarm",
     "load",
     "namespace",
     "stray_keys",

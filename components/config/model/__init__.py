@@ -4,8 +4,8 @@ Users see every description: in the editor (JSON Schema), and in messages about 
 """
 
 from .configuration import Configuration
-from .images import WrittenLogin, WrittenRegistry
-from .names import WrittenAcme, WrittenName
+from .images import WrittenRegistry
+from .names import WrittenAcme
 from .phones import (
     Availability,
     Battery,
@@ -14,12 +14,11 @@ from .phones import (
     PhoneWifi,
     Role,
     WrittenEngine,
-    WrittenPhone,
     WrittenSsh,
     WrittenStatic,
     WrittenWifi,
 )
-from .stacks import WrittenBackup, WrittenLimits, WrittenStack
+from .stacks import WrittenLimits, WrittenStack
 from .swarm import Routing, WrittenSwarm
 
 __all__ = [
@@ -32,12 +31,8 @@ __all__ = [
     "Role",
     "Routing",
     "WrittenAcme",
-    "WrittenBackup",
     "WrittenEngine",
     "WrittenLimits",
-    "WrittenLogin",
-    "WrittenName",
-    "WrittenPhone",
     "WrittenRegistry",
     "WrittenSsh",
     "WrittenStack",
