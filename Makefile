@@ -55,6 +55,8 @@ update: ready ## list newer images, or update APP=...; UNDO=1 rolls it back
 	$(FORWARD)
 follow: ready ## pull from git, and deploy a new commit unattended; UPDATE=1
 	$(FORWARD)
+history: ready ## list who has deployed which commit, to the lab or to APP=...
+	$(FORWARD)
 status: ready ## check the lab's health; HTML=FILE also writes a web page
 	$(FORWARD)
 # A failed installation of Pulumi must not prevent a report.

@@ -16,6 +16,7 @@ import threading
 from collections.abc import Awaitable, Callable, Generator, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from importlib import metadata
+from itertools import pairwise
 from pathlib import Path
 from types import FrameType, SimpleNamespace
 from typing import Any
@@ -26,6 +27,7 @@ from google.protobuf import struct_pb2
 from pulumi.runtime import mocks, resource, rpc, rpc_manager, settings, stack
 from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc, language_pb2, resource_pb2, source_pb2
 
+from components.history import notes
 from components.project import run_log, stack_settings
 from components.project.folder import PROJECT_FILE
 from components.run import begin_run, shared
@@ -166,6 +168,42 @@ def _keep_read_ids_known() -> None:
         return response
 
     monitor.ReadResource = read_with_id
+
+
+def _note_success() -> None:
+    """Tells the providers' process if the run succeeds, for the record of deployments.
+
+    The SDK waits for the engine only if the program has raised no error, and the engine answers
+    only if all steps, including the deletions, have succeeded: see ``src.Cancel`` in
+    https://github.com/pulumi/pulumi/blob/v3.259.0/pkg/resource/deploy/deployment_executor.go
+    """
+    monitor = _settings.get_monitor()
+    register, wait = monitor.RegisterResource, monitor.SignalAndWaitForShutdown
+    urns: list[str] = []
+
+    def register_and_list(request: Any) -> Any:
+        response = register(request)
+        if request.type.startswith("pulumi-python:dynamic/cloudlet:"):
+            urns.append(response.urn)
+        return response
+
+    def wait_and_note(request: Any) -> Any:
+        response = wait(request)
+        notes.add(notes.NoteKind.SUCCEEDED, *urns)
+        return response
+
+    monitor.RegisterResource, monitor.SignalAndWaitForShutdown = register_and_list, wait_and_note
+    notes.begin(_engine_of_program())
+
+
+def _engine_of_program() -> str:
+    """Returns the engine's address, which the SDK does not keep."""
+    for variables in _callers():
+        if isinstance(variables.get("request"), language_pb2.RunRequest):
+            # The Automation API, or the stand-in for Pulumi's language host.
+            return variables.get("engine_address") or variables.get("engine") or ""
+    # Pulumi's launcher has replaced `sys.argv` with the program's arguments.
+    return dict(pairwise(sys.orig_argv)).get("--engine", "")
 
 
 def log_registrations() -> None:
@@ -342,6 +380,8 @@ def begin_program() -> None:
         if settings.is_dry_run():
             _send_unknowns_unmarked()
             _keep_read_ids_known()
+        else:
+            _note_success()
 
 
 def has_user_transforms(parent: pulumi.Resource) -> bool:

@@ -2,6 +2,7 @@
 
 import os
 import sys
+from contextlib import suppress
 from functools import partial
 
 from cloudlet import lifecycle
@@ -9,6 +10,7 @@ from cloudlet.cli import prepare, questions
 from cloudlet.cli.root import echo
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError, RegistryOutageError
+from cloudlet.operations.history import amending
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import obstacles, unfinished_down
 from cloudlet.operations.recorded import not_up
@@ -16,7 +18,9 @@ from cloudlet.operations.updates import outages, running_lab, unattended
 from cloudlet.pulumi_run.process import SIGNALLED
 from cloudlet.toolchain.terminal import say
 from components.dynamic.lab_lock import LabBusyError
-from components.project.hints import hint, option_hint
+from components.history.record import Result
+from components.project.errors import CloudletError
+from components.project.hints import option_hint
 from components.project.saved_state import UnreadableStateError
 from components.remote.swarm_api import NoManagerError
 
@@ -35,6 +39,24 @@ def refuse_options(**given: object) -> None:
 def run(stack: str, *, releases: bool, app: str = "", seconds: float | None, verbose: bool) -> int:
     """Deploys the files, or with the flag ``releases`` installs new releases. Returns the exit
     code, which is 75 if the same command may succeed later."""
+    try:
+        status = _run(stack, releases=releases, app=app, seconds=seconds, verbose=verbose)
+    except CloudletError:
+        if not releases:
+            _record_failure(stack, Result.REFUSED)
+        raise
+    if status == 1 and not releases:
+        _record_failure(stack, Result.FAILED)
+    return status
+
+
+def _record_failure(stack: str, result: Result) -> None:
+    # The command has its own error, which may be the cause of this one.
+    with suppress(CloudletError):
+        amending.add_failure(prepare.stack(stack, check=False, secrets=False), result)
+
+
+def _run(stack: str, *, releases: bool, app: str, seconds: float | None, verbose: bool) -> int:
     try:
         lab = prepare.lab(stack)
     except UnreadableStateError as error:
@@ -57,6 +79,7 @@ def run(stack: str, *, releases: bool, app: str = "", seconds: float | None, ver
         else:
             failed = unattended.install_edited_tags(lab, open_stack, echo)
             status = lifecycle.up(stack, unattended=True, verbose=verbose)
+        amending.correct_held_back(lab)
         return _exit_code(lab, failed, status)
     except _PASSING as error:
         return _try_later(str(error))
@@ -66,11 +89,7 @@ def _exit_code(lab: DeployedLab, failed: unattended.Failures, status: int) -> in
     if status >= SIGNALLED or not (failed or status):
         return status
     for name in failed:
-        say(
-            f"{name} was not updated, for the reason above. `{hint('update', app=name)}` at a "
-            "terminal tries it again",
-            file=sys.stderr,
-        )
+        say(f"{name} was not updated; the reason and the next step are above", file=sys.stderr)
     # An obstacle may have ended since it made an update fail.
     passing = [str(error) for error in failed.values() if isinstance(error, _PASSING)]
     obstacle = (

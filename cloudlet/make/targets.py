@@ -146,6 +146,12 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
         _flag("RETRY", from_environment=False),
         _TYPED_SECONDS,
     ],
+    "history": [
+        _argument("APP", optional=True),
+        _option("BACK", from_environment=False),
+        _flag("JSON"),
+        _WIDE,
+    ],
     "status": [_flag("CHECK"), _flag("JSON"), _WIDE, _option("HTML")],
     "report": [_flag("SELF_TEST"), _option("FILE")],
     "ps": [_argument("SERVICE", optional=True), _flag("JSON"), _WIDE],

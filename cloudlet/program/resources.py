@@ -9,7 +9,8 @@ import pulumi
 import pulumi_docker as docker
 
 from components.compose.model import services_by_name
-from components.images import image_lock
+from components.history import notes
+from components.images import image_lock, lock_file
 from components.images.registry import Registry, RegistryArgs
 from components.images.registry_login import header_for, header_for_cache, host_of
 from components.images.sent_images import SentImages
@@ -20,6 +21,7 @@ from components.names.floating_address import FloatingAddress, FloatingAddressAr
 from components.phone import Phone
 from components.phones.roll_call import RollCall
 from components.placement.constraints import Node
+from components.project import run_log, run_options
 from components.services.stack_order import StackOrder, in_dependency_order
 from components.stack import Stack, StackArgs
 from components.stacks.stack_links import StackLinks
@@ -138,6 +140,7 @@ def stacks(
     before: Mapping[str, Sequence[pulumi.Resource]],
 ) -> dict[str, Stack]:
     """Deploys the lab's Docker stacks. ``before`` has extra Pulumi dependencies for each stack."""
+    _note_failed_versions(lab)
     links, gates = StackLinks(plan), swarm.storage.gates
     waits = {
         **before,
@@ -163,6 +166,17 @@ def stacks(
         )
         for name in plan.order
     }
+
+
+def _note_failed_versions(lab: LabArgs) -> None:
+    """Passes on what the lock file says of rollbacks, so that every computer can report them."""
+    older = [name for name, spec in lab.stacks.items() if lock_file.rolled_back(lab.lock, spec)]
+    notes.add(notes.NoteKind.ROLLED_BACK, *older)
+    # The lock file learns of an update's success only after this run.
+    options = run_options.current()
+    others = [name for name in lab.stacks if name != options.updating or not options.update_began]
+    held_back = lab.lock.held_back(others).items()
+    notes.add(notes.NoteKind.HELD_BACK, {name: run_log.redacted(text) for name, text in held_back})
 
 
 def floating_address(

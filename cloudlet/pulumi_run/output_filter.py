@@ -15,6 +15,8 @@ import sys
 from pathlib import Path
 from typing import Final
 
+from components.history.origin import FOLLOWING
+
 from . import provider_errors
 from .process import WITH_EVENTS
 from .watcher import Watcher
@@ -42,6 +44,7 @@ _WITH_MESSAGE: Final = re.compile(
     )
     % {b"type": _TYPE, b"status": _STATUS}
 )
+_ANY_ROW: Final = re.compile(rb"[ +~=<>-]{4}%(type)s " % {b"type": _TYPE})
 _RESOURCE: Final = re.compile(rb"  %(type)s \(.+\):\n" % {b"type": _TYPE})
 # A line that begins a further message or cause, except the headline above a provider's error.
 _NEXT_MESSAGE: Final = re.compile(
@@ -61,6 +64,8 @@ class OutputFilter(Watcher):
     def __init__(self, command: str) -> None:
         self.takes_stdout = command in WITH_EVENTS and not sys.stdout.isatty()
         self._at_once = command in ("up", "update", "destroy")
+        # A follower's log is kept for months, and `history` has what each run has changed.
+        self._shows_steps = not os.environ.get(FOLLOWING)
         self._printed: set[bytes] = set()
         self._rows: set[bytes] = set()
         # Messages that Pulumi will repeat under Diagnostics. After an interruption, it does not.
@@ -78,13 +83,19 @@ class OutputFilter(Watcher):
             return
         if row := _WITH_MESSAGE.fullmatch(line):
             self._row(row)
-        elif not self._diagnostic(line) and not _UNCHANGED_ROW.fullmatch(line):
+        elif not self._diagnostic(line) and self._is_news(line):
             self._rows.add(line.strip())
             _write(line)
 
     def close(self) -> None:
         for message in self._held:
             _write(message + b"\n")
+
+    def _is_news(self, line: bytes) -> bool:
+        if _UNCHANGED_ROW.fullmatch(line):
+            return False
+        # Pulumi puts stars around a failure.
+        return self._shows_steps or b"**" in line or not _ANY_ROW.match(line)
 
     def _row(self, row: re.Match[bytes]) -> None:
         message = row["message"].strip()
@@ -95,7 +106,7 @@ class OutputFilter(Watcher):
         if message not in self._printed:
             self._held[message] = None
         rest = row["row"] + b"\n"
-        if not _UNCHANGED_ROW.fullmatch(rest) and rest.strip() not in self._rows:
+        if self._is_news(rest) and rest.strip() not in self._rows:
             self._rows.add(rest.strip())
             _write(rest)
 

@@ -26,7 +26,7 @@ from components.remote import pace, scripts
 from components.remote.ssh import PhoneError
 from components.run import shared
 
-from . import lab_lock, outdated_state, plan_words, targeting
+from . import lab_lock, outdated_state, plan_words, recording, targeting
 from .props import PREVIEW, with_present_names
 
 # A cache lifetime that is longer than any run.
@@ -108,6 +108,10 @@ class Provider(ResourceProvider):
         one, ``check`` asks for an alias. A component's first children implement this."""
         return ()
 
+    def service_in(self, _props: Any, /) -> recording.DeployedService | None:
+        """Returns the service that a resource with these properties deploys, if it deploys one."""
+        return None
+
     def hand_over(self, _successor: Any, /) -> None:
         """Takes the place of ``delete`` if a resource with these outputs keeps the object."""
 
@@ -150,7 +154,8 @@ def _wrap_method(method: Callable[..., Any]) -> Callable[..., Any]:
                     pace.allow_stalls()
                     if arguments[0].changes_lab:
                         lab_lock.stamp()
-                return method(*map(with_present_names, arguments), **named)
+                with recording.step(urn, method.__name__, arguments[0], arguments[1:]) as passed:
+                    return passed(method(*map(with_present_names, arguments), **named))
         except Exception as error:
             for wait in [*shared(_BeforeFailure)]:
                 wait()

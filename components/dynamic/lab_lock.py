@@ -5,10 +5,8 @@ held until the run's process ends, and a stamp (who last changed the lab and whe
 :mod:`.revisions`). Both are files, because Docker may be down.
 """
 
-import getpass
 import hashlib
 import os
-import re
 import secrets
 import socket
 import time
@@ -21,6 +19,7 @@ from threading import Lock, Thread
 
 import paramiko
 
+from components.history.origin import admin, printable
 from components.members.quorum import majority
 from components.project.folder import lab_folder
 from components.project.hints import hint
@@ -125,7 +124,7 @@ def begin(revision: Revision, stamps: Sequence[Stamp]) -> None:
     # The clocks of two computers may differ.
     later = max(int(time.time()), revision.time + 1, last.time + 1 if last else 0)
     shared(_RunStamp).stamp = Stamp(
-        time=later, id=revision.runs[-1], lineage=revision.lineage, who=_user_at_host()
+        time=later, id=revision.runs[-1], lineage=revision.lineage, who=admin()
     )
 
 
@@ -154,7 +153,7 @@ def _hold_lock(host: Host, place: str, answers: _Replies) -> None:
     """Acquires the lab's lock file on one phone, and keeps renewing it. Puts the phone's reply into
     ``answers``, or ``None`` if the phone does not reply."""
     script = shell.script("lab_lock.sh")
-    command = shell.command_for_data(script, place, _user_at_host(), str(EXPIRY_SECONDS))
+    command = shell.command_for_data(script, place, admin(), str(EXPIRY_SECONDS))
     word = ""
     with suppress(PhoneError, OSError, EOFError), ExitStack() as opened:
         try:
@@ -167,14 +166,14 @@ def _hold_lock(host: Host, place: str, answers: _Replies) -> None:
         channel.sendall(script.encode())
         word, _, rest = _read_line(channel).partition(" ")
         if word == "busy":
-            answers.put(_LockReply(holder=_printable(rest)))
+            answers.put(_LockReply(holder=printable(rest)))
         elif word == "held":
             channel.settimeout(logins.PING_TIMEOUT_SECONDS)
             run = shared(_RunStamp)
             with run.mutex:
                 run.unstamped.append(channel)
             last = Stamp.parse(rest)
-            answers.put(_LockReply(stamp=last and replace(last, who=_printable(last.who))))
+            answers.put(_LockReply(stamp=last and replace(last, who=printable(last.who))))
             _renew(channel)
         channel.close()
     if word not in ("busy", "held"):
@@ -203,18 +202,6 @@ def has_engine_ended() -> bool:
 
 def _read_line(channel: paramiko.Channel) -> str:
     return str(channel.makefile("rb").readline(1000), "utf-8", "replace").strip()
-
-
-def _user_at_host() -> str:
-    try:
-        user = getpass.getuser()
-    except (KeyError, OSError):
-        user = "somebody"
-    return _printable(f"{user}@{socket.gethostname()}")
-
-
-def _printable(who: str) -> str:
-    return re.sub(r"[^\w@.-]", "_", who)
 
 
 def _state_fingerprint(backend: str) -> str:

@@ -1,6 +1,6 @@
 """Refuses an outdated Pulumi state where no ``RollCall`` runs: in a command, or in a destroy."""
 
-from collections.abc import Callable, Container, Iterable, Mapping
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from typing import Any
 
 from components.project.saved_state import SavedResource, of_type
@@ -24,10 +24,19 @@ def lock_hosts(props: Mapping[str, Any], *, among: Container[str]) -> list[Host]
 def refuse(saved: Iterable[SavedResource], backend: str = "") -> None:
     """Locks the lab against other runs. Raises PhoneError if one of them has the lock, or if the
     lab has a change that these resources lack."""
+    for hosts, revision in _roll_calls(saved):
+        lab_lock.refuse_old_state(revision.unknown(lab_lock.acquire(hosts, backend)))
+
+
+def keepers(saved: Iterable[SavedResource]) -> list[Host]:
+    """Returns the phones on which the last run has locked the lab."""
+    return [host for hosts, _ in _roll_calls(saved) for host in hosts]
+
+
+def _roll_calls(saved: Iterable[SavedResource]) -> Iterator[tuple[list[Host], Revision]]:
     for inputs in (roll_call["inputs"] for roll_call in of_type(saved, "RollCall")):
         if isinstance(inputs.get(REVISION), dict):
-            stamps = lab_lock.acquire(lock_hosts(inputs, among=inputs["phones"]), backend)
-            lab_lock.refuse_old_state(Revision.from_inputs(inputs[REVISION]).unknown(stamps))
+            yield lock_hosts(inputs, among=inputs["phones"]), Revision.from_inputs(inputs[REVISION])
 
 
 def before_delete(read_state: Callable[[], Iterable[SavedResource]]) -> None:

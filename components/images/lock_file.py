@@ -1,6 +1,6 @@
 """Parses and serializes the image lock file, with lab-wide and per-stack versions. Does no I/O."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Self
 
@@ -29,6 +29,10 @@ class StackLock:
     rebuilt: Mapping[str, int] = field(default_factory=dict[str, int])
     failed: Versions = field(default_factory=dict[str, Locked])
     is_held_back: bool = False
+
+    @property
+    def failed_images(self) -> str:
+        return ", ".join(sorted({version.name() for version in self.failed.values()}))
 
     def with_result(self, update: Update) -> Self:
         """Returns a copy in which the services of a successful update have no failed version."""
@@ -83,6 +87,11 @@ class LockFile:
     def rebuilt(self) -> dict[str, int]:
         return {key: time for lock in self.stacks.values() for key, time in lock.rebuilt.items()}
 
+    def held_back(self, stacks: Iterable[str]) -> dict[str, str]:
+        """Returns the failed images of each of these stacks that unattended runs skip."""
+        locks = {name: self.own(name) for name in stacks}
+        return {name: lock.failed_images for name, lock in locks.items() if lock.is_held_back}
+
     def own(self, stack: str) -> StackLock:
         return self.stacks.get(stack, StackLock())
 
@@ -130,11 +139,27 @@ def unfinished(stack: str) -> str:
 
 def held_back(stack: str, lock: StackLock) -> str:
     """Returns the message about the failed versions that unattended runs skip."""
-    names = ", ".join(sorted({version.name() for version in lock.failed.values()}))
+    return not_tried_again(stack, lock.failed_images)
+
+
+def not_tried_again(stack: str, images: str) -> str:
+    """Like :func:`held_back`, for the ``failed_images`` of a stack's lock."""
     return (
-        f"{stack} was rolled back from {names}, which is not tried again automatically; "
+        f"{stack} was rolled back from {images}, which is not tried again automatically; "
         f"`{hint('update', app=stack)}` tries it"
     )
+
+
+def rolled_back(file: LockFile, spec: StackSpec) -> dict[str, str]:
+    """Returns, by the image that a stack's files name, the earlier one that runs in its place."""
+    lock = file.own(spec.name)
+    written = {familiar(service.image) for service in spec.services.values() if not service.build}
+    return {
+        image: runs
+        for image in sorted(written & lock.images.keys())
+        if (runs := lock.images[image].name(image)) != image.partition("@")[0]
+        and not tag_versions.is_newer(runs, image)
+    }
 
 
 def warnings(file: LockFile, specs: Mapping[str, StackSpec], *, source: str) -> Iterator[str]:
@@ -144,15 +169,12 @@ def warnings(file: LockFile, specs: Mapping[str, StackSpec], *, source: str) -> 
 
     missing: set[str] = set()
     for name, spec in specs.items():
-        images, lock = lab_images.pulled_images({name: spec}), file.own(name)
-        missing |= image_lock.missing(file.of(name), images)
-        for image in sorted(map(familiar, images)):
-            runs = lock.images[image].name(image) if image in lock.images else image
-            if runs != image.partition("@")[0] and not tag_versions.is_newer(runs, image):
-                yield (
-                    f"lock: {name} runs {runs} in place of {image}, because it was rolled back to "
-                    f"that version; `{hint('update', app=name)}` tries {image}"
-                )
+        missing |= image_lock.missing(file.of(name), lab_images.pulled_images({name: spec}))
+        for image, runs in rolled_back(file, spec).items():
+            yield (
+                f"lock: {name} runs {runs} in place of {image}, because it was rolled back to "
+                f"that version; `{hint('update', app=name)}` tries {image}"
+            )
     # A file that only `update` has written is not meant to have the other stacks.
     if missing and (file.shared or not file.stacks):
         yield (

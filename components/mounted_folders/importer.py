@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from components.compose.data_folders import ROLE, DataFolder, FolderRole
 from components.compose.report import one_line
+from components.history import notes
 from components.project.errors import CloudletError
 from components.project.hints import copy_hint, hint
 from components.remote.engine_api import Engine
@@ -230,6 +231,8 @@ class Importer:
                     edit = mirror.run(
                         self._echo, partial(self._counter, stack, mirror.folder, host)
                     )
+                    if edit["paths"]:
+                        notes.add(notes.NoteKind.FILES_CHANGED, stack)
                     if edit["paths"] and mirror.folder.last_mark:
                         self.edits.setdefault(mirror.folder.volume, {})[host.name] = edit
         return "\n".join(filter(None, questions))

@@ -10,7 +10,7 @@ import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, DiffResult, Resource, UpdateResult
 from pulumi.output import UNKNOWN
 
-from components.dynamic import Provider, echo, lab_lock, memo
+from components.dynamic import Provider, echo, lab_lock, memo, recording
 from components.dynamic.outdated_state import lock_hosts
 from components.dynamic.props import PREVIEW, HostProps
 from components.dynamic.revisions import RESTORED, REVISION, Revision, newest
@@ -71,6 +71,10 @@ class RollCallProvider(Provider):
             lab_lock.refuse_old_state(before.unknown(stamps))
         revision = before.after(stamps, lab_lock.new_id())
         lab_lock.begin(revision, stamps)
+        known = _olds.get("phones", ())
+        replaced = {*_olds.get("keepers", ())} - {*news["keepers"]}
+        former = lock_hosts(_olds, among=replaced) if replaced else ()
+        recording.begin(news["keepers"], lock_hosts(news, among=known), former)
         pace.allow_stalls()
         claim = _claim_known_phones(_olds, news, owner)
         return CheckResult({**inputs, REVISION: revision.to_inputs(), _CLAIM: claim}, [])
@@ -84,6 +88,7 @@ class RollCallProvider(Provider):
         stamps = lab_lock.acquire(lock_hosts(props, among=props["phones"]))
         if last := newest(stamps):
             echo(f"{last.who} changed this lab last, at {last.when}")
+            recording.begin(props["keepers"], lock_hosts(props, among=props["phones"]))
         lab_lock.begin(Revision.from_inputs(props["revision"]), stamps)
         return CreateResult("roll-call", dict(props))
 

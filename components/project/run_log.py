@@ -160,6 +160,12 @@ def without_stack_secrets(text: str) -> str:
         return known.redactor.hide_values(text)
 
 
+def redacted(text: str) -> str:
+    """Returns ``text`` without any secret that this process knows; empty if it cannot know them."""
+    log = shared(_ActiveLog).log
+    return log.redactor()(without_stack_secrets(text)) if log and log.knows_secrets() else ""
+
+
 def hide_encoded(text: str) -> str:
     """Redacts Base64 and hex secrets in text that Pulumi will print, such as a service's log."""
     log = shared(_ActiveLog).log

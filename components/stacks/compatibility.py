@@ -13,7 +13,7 @@ from pulumi.output import Unknown
 
 from components.compose import Placement, Service, StackSpec
 from components.compose.phones_needed import SAME_WORD_SIZE
-from components.dynamic import Provider, echo_once
+from components.dynamic import Provider, echo_once, recording
 from components.handover import unfinished
 from components.images.architecture import compatibility_warning, incompatibility, mixed_word_sizes
 from components.placement.constraints import Node, candidates
@@ -55,8 +55,9 @@ class CompatibilityProvider(Provider):
 
     def check(self, _olds: dict[str, Any], news: _Props) -> CheckResult:
         orphans.set_defined(news["stack"], news.get("contents", ()))
+        staying = [f"{news['stack']}_{key}" for key in _services(news)]
+        recording.expect(news["stack"], staying)
         if isinstance(ledger := news.get("ledger"), dict):
-            staying = (f"{news['stack']}_{key}" for key in _services(news))
             sweep.postpone(ledger["strays"], staying)
         if watched := news.pop(unfinished.WATCH, None):
             unfinished.watch(watched["access"], watched["services"])

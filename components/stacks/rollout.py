@@ -20,6 +20,7 @@ from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.units import whole_numbers
 from components.dynamic import Provider, echo, echo_once, plan_words, show
 from components.dynamic.props import DRIFT, UNSETTLED
+from components.dynamic.recording import DeployedService
 from components.handover import unfinished
 from components.handover.name_plan import becomes_job
 from components.handover.service_plan import CLAIMS
@@ -73,6 +74,7 @@ from .rollout_props import (
     TRIAL,
     RolloutInputs,
     RolloutOutputs,
+    deployed_service,
     has_spec,
     image_of,
     trial_of,
@@ -140,6 +142,9 @@ class RolloutProvider(Provider):
         if diff.replaces:
             rollout_plan.replaced_inputs(_news["service"], recorded_inputs)
         return diff
+
+    def service_in(self, props: Any, /) -> DeployedService:
+        return deployed_service(props)
 
     def reasons(self, olds: RolloutOutputs, news: RolloutInputs) -> Iterable[str]:
         names = secret_names(recorded_inputs() or olds, news)

@@ -1,11 +1,14 @@
 """Types and accessors for the inputs and outputs of a rollout in Pulumi's state."""
 
+import re
 from collections.abc import Mapping
 from typing import Any, Final, NotRequired, cast
 
 from pulumi.output import UNKNOWN, Unknown
 
+from components.compose.identifiers import NAMESPACE_LABEL
 from components.dynamic.props import SwarmProps
+from components.dynamic.recording import DeployedService
 from components.handover.services import HandoverProps
 from components.remote.swarm_objects import ServiceSpec
 from components.services.spec_changes import Legend
@@ -78,6 +81,24 @@ class RolloutOutputs(_CommonProps):
 def image_of(spec: ServiceSpec) -> str:
     """Returns the image reference in a Docker service spec."""
     return spec["TaskTemplate"]["ContainerSpec"]["Image"]
+
+
+def deployed_service(props: Mapping[str, Any]) -> DeployedService:
+    """Returns a rollout's service for the record of deployments. Only ``image_name`` is known to
+    have no secret, and only a digest may follow it: before any other `@` stands a login."""
+    name: str = props["service"]
+    spec: Any = props["spec"] if has_spec(props) else {}
+    labels: Any = spec.get("Labels") if isinstance(spec.get("Labels"), dict) else {}
+    shown = "(built)" if props.get("built") else props.get("image_name")
+    image = "(not shown)"
+    match spec:
+        case {"TaskTemplate": {"ContainerSpec": {"Image": str(reference)}}} if shown:
+            if found := re.fullmatch(r"[^@]+(?:(@sha256:[0-9a-f]{12})[0-9a-f]*)?", reference):
+                image = f"{shown}{found[1] or ''}"
+        case _:
+            pass
+    stack = labels.get(NAMESPACE_LABEL, name.partition("_")[0])
+    return DeployedService(application=stack, name=name, image=image)
 
 
 def trial_of(props: Mapping[str, Any]) -> TrialProps:

@@ -16,6 +16,7 @@ import pulumi
 
 from components import pulumi_compat
 from components.compose import StackSpec
+from components.history import notes
 from components.images.image_facts import Registries
 from components.images.lock_file import LockFile, unfinished
 from components.mounted_folders.importer import Manager
@@ -373,6 +374,7 @@ class Gates:
             for name, spec in self._specs.items()
             if held & {*downgrade_inputs.declared([spec])}
         ]
+        notes.add(notes.NoteKind.REFUSED, *stacks)
         headline = f"`up` has not deployed {', '.join(stacks)}, because you must decide about data:"
         reasons = (reason for hold in holds for reason in hold.reasons)
         error = pulumi.RunError("\n".join([headline, *dict.fromkeys(reasons)]))

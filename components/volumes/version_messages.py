@@ -154,6 +154,8 @@ def _next_steps(stack: str, refused: Sequence[Risk], risks: Sequence[Risk]) -> I
     downgrades = [finding for finding in refused if isinstance(finding, Downgrade)]
     # A service cannot go back from an image that only its peer has run.
     newer_runs = [run for downgrade in downgrades if not downgrade.peer for run in downgrade.later]
+    if any(run.origin is ImageOrigin.UPDATE for run in newer_runs) and not is_in_code(stack):
+        yield "- If a follower or another admin has installed it, get their files: `git pull`"
     yield from _ways_to_keep(stack, downgrades)
     if newer_runs:
         yield from _ways_to_go_back(stack, newer_runs)

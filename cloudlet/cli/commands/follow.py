@@ -1,14 +1,21 @@
 import os
 import sys
+import time
+from typing import TextIO
 
 import click
 
 from cloudlet.cli import options, prepare
-from cloudlet.cli.root import Section, command, echo
+from cloudlet.cli.root import Section, command
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.toolchain.layout import current_layout
 from cloudlet.toolchain.terminal import say
 from components.project.errors import CloudletError
+
+
+def _log(message: object, file: TextIO | None = None) -> None:
+    # As in `history`, so that the two can be compared.
+    say(f"{time.strftime('%Y-%m-%d %H:%M:%S UTC', time.gmtime())}  {message}", file)
 
 
 @command(Section.LAB)
@@ -23,7 +30,8 @@ def run(update: bool, retry: bool, seconds: float | None, stack: str) -> int:
     """
     from cloudlet.operations.following import report
     from cloudlet.operations.following.clone import CloneError, FetchError
-    from cloudlet.operations.following.rounds import Follower, RoundResult
+    from cloudlet.operations.following.outcome import RoundResult
+    from cloudlet.operations.following.rounds import Follower
 
     url = report.address()
     prepare.folder()
@@ -33,16 +41,16 @@ def run(update: bool, retry: bool, seconds: float | None, stack: str) -> int:
         layout=current_layout(),
         stack=PulumiStack.named(stack),
         options=["--seconds", str(int(seconds))] if seconds else [],
-        echo=echo,
+        echo=_log,
     )
     try:
         result = follower.run(update=update, retry=retry)
     except CloudletError as error:
-        say(error, file=sys.stderr)
+        _log(error, sys.stderr)
         summary = error.summary if isinstance(error, CloneError) else "the round has failed"
         status = os.EX_TEMPFAIL if isinstance(error, FetchError) else 1
         result = RoundResult(status=status, summary=f"{stack}: {summary}")
-    echo(result.summary)
+    _log(result.summary)
     if url:
-        report.send(url, result, echo)
+        report.send(url, result, _log)
     return result.status

@@ -12,11 +12,10 @@ from pathlib import Path
 from typing import Final, Self
 
 from cloudlet.operations.errors import OperationError
+from components.history.origin import FOLLOWER_SUBJECT
 
-from . import former_submodules
+from . import former_submodules, subjects
 
-# Begins the subject of each commit that `follow` makes, and so tells them from those of people.
-OWN_SUBJECT: Final = "cloudlet follow:"
 GIT_TIMEOUT_SECONDS: Final = 600
 _IDENTITY: Final = ("-c", "user.name=cloudlet", "-c", "user.email=cloudlet@localhost")
 # No timer can unlock a key for signing.
@@ -73,9 +72,9 @@ class Clone:
     def head(self) -> str:
         return self._git("rev-parse", "HEAD")
 
-    def commit(self, files: Sequence[Path]) -> None:
-        """Commits those of the files that have changed, and nothing else."""
-        top = self._top()
+    def commit(self, lock: Path, others: Sequence[Path] = ()) -> None:
+        """Commits the lock file and the other files, if they have changed, and nothing else."""
+        top, files = self._top(), [lock, *others]
         inside = [str(file) for file in map(Path.resolve, files) if file.is_relative_to(top)]
         if not inside:
             return
@@ -87,7 +86,10 @@ class Clone:
         ]
         if changed:
             self._git("add", "--", *changed)
-            subject = f"{OWN_SUBJECT} record the deployed versions"
+            words = "record the files that `up` has written"
+            if str(lock := lock.resolve()) in changed:
+                words = subjects.describe(self._committed(lock), lock.read_text("utf-8", "replace"))
+            subject = f"{FOLLOWER_SUBJECT} {words}"
             self._as_author("commit", "--no-verify", "--message", subject, "--", *changed)
 
     def pull(self, lock: Path) -> None:
@@ -103,7 +105,7 @@ class Clone:
         self._refuse_missing_branch()
         commits = self._git("log", "--format=%h %s", "@{upstream}..HEAD").splitlines()
         if foreign := [
-            line for line in commits if not line.partition(" ")[2].startswith(OWN_SUBJECT)
+            line for line in commits if not line.partition(" ")[2].startswith(FOLLOWER_SUBJECT)
         ]:
             raise CloneError(
                 f"{self.remote} lacks the commit {foreign[0]!r} of {self.folder}, so nothing was "
@@ -117,7 +119,7 @@ class Clone:
             folder.mkdir()
         try:
             # Unlike a rebase, a merge never checks out an older lock file on its way.
-            message = f"--message={OWN_SUBJECT} merge {self.remote}"
+            message = f"--message={FOLLOWER_SUBJECT} merge {self.remote}"
             self._as_author(
                 "merge", "--ff", "--no-overwrite-ignore", "--no-verify", message, "@{upstream}"
             )
@@ -149,6 +151,11 @@ class Clone:
                     "pushes it again. If this repeats, allow that computer to push to the branch",
                     summary="git cannot push the lock file",
                 ) from None
+
+    def _committed(self, file: Path) -> str:
+        """Returns the file's text in the last commit; empty if that lacks it."""
+        entry = self._git("ls-tree", "HEAD", "--", str(file)).split()
+        return self._git("cat-file", "blob", entry[2]) if entry else ""
 
     def _top(self) -> Path:
         return Path(self._git("rev-parse", "--show-toplevel"))

@@ -12,7 +12,7 @@ from urllib.error import HTTPError, URLError
 from cloudlet.operations.errors import OperationError
 from components.project import offline
 
-from .rounds import RoundResult
+from .outcome import RoundResult
 
 # Not an option, because such a URL contains a token. For the same reason, no message shows it.
 VARIABLE: Final = "CLOUDLET_REPORT_URL"

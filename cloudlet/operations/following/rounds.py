@@ -14,7 +14,7 @@ from contextlib import ExitStack, suppress
 from dataclasses import asdict, dataclass, replace
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 from urllib.parse import quote
 
 from cloudlet import requirement
@@ -23,15 +23,15 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.pulumi_run.process import SIGNALLED
 from cloudlet.toolchain.file_lock import LockTimeoutError, exclusive
 from cloudlet.toolchain.layout import Layout
-from components.images import lock_file
-from components.images.image_lock import LockError
-from components.project import atomic_file, user_files
+from components.history import origin
+from components.project import atomic_file
 from components.project.dial_file import DIAL
 from components.project.folder import is_checkout
-from components.project.hints import hint
 from components.project.own_program import SCHEMA
 
+from . import outcome
 from .clone import Clone, CloneError
+from .outcome import RoundResult
 
 # A phone may stay off for weeks, and each attempt may restart a service whose edit is at fault.
 QUICK_ATTEMPTS: Final = 6
@@ -84,14 +84,6 @@ class LastRun:
 
 
 @dataclass(frozen=True, kw_only=True)
-class RoundResult:
-    """A round's exit code, and one line about it that has no secret."""
-
-    status: int
-    summary: str
-
-
-@dataclass(frozen=True, kw_only=True)
 class Follower:
     """Follows the branch for the lab ``stack``. ``options`` go to `up` and `update`."""
 
@@ -122,15 +114,15 @@ class Follower:
                 if update and not last.is_open:
                     self._save(running := last.updating(time.time()))
                     last = replace(running, update_status=self._cloudlet("update", mutex))
-                clone.commit(self._own_files())
+                clone.commit(self._lock_file(), self._other_files())
                 self._save(replace(last, commit=clone.head()))
-            return self._push(clone, self._result(commit, last))
+            return self._push(clone, self._result(last))
 
     def _commit_leftovers(self, clone: Clone, last: LastRun) -> LastRun:
         """Commits a lock file that somebody's `update` wrote, and all that a killed round left."""
         is_same = clone.head() == last.commit
         was_killed = None in (last.status, last.update_status)
-        clone.commit(self._own_files() if was_killed else [self._lock_file()])
+        clone.commit(self._lock_file(), self._other_files() if was_killed else ())
         if last.update_status is None:
             commit = clone.head() if is_same else last.commit
             self._save(last := replace(last, commit=commit, update_status=os.EX_TEMPFAIL))
@@ -181,6 +173,7 @@ class Follower:
 
     def _cloudlet(self, command: str, mutex: int) -> int:
         words = [command, "--unattended", "--stack", self.stack.name, *self.options]
+        self.echo(f"{self.stack.name}: running `{command}`")
         status = self._call([sys.executable, "-m", "cloudlet", *words], mutex)
         # A signal is no fault of the commit.
         return status if 0 <= status < SIGNALLED else os.EX_TEMPFAIL
@@ -188,45 +181,49 @@ class Follower:
     def _call(self, command: Sequence[str], mutex: int) -> int:
         # If only this process is killed, the next round must still wait for the command.
         return subprocess.run(
-            [*_HOLDING_LOCK, *command], cwd=self.layout.root, stdin=mutex, check=False
+            [*_HOLDING_LOCK, *command],
+            cwd=self.layout.root,
+            env=os.environ | {origin.FOLLOWING: "1"},
+            stdin=mutex,
+            check=False,
         ).returncode
 
-    def _result(self, commit: str, last: LastRun) -> RoundResult:
-        start = f"{self.stack.name}: commit {commit[:8]}"
+    def _result(self, last: LastRun) -> RoundResult:
+        commit = origin.commit_of(self.layout.root).commit
         if last.is_open:
-            summary = f"{start} could not be completed; a later round tries again"
-            return RoundResult(status=os.EX_TEMPFAIL, summary=summary)
-        if last.status:
-            advice = [
-                *self._held_back(),
-                f"push a new commit, or run `{hint('follow', retry=True)}`",
-            ]
-            return RoundResult(status=1, summary=f"{start} has failed; {'; '.join(advice)}")
-        if last.update_status:
-            return RoundResult(status=1, summary=f"{start} is deployed, but an update has failed")
-        return RoundResult(status=0, summary=f"{start} is deployed")
+            summary = "could not be completed; a later round tries again"
+            result = RoundResult(status=os.EX_TEMPFAIL, summary=summary)
+        else:
+            result = outcome.of_commit(commit, self._history(), has_failed=bool(last.status))
+        if last.update_status and not result.status:
+            result = RoundResult(status=1, summary=f"{result.summary}, but an update has failed")
+        return replace(result, summary=f"{self.stack.name}: commit {commit[:8]} {result.summary}")
 
-    def _held_back(self) -> list[str]:
-        """Returns advice for each stack that a retry would skip."""
-        # `up` reports a damaged lock file.
-        with suppress(OSError, LockError):
-            locks = lock_file.read(user_files.read_text(self._lock_file()), source="")
-            return [
-                f"{name} was rolled back, and only `{hint('update', app=name)}` tries that again"
-                for name, lock in locks.stacks.items()
-                if lock.is_held_back
-            ]
-        return []
+    def _history(self) -> dict[str, Any] | None:
+        """Returns the lab's record of deployments; None if it is unreadable or in doubt."""
+        words = ["history", "--json", "--stack", self.stack.name]
+        done = subprocess.run(
+            [sys.executable, "-m", "cloudlet", *words],
+            cwd=self.layout.root,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            check=False,
+        )
+        with suppress(ValueError):
+            # The command may first say what it installs.
+            record = json.loads(b"{" + (b"\n" + done.stdout).partition(b"\n{")[2])
+            return record if record["certain"] else None
+        return None
 
     def _lock_file(self) -> Path:
         written = (plain_file.settings(self.stack.file) or {}).get("lock")
         path = written if isinstance(written, str) else f"stacks/{self.stack.name}.lock.yml"
         return self.layout.root / Path(path).expanduser()
 
-    def _own_files(self) -> list[Path]:
-        """Returns the files that `up` and `update` may write."""
+    def _other_files(self) -> list[Path]:
+        """Returns the files that `up` and `update` may write, beside the lock file."""
         root = self.layout.root
-        return [self._lock_file(), self.stack.file, root / DIAL, root / SCHEMA]
+        return [self.stack.file, root / DIAL, root / SCHEMA]
 
     def _record(self) -> Path:
         return self.layout.generated / f"follow-{quote(self.stack.name, safe='')}.json"

@@ -1,6 +1,7 @@
 """Prints the summary of `up`, and the result of its last check."""
 
 import json
+import os
 import shutil
 import sys
 from collections.abc import Sequence
@@ -12,6 +13,7 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.toolchain import terminal
 from cloudlet.toolchain.layout import current_layout
+from components.history.origin import FOLLOWING
 from components.remote import logins
 from components.remote.parallel import query_all
 from components.remote.ssh import Host, HostKeyError
@@ -37,11 +39,15 @@ def show(stack: PulumiStack, state: RecordedState) -> int:
     outputs = state.outputs
     whole = summary.of(outputs, stack.name)
     replaced = stand_ins.summary(current_layout(), stack.name)
-    known = _remember(stack, str(outputs.get("swarmId")), last_screen.facts(whole, replaced))
+    facts = last_screen.facts(whole, replaced)
+    known = _remember(stack, str(outputs.get("swarmId")), facts)
     if terminal.is_live(sys.stdout):
         screen = shutil.get_terminal_size()
         result = check()
         lines = last_screen.lines(whole, replaced, result.lines, known, screen)
+    elif os.environ.get(FOLLOWING) and known == facts:
+        result = check()
+        lines = result.lines
     else:
         print(*summary.summary(outputs, stack.name), sep="\n")
         result = check()

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from functools import cached_property, partial
 
 from cloudlet.operations.errors import OperationError
+from cloudlet.operations.history import verdict
 from cloudlet.operations.labs import DeployedLab, RecordedLab
 from cloudlet.operations.lifecycle.summary import forward_hint
 from cloudlet.operations.problems import Problem
@@ -17,6 +18,8 @@ from cloudlet.operations.services import failed_tasks, foreign, running
 from cloudlet.operations.services.running import SwarmSnapshot
 from cloudlet.operations.updates.problems import failed, unfinished
 from cloudlet.operations.volumes import backup_status, conflicts, standbys, unsaved
+from components.history import store
+from components.history.record import History
 from components.project.hints import hint
 from components.project.identities import phone_name
 from components.project.saved_state import of_type
@@ -71,6 +74,12 @@ class HealthReport:
     unknown_copies: Sequence[str] = ()
     folder_notes: Sequence[str] = ()
     saved: Mapping[str, int] = field(default_factory=dict[str, int])
+    deployments: store.RecordReading | None = None
+
+    @property
+    def history(self) -> History | None:
+        """The record of deployments; None if it cannot be read, or may be outdated."""
+        return self.deployments.history if self.deployments and not self.deployments.doubt else None
 
     @cached_property
     def answered(self) -> dict[str, TaskReport]:
@@ -108,6 +117,7 @@ def _collect(lab: RecordedLab) -> HealthReport:
     saved = in_background(partial(unsaved.collect, lab))
     protected = in_background(partial(standbys.collect, lab))
     in_doubt = in_background(partial(conflicts.collect, lab, lab.recorded.volumes))
+    deployments = in_background(partial(store.read, lab.managers))
     cluster = status.collect(list(lab.hosts.values()), lab.managers)
     unknown: Mapping[str, TaskReport | PhoneError] = {}
     snapshot, reports = (None, unknown) if cluster.nodes is None else swarm()
@@ -125,6 +135,7 @@ def _collect(lab: RecordedLab) -> HealthReport:
         unknown_copies=[*backup_status.unknown_on(lab, kept())],
         folder_notes=folder_notes.collect(lab.configured, lab.recorded, ROOT),
         saved=saved(),
+        deployments=deployments(),
     )
 
 
@@ -193,8 +204,17 @@ def _updates(seen: HealthReport) -> list[Problem]:
     configured, snapshot = seen.lab.configured, seen.running or running.NOTHING
     open_updates = [*unfinished(configured, snapshot.updating, snapshot.service_objects)]
     stacks = {problem.subject for problem in open_updates}
-    ended = failed(configured, snapshot.service_objects)
+    ended = failed(configured, snapshot.service_objects, seen.history and seen.history.held_back)
     return [*open_updates, *(problem for problem in ended if problem.subject not in stacks)]
+
+
+def _deployments(seen: HealthReport) -> Iterator[Problem]:
+    if seen.history and (problem := verdict.problem(seen.history)):
+        yield problem
+    # Managers that do not answer at all have their own problems.
+    if seen.deployments and seen.deployments.doubt and seen.running is not None:
+        text = f"{seen.deployments.doubt}; try again in a minute"
+        yield Problem(kind="not-checked", subject="", message=text)
 
 
 def _dns(seen: HealthReport) -> Iterable[Problem]:
@@ -279,6 +299,7 @@ CHECKS: Sequence[Callable[[HealthReport], Iterable[Problem]]] = (
     _copies,
     lambda seen: standbys.problems(seen.protected, seen.cluster.nodes or ()),
     _certificate,
+    _deployments,
     _unchecked,
 )
 

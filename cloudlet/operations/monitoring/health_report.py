@@ -8,11 +8,13 @@ from collections.abc import Sequence
 from dataclasses import asdict
 from typing import Any
 
+from cloudlet.operations.history import verdict
 from cloudlet.operations.plural import count_of
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.services import ps
 from cloudlet.operations.volumes import backup_status, standbys
 from cloudlet.toolchain.tables import table
+from cloudlet.toolchain.terminal import plain
 from components.project.hints import hint
 from components.project.selection import is_simulated
 from components.remote.ssh import PhoneError
@@ -48,6 +50,7 @@ def text(seen: HealthReport, problems: Sequence[Problem], *, wide: bool = False)
         notes.append(_of_simulated_phones(seen))
     parts = [
         [headline(seen, problems), *(f"- {problem.message}" for problem in problems)],
+        [plain(verdict.what_runs(seen.history))] if seen.history else [],
         table(
             [status_table.COLUMNS, *status_table.rows(configured.phones, seen.cluster)],
             optional=("address", "containers", "Docker", "temperature", "wifi signal"),
@@ -70,6 +73,7 @@ def as_json(seen: HealthReport, problems: Sequence[Problem]) -> str:
             "lab": seen.lab.stack.name,
             "well": not problems,
             "problems": [asdict(problem) for problem in problems],
+            "deployed": seen.history and verdict.as_json(seen.history),
             "notes": health.notes(seen),
             "repairs": [
                 {"at": at, "phone": phone, "reason": why} for at, phone, why in seen.repairs

@@ -3,7 +3,7 @@
 `up` makes the pre-update backup, and rolls back a version that does not start.
 """
 
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
 
@@ -70,13 +70,16 @@ def install(app: RunningLab, update: Update, began: int) -> None:
     app.echo(f"{app.stack} runs {runs}. `{back}` rolls it back. Commit {app.lock_name}")
 
 
-def how_to_hold(stack: str, services: Collection[str]) -> str:
-    """Returns the advice on how to leave these services out of updates."""
-    keys = sorted(name.removeprefix(f"{stack}_") for name in services)
-    which = keys[0] if len(keys) == 1 else f"one of {', '.join(keys)}"
+def how_to_hold(stack: str, images: Mapping[str, str]) -> str:
+    """Returns the advice on how to leave services out of updates. ``images`` has the image of each.
+    Those with the same image are held together, as a server and its migration must be."""
+    keys: dict[str, list[str]] = {}
+    for name in sorted(images):
+        keys.setdefault(images[name], []).append(name.removeprefix(f"{stack}_"))
+    which = " or ".join(" and ".join(group) for group in keys.values())
+    holds = " or ".join(f"hold: [{', '.join(group)}]" for group in keys.values())
     return (
-        f"To update {stack} without {which}, write hold: [{keys[0]}] under stacks.{stack} in the "
-        "lab's file."
+        f"To update {stack} without {which}, write {holds} under stacks.{stack} in the lab's file."
     )
 
 
@@ -117,7 +120,8 @@ def _failure(app: RunningLab, update: Update, before: StackLock, outcome: str) -
         # The version may be sound, so unattended runs try it again.
         app.save(replace(app.own_lock(), failed=before.failed, is_held_back=before.is_held_back))
         return OperationError(f"The update has failed. {outcome}\nThe cause may be: {obstacle}")
-    advice = [] if app.stack in proxy.STACKS else [how_to_hold(app.stack, update.changed)]
+    images = {name: update.new[name].name() for name in update.changed}
+    advice = [] if app.stack in proxy.STACKS else [how_to_hold(app.stack, images)]
     return OperationError("\n".join([f"The update has failed. {outcome}", *advice]))
 
 

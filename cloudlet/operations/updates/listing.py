@@ -1,6 +1,6 @@
 """`update` without a stack: lists the available image updates."""
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
 from cloudlet.operations import recorded
 from cloudlet.operations.configuration import lock
@@ -8,6 +8,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.toolchain.tables import table
 from components.images import lock_file
+from components.images.update_record import Versions
 from components.names import proxy
 from components.project.hints import hint
 from components.remote.swarm_api import any_manager
@@ -30,7 +31,8 @@ def show(lab: DeployedLab, echo: Callable[[str], None]) -> int:
         name: versions.offers(lab.configured, specs[name], locks.of(name), running, nodes=nodes)
         for name in specs
     }
-    for line in listing(offers_by_stack):
+    failed = {key: old for name in specs for key, old in locks.own(name).failed.items()}
+    for line in listing(offers_by_stack, failed):
         echo(line)
     for name, spec in specs.items():
         if any(service.build for service in spec.services.values()):
@@ -51,15 +53,25 @@ def show(lab: DeployedLab, echo: Callable[[str], None]) -> int:
     )
 
 
-def listing(offers_by_stack: Mapping[str, Sequence[Offer]]) -> list[str]:
-    """Formats the available updates as a table, followed by the next steps. Does no I/O."""
+def listing(
+    offers_by_stack: Mapping[str, Sequence[Offer]], failed: Versions | None = None
+) -> list[str]:
+    """Formats the available updates as a table, followed by the next steps. ``failed`` has the
+    versions that were rolled back. Does no I/O."""
+    digests = {version.digest for version in (failed or {}).values()}
     offers = [
         (stack, offer) for stack, stack_offers in offers_by_stack.items() for offer in stack_offers
     ]
     if not offers:
         return ["No service of the lab runs an image from a registry."]
     rows = [
-        (stack, offer.service, offer.in_words()[0], _newer(offer), offer.next_series or "-")
+        (
+            stack,
+            offer.service,
+            offer.in_words()[0],
+            _newer(offer, digests),
+            offer.next_series or "-",
+        )
         for stack, offer in offers
     ]
     lines = [
@@ -79,9 +91,9 @@ def place_of_tags(stack: str) -> str:
     return "cloudlet:proxyImage" if stack in proxy.STACKS else "the compose file"
 
 
-def _newer(offer: Offer) -> str:
+def _newer(offer: Offer, failed: Collection[str]) -> str:
     if offer.changes:
-        return offer.in_words()[1]
+        return offer.in_words()[1] + " (rolled back)" * (offer.target.partition("@")[2] in failed)
     return "?" if offer.problem or offer.doubt else "held" if offer.is_held else "-"
 
 

@@ -1,6 +1,6 @@
 """Finds the updates that have not ended or have failed, for `status`."""
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 
 from cloudlet.operations.problems import Problem
@@ -8,7 +8,7 @@ from components.compose.identifiers import NAMESPACE_LABEL, ROLLED_BACK_LABEL
 from components.config.lab import LabConfig
 from components.images import lock_file
 from components.images.image_lock import LockError
-from components.images.lock_file import StackLock
+from components.images.lock_file import LockFile, StackLock
 from components.names import proxy
 from components.project import user_files
 from components.project.hints import hint
@@ -29,9 +29,12 @@ def unfinished(
         yield Problem(kind="update-unfinished", subject=stack, message=message)
 
 
-def failed(lab: LabConfig, services: Iterable[ServiceObject]) -> Iterator[Problem]:
+def failed(
+    lab: LabConfig, services: Iterable[ServiceObject], held_back: Mapping[str, str] | None = None
+) -> Iterator[Problem]:
     """Yields a problem for each stack that does not have the version that it should get, because
-    that was rolled back."""
+    that was rolled back. ``held_back`` comes from the record of deployments, and replaces this
+    computer's lock file, which may be older."""
     messages: dict[str, str] = {}
     for spec in (service["Spec"] for service in services):
         labels = spec.get("Labels") or {}
@@ -41,9 +44,11 @@ def failed(lab: LabConfig, services: Iterable[ServiceObject]) -> Iterator[Proble
                 f"the last update of {stack} was rolled back; write the old tags into its files, "
                 f"or correct them, and run `{hint('up')}`"
             )
-    for stack, stack_lock in _stack_locks(lab).items():
-        if stack_lock.is_held_back and not stack_lock.update:
-            messages[stack] = lock_file.held_back(stack, stack_lock)
+    if held_back is None:
+        locks = {stack: lock for stack, lock in _stack_locks(lab).items() if not lock.update}
+        held_back = LockFile(stacks=locks).held_back(locks)
+    for stack, images in held_back.items():
+        messages[stack] = lock_file.not_tried_again(stack, images)
     for stack, message in messages.items():
         yield Problem(kind="update-failed", subject=stack, message=message)
 

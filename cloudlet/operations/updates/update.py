@@ -123,9 +123,11 @@ def _check_lookups(stack: str, offers: Sequence[Offer]) -> None:
     if not problems:
         return
     lines = list(dict.fromkeys(problems))
-    to_hold = [
-        offer.service for offer in offers if offer.problem in problems and not offer.is_asked
-    ]
+    to_hold = {
+        offer.service: offer.runs
+        for offer in offers
+        if offer.problem in problems and not offer.is_asked
+    }
     # Holding all services would leave nothing to update.
     if to_hold and len(to_hold) < len(offers):
         lines.append(how_to_hold(stack, to_hold))

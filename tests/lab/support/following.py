@@ -243,7 +243,16 @@ class FollowedLab:
             volume for volume in app.set_aside(self.lab, PHONE) if volume.startswith(f"{name}_")
         }
 
+    def tells(self, computer):
+        """Returns the JSON of `history`, and those parts of `status` that do not vary."""
+        # The follower's script has its state and its passphrase.
+        start = 'eval "$(grep ^export ~/follow)"; ' * (computer is self.follower)
+        history, status = (
+            json.loads(computer.run(f"{start}cloudlet {command} --json --stack school").ok().output)
+            for command in ("history", "status")
+        )
+        return history, {key: status[key] for key in ("deployed", "problems")}
+
     def problems(self):
-        self.pull()
         output = self.admin.run("cloudlet status --json 2>/dev/null || true").output
         return {(problem["kind"], problem["subject"]) for problem in json.loads(output)["problems"]}

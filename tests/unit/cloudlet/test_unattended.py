@@ -10,6 +10,7 @@ from cloudlet import cli, lifecycle
 from cloudlet.cli import prepare, questions
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError, RegistryOutageError
+from cloudlet.operations.history import amending
 from cloudlet.operations.lifecycle import obstacles, take_over, unfinished_down
 from cloudlet.operations.updates import outages, unattended
 from components.dynamic.lab_lock import LabBusyError
@@ -30,7 +31,8 @@ def world(monkeypatch):
     made.find.return_value = ""
     made.any_manager.return_value = made.connect.return_value = nullcontext()
     for owner, names in [
-        (prepare, "lab authority"),
+        (prepare, "lab authority stack"),
+        (amending, "add_failure correct_held_back"),
         (questions, "_removals"),
         (take_over, "refuse_old"),
         (unfinished_down, "check"),
@@ -78,6 +80,8 @@ def test_no_option_overrules_an_unattended_run(world, capsys, line):
 def test_only_an_obstacle_that_may_pass_gives_75(world, command, step, effect, status):
     getattr(world, step).side_effect = effect
     assert (cli.main([command, "--unattended"]), has_acted(world)) == (status, False)
+    recorded = [call.args[1] for call in world.add_failure.call_args_list]
+    assert recorded == ["refused"] * (command == "up" and status == 1)
 
 
 @pytest.mark.parametrize(
@@ -97,6 +101,13 @@ def test_a_failed_update_does_not_stop_the_other_edits(world, failed, up, is_pho
     world.connect.side_effect = UnreachableError("a does not answer") if is_phone_off else None
     assert cli.main(["up", "--unattended"]) == status
     assert world.up.call_args.kwargs["unattended"]
+    assert world.add_failure.called == (status == 1)
+
+
+def test_a_refused_update_is_not_advised_again(world, capsys):
+    world.install_edited_tags.return_value = {"wiki": OperationError("goes back")}
+    cli.main(["up", "--unattended"])
+    assert "tries it again" not in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("command", ["up", "update"])

@@ -225,3 +225,14 @@ def no_manager_errors(name, reason):
         f"  sdk-v2/provider2.go:572: sdk.helper_schema: {text}\n: provider=docker@5.1.0",
         f"refreshing urn:pulumi:dev::cloudlet::x::{name}: 1 error occurred:\n\t* {text}",
     )
+
+
+def test_the_followers_log_has_messages_and_failures_but_no_other_step(monkeypatch):
+    monkeypatch.setenv("CLOUDLET_FOLLOWING", "1")
+    failed = " ~  pulumi-python:dynamic/cloudlet:Rollout a-rollout **updating failed** \n"
+    steps = (
+        " +  docker:index:Network a-default creating (0s) \n"
+        " ~  pulumi-python:dynamic/cloudlet:Rollout a-rollout updated (3s) [diff: ~spec]\n"
+    )
+    done = run(f"cat <<'END'\n{steps}{failed}{TALK}END", at_once=True)
+    assert done.stdout.splitlines() == ["Begun", failed[:-1], *TALK.splitlines()[:2]]

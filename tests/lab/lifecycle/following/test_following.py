@@ -4,7 +4,11 @@ Each test leaves all applications running, so any of them can run alone.
 """
 
 import json
+import os
+import re
+import signal
 import sys
+from operator import itemgetter
 
 import pytest
 import yaml
@@ -47,6 +51,80 @@ def test_a_merge_keeps_the_good_tag_and_rolls_the_crashing_one_back(lab, site):
     assert (site.problems(), lab.tasks()) == (set(), tasks)
 
 
+def test_both_computers_tell_which_commit_runs_without_a_pull(lab, site):
+    def told():
+        """Returns the running commit, the kinds of problems, and the newest entry."""
+        answers = [site.tells(computer) for computer in (site.admin, site.follower)]
+        assert answers[0] == answers[1]
+        history, status = answers[0]
+        assert status["deployed"] == {key: history[key] for key in status["deployed"]}
+        running = history["running"] and itemgetter("commit", "uncommitted")(history["running"])
+        return running, {one["kind"] for one in status["problems"]}, history["deployments"][0]
+
+    old = site.version("wiki")
+    site.write("wiki", new := site.release("wiki"))
+    good = site.push()
+    assert f"commit {good[:8]} is deployed" in site.round().ok().output
+    running, problems, entry = told()
+    assert (running, problems, entry["result"]) == ((good, False), set(), "deployed")
+    (change,) = entry["changes"]
+    assert (f":{old}@" in change["from"], f":{new}@" in change["to"]) == (True, True)
+    assert f"follow: wiki {old} → {new}" in site.follower.run("git log -1 --format=%s").output
+
+    site.write("wiki", site.release("wiki", crashes=True))
+    crashing = site.push()
+    assert all(f"commit {crashing[:8]} has failed" in site.round().output for _ in range(2))
+    assert told()[:2] == (None, {"deployment-failed", "update-failed"})
+
+    steps = site.admin.run(f"cloudlet history --back {entry['id'][:6]}").ok().output
+    site.admin.run("\n".join(re.findall("^    (git .*)", steps, re.MULTILINE))).ok()
+    revert = site.admin.run("git rev-parse HEAD").output.strip()
+    site.round().ok()
+    running, problems, entry = told()
+    assert (running, problems) == ((revert, False), set())
+    site.assert_serves("wiki", new)
+
+    (site.admin.folder / "README.md").write_text("Only words")
+    words = site.push()
+    site.round().ok()
+    assert told() == ((words, False), set(), entry)
+
+    site.write("blog", site.version("blog"), labels={"edited": "yes"})
+    site.admin.run("cloudlet pulumi up --yes --skip-preview").ok()
+    running, problems, entry = told()
+    assert (running, problems) == ((words, True), set())
+    assert [change["service"] for change in entry["changes"]] == ["blog_web"]
+    overtaken = site.round()
+    assert (overtaken.status, "is deployed" in overtaken.output) == (1, False)
+    site.admin.run("git restore .; cloudlet history; cloudlet history blog; cloudlet status").ok()
+    site.follower.run("~/follow --retry").ok()
+
+
+def test_a_limited_or_killed_run_does_not_count_as_deployed(lab, site):
+    def label(word):
+        for name in ("wiki", "notes"):
+            site.write(name, site.version(name), labels={"word": word})
+        return site.push()
+
+    commit = label("limited")
+    only_notes = "--target '**::notes' --target-dependents"
+    site.admin.run(f"cloudlet pulumi up --yes --skip-preview {only_notes}").ok()
+    history, status = site.tells(site.follower)
+    sources = {name: source["commit"] == commit for name, source in history["applications"].items()}
+    assert (history["running"], sources["notes"], sources["wiki"]) == (None, True, False)
+    assert [problem["kind"] for problem in status["problems"]] == ["deployment-partial"]
+
+    label("killed")
+    with site.admin.start("cloudlet up >/dev/null 2>&1") as process:
+        assert wait_for(
+            lambda: "killed" in lab.on("phone-1", "docker service inspect wiki_web"), 120
+        )
+        os.killpg(process.pid, signal.SIGKILL)
+    assert site.tells(site.follower)[0]["problem"]["kind"] == "deployment-unfinished"
+    site.admin.run("cloudlet up").ok()
+    site.round().ok()
+
+
 def test_a_reverted_tag_never_starts_on_migrated_data(lab, site):
     site.write("notes", new := site.release("notes"))
     commit = site.push()
@@ -56,6 +134,8 @@ def test_a_reverted_tag_never_starts_on_migrated_data(lab, site):
     refused = site.round()
     assert (refused.status, lab.tasks()) == (1, tasks)
     assert "cloudlet update notes --undo" in refused.output
+    assert ("was refused" in refused.output, "tries it again" in refused.output) == (True, False)
+    assert ("deployment-refused", "") in site.problems()
     site.assert_serves("notes", new)
     site.write("notes", new)
     site.push()
@@ -83,7 +163,9 @@ def test_risky_commits_are_refused_and_change_nothing(lab, site):
 
     tasks = lab.tasks()
     site.change_settings(lambda settings: settings["cloudlet:stacks"].pop("notes"))
-    site.revert(assert_refused("the stack notes", "up"))
+    removal = assert_refused("the stack notes", "up")
+    assert ("deployment-refused", "") in site.problems()
+    site.revert(removal)
     site.change_settings(rename_phone)
     site.revert(assert_refused("the phone phone-1", "up"))
     site.write("notes", site.version("notes"), volume="renamed")

@@ -1,6 +1,7 @@
 """`follow` with real git repositories. A small program stands for `up` and `update`."""
 
 import http.server
+import json
 import os
 import re
 import signal
@@ -19,6 +20,7 @@ from cloudlet.toolchain.file_lock import exclusive
 from components.images import lock_file
 from components.images.image_lock import Locked
 from components.images.lock_file import LockFile, StackLock
+from components.images.update_record import Stage, Update
 from components.project import polling
 
 pytestmark = pytest.mark.integration
@@ -26,11 +28,20 @@ pytestmark = pytest.mark.integration
 LOCK = "stacks/school.lock.yml"
 # As a package of the repository, it hides the real cloudlet, and so shows which commit's code runs.
 PROGRAM = """
-import os, pathlib, sys
+import json, os, pathlib, sys
 home = pathlib.Path.home()
+if sys.argv[1] == "history":
+    sys.exit(print((home / "record").read_text()))
 with open(home / "calls", "a") as calls:
     print(VERSION, *sys.argv[1:], file=calls)
-sys.exit(os.waitstatus_to_exitcode(os.system((home / sys.argv[1]).read_text())))
+status = os.waitstatus_to_exitcode(os.system((home / sys.argv[1]).read_text()))
+if sys.argv[1] == "up":
+    people = os.popen("git log -1 --topo-order --format=%H --invert-grep --grep=follow:")
+    run = {"commit": people.read().strip(), "uncommitted": False, "applications": {}}
+    run["result"] = "failed" if status else "deployed"
+    record = {"certain": True, "last": run, "running": None if status else run}
+    (home / "record").write_text(json.dumps(record))
+sys.exit(status)
 """
 
 
@@ -80,6 +91,12 @@ class Site:
         self.printed = "".join(self._capfd.readouterr())
         self.calls = calls.read_text().splitlines()
         return status, [" ".join(call.split()[:2]) for call in self.calls]
+
+    def records(self, *, runs, certain=True, **last):
+        """Changes the last run in the lab's record, and says whether that runs wholly."""
+        run = json.loads((self.home / "record").read_text())["last"] | last
+        record = {"certain": certain, "last": run, "running": run if runs else None}
+        (self.home / "record").write_text(json.dumps(record))
 
     def pushed(self, path=LOCK):
         return shell(self.home / "remote", f"git show main:{path}")
@@ -191,17 +208,68 @@ def test_no_update_runs_while_the_deployment_is_open(site):
     assert site.round("--update") == (75, ["2 up"])
 
 
-def test_the_summary_of_a_failed_commit_names_a_stack_that_was_rolled_back(site):
-    held = StackLock(
-        failed={"web": Locked(digest=f"sha256:{'0' * 64}", image="a:2", platforms=())},
-        is_held_back=True,
-    )
-    (site.home / "lock").write_text(lock_file.write(LockFile(stacks={"wiki": held})))
-    site.does(up=f"cp ~/lock {LOCK}; exit 1")
+@pytest.mark.parametrize(
+    ("record", "status", "words"),
+    [
+        ({"runs": True, "uncommitted": True}, 1, "not what runs: .* with uncommitted edits"),
+        ({"runs": True, "commit": "f" * 40}, 1, "not what runs: .* commit ffffffff"),
+        ({"runs": True, "commit": None}, 1, "not what runs: .* without a commit"),
+        ({"runs": False, "result": "partial"}, 1, "not what runs: .*partial"),
+        ({"runs": False, "result": "unfinished"}, 75, "not what runs: .*unfinished"),
+        ({"runs": True, "result": "refused"}, 1, "was refused"),
+        ({"runs": True, "certain": False}, 75, "record cannot be read"),
+        (
+            {"runs": False, "result": "rolled back", "applications": {"wiki": "rolled back"}},
+            1,
+            "has failed; wiki was rolled back.*update (APP=)?wiki",
+        ),
+    ],
+)
+def test_a_commit_is_called_deployed_only_while_the_lab_runs_it(site, record, status, words):
+    site.records(**record)
+    assert (site.round(), "is deployed" in site.printed) == ((status, []), False)
+    assert re.search(words, site.printed), site.printed
+    assert site.round("--retry") == (0, ["1 up"])
+
+
+def test_a_failed_commit_that_an_admin_has_deployed_needs_no_retry(site):
+    site.does(up="exit 1")
     site.push()
+    site.round()
+    site.records(runs=True, result="deployed")
+    assert site.round() == (0, [])
+
+
+def test_each_round_names_the_commit_of_the_person_and_the_time(site):
+    site.does(up=f"echo new >{LOCK}; exit 1")
+    site.push()
+    commit = shell(site.admin, "git rev-parse HEAD")[:8]
     for _ in range(2):
-        assert site.round()[0] == 1
-        assert re.search(r"has failed; wiki was rolled back.*update (APP=)?wiki", site.printed)
+        site.round()
+        line = rf"^\d+-\d+-\d+ \d+:\d+:\d+ UTC  school: commit {commit} has failed"
+        assert re.search(line, site.printed, re.MULTILINE), site.printed
+
+
+def test_the_subject_of_the_followers_commit_names_the_versions(site):
+    def subject_after(**changes):
+        (site.home / "lock").write_text(
+            lock_file.write(LockFile(stacks={"wiki": StackLock(**changes)}))
+        )
+        site.does(up=f"cp ~/lock {LOCK}")
+        site.round("--retry")
+        return shell(site.clone, "git log -1 --format=%s")
+
+    one, two, three = (
+        {
+            "wiki_web": Locked(
+                digest=f"sha256:{str(number) * 64}", image=f"a:1.{number}", platforms=()
+            )
+        }
+        for number in range(3)
+    )
+    update = Update(stage=Stage.DONE, began=1, old=one, new=two)
+    assert subject_after(last_update=update) == "cloudlet follow: wiki 1.0 → 1.1"
+    assert subject_after(last_update=update, failed=three).endswith(": wiki rolled back from 1.2")
 
 
 def test_a_git_host_that_does_not_answer_needs_nobody(site):
@@ -393,7 +461,7 @@ def test_new_requirements_are_installed_before_the_deployment(site):
 def test_a_clone_that_cannot_pull_says_why(site, fault, message, summary):
     shell(site.clone, fault)
     assert (site.round(), message in site.printed) == ((1, []), True), site.printed
-    assert re.search(f"^school: .*{summary}", site.printed, re.MULTILINE), site.printed
+    assert re.search(f"UTC  school: .*{summary}", site.printed, re.MULTILINE), site.printed
 
 
 def test_each_result_is_reported_without_output_and_the_url_is_never_shown(site, monkeypatch):

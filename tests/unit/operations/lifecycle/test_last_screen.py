@@ -98,3 +98,9 @@ def test_a_script_always_reads_everything_in_the_same_order(up):
 def test_a_phone_that_closes_its_connection_cannot_kill_a_piped_up(up):
     up(live=False)
     assert signal.signal(signal.SIGPIPE, signal.SIG_IGN) == signal.SIG_IGN
+
+
+def test_the_followers_log_repeats_no_summary(up, monkeypatch):
+    monkeypatch.setenv("CLOUDLET_FOLLOWING", "1")
+    assert "https://gitea.local" in up("gitea", live=False)
+    assert up("gitea", live=False, warnings=["warning: late"]) == "warning: late\n"

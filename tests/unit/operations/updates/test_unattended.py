@@ -418,3 +418,32 @@ def down(site):
     image_records.record_deployed(site.machines["a"], site.hosts)
     site.end_swarm()
     site.lose_state()
+
+
+def test_status_takes_a_failed_version_from_the_record_and_not_from_an_old_lock_file(site):
+    site.write("wiki", site.release("wiki", crashes=True))
+    site.deploy()
+    assert site.in_status() == ["wiki"]
+    found = problems.failed(site.deployed.configured, [], {"shop": "acme/shop:2"})
+    assert [problem.subject for problem in found] == ["shop"]
+
+
+def test_a_lock_file_that_lacks_an_automatic_update_gets_the_advice_to_pull(automatic):
+    before = automatic.lock_text
+    automatic.release("wiki")
+    automatic.night()
+    automatic.lock_text, automatic.said = before, []
+    assert automatic.up(RunOptions()) == 1
+    assert "`git pull`" in automatic.text
+
+
+def test_the_advice_holds_all_services_that_share_the_failed_image(site):
+    def write(tag):
+        site.write("wiki", tag)
+        site.stacks["wiki"]["services"]["migrate"] = {"image": f"acme/wiki:{tag}"}
+
+    write("1.0.0")
+    site.deploy()
+    write(site.release("wiki", crashes=True))
+    site.deploy()
+    assert "write hold: [migrate, web] under" in site.text

@@ -283,3 +283,10 @@ def test_a_patch_in_a_different_form_leaves_a_question_mark(registry, tag, patch
     assert not offers(registry, {"web": patch}, {"web": patch})[0].doubt
     put(registry, "web", f"{tag} {patch}")
     assert not offers(registry, {"web": tag}, {"web": tag})[0].doubt
+
+
+def test_a_version_that_was_rolled_back_is_marked_in_the_list(registry):
+    publish(registry, web="1.0.0 1.2.0")
+    (offer,) = offers(registry, {"web": "1.0.0"}, {"web": "1.0.0"})
+    failed = {"wiki_web": versions.locked(offer.target)}
+    assert "web:1.2.0 (rolled back)" in listing.listing({"wiki": [offer]}, failed)[1]

@@ -1,0 +1,46 @@
+"""Adds to the record what an unattended command finds before or after its runs of Pulumi. Nobody
+watches such a command, so only the record can tell the other computers."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from cloudlet.operations.configuration import lock
+from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.lifecycle import stored_keys
+from cloudlet.operations.pulumi_cli import PulumiStack
+from components.dynamic import lab_lock, outdated_state, recording
+from components.history import origin, store
+from components.history.record import Deployment, Result
+from components.names import proxy
+from components.project import run_log
+from components.remote.ssh import Host
+
+_TOLD = (Result.FAILED, Result.REFUSED, Result.ROLLED_BACK)
+
+
+def add_failure(stack: PulumiStack, result: Result) -> None:
+    """Records that the present files have not been deployed, unless a run of Pulumi has said so."""
+    stack.start_log()
+    hosts, source = _keepers(stack), recording.current_source(stack.name)
+    known = store.read_majority(hosts)
+    if known.last and known.last.source == source and known.last.result in _TOLD:
+        return
+    run = Deployment(id=lab_lock.new_id(), admin=origin.admin(), source=source, result=result)
+    store.write(hosts, store.as_newest(run, known), known)
+
+
+def correct_held_back(lab: DeployedLab) -> None:
+    """Records the versions that the lock file now skips. They may change without an `up`."""
+    locks = lock.load(lab.stack, lab.configured).held_back([*lab.configured.stacks, *proxy.STACKS])
+    held_back = {name: run_log.redacted(images) for name, images in locks.items()}
+    hosts = _keepers(lab.stack)
+    known = store.read_majority(hosts)
+    last = known.last
+    if last and last.result is not Result.UNFINISHED and known.held_back != held_back:
+        store.write(hosts, replace(last, held_back=held_back, version=last.version + 1), known)
+
+
+def _keepers(stack: PulumiStack) -> Sequence[Host]:
+    """Returns the managers from the state, because the refused edit may be that of the phones."""
+    stored_keys.use_own_key(stack)
+    return outdated_state.keepers(stack.resources())

@@ -1,0 +1,136 @@
+"""`history`: lists the record of deployments, and the steps back to one of its entries. No I/O."""
+
+import json
+from collections.abc import Iterator
+from dataclasses import asdict, replace
+from typing import Final
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.toolchain.tables import table
+from components.history.origin import FOLLOWER_SUBJECT
+from components.history.record import Deployment, History, Result, ServiceChange
+from components.history.store import RecordReading
+from components.project.hints import hint
+from components.volumes.image_history import contrast
+
+from . import verdict
+
+COLUMNS: Final = ("id", "time", "admin", "commit", "subject", "result", "changes")
+_ID_LENGTH: Final = 6
+_MAX_CHANGES: Final = 3
+
+
+def entries(history: History, app: str) -> list[Deployment]:
+    """Returns the listed runs, the newest first; with ``app``, only that application's part of
+    those that concern it. Raises OperationError if the record does not know it."""
+    listed = [run for run in reversed(history.runs) if run.is_listed]
+    known = sorted({name for run in history.runs for name in run.applications})
+    if not app or not history.runs:
+        return listed
+    if app not in known:
+        raise OperationError(
+            f"the record of deployments has no application {app!r}; it has "
+            f"{', '.join(known) or 'none'}"
+        )
+    parts = (
+        replace(
+            run,
+            result=run.applications.get(app, run.result),
+            changes=[change for change in run.changes if change.application == app],
+        )
+        for run in listed
+        # Nobody knows what a killed run has changed.
+        if app in run.applications or run.result is Result.UNFINISHED
+    )
+    return [
+        run for run in parts if run.changes or run.result not in (Result.DEPLOYED, Result.PARTIAL)
+    ]
+
+
+def text(history: History, app: str, *, wide: bool) -> str:
+    """Formats the running commit, any problem, and the table of runs."""
+    problem, runs = verdict.problem(history), entries(history, app)
+    lines = [verdict.what_runs(history), *([f"- {problem.message}"] if problem else [])]
+    if runs:
+        rows = [COLUMNS, *(_row(run, is_whole=wide or bool(app)) for run in runs)]
+        lines += ["", *table(rows, optional=("admin", "subject"), wide=wide), ""]
+        lines.append(f"`{hint('history', back='ID')}` prints the steps back to an entry.")
+    return "\n".join(lines)
+
+
+def as_json(reading: RecordReading, app: str) -> str:
+    """Formats the JSON of docs/reference/status.md. Scripts rely on it: only add new keys."""
+    problem = verdict.problem(reading.history)
+    document = verdict.as_json(reading.history) | {
+        "problem": problem and asdict(problem),
+        "certain": not reading.doubt,
+        "deployments": [verdict.run_as_json(run) for run in entries(reading.history, app)],
+    }
+    return json.dumps(document, indent=2)
+
+
+def steps_back(history: History, entry: str) -> Iterator[str]:
+    """Yields the steps to the files of the run with this id. Raises OperationError if it has none
+    that git could bring back."""
+    found = [run for run in history.runs if run.is_listed and run.id.startswith(entry)]
+    if len(found) != 1:
+        raise OperationError(
+            f"{entry!r} is not the id of one entry; `{hint('history')}` lists them"
+        )
+    (run,) = found
+    if not run.source.is_commit:
+        raise OperationError(
+            f"{entry} has deployed {run.source}, which git cannot bring back; choose a different "
+            f"entry, or write its images into the files, and run `{hint('up')}`"
+        )
+    if run.result is not Result.DEPLOYED:
+        yield f"warning: this entry's result is not `deployed`, but `{run.result}`"
+    others = f"--no-merges --invert-grep --grep='^{FOLLOWER_SUBJECT}'"
+    yield f"To go back to {run.source}, in a clone without uncommitted edits:"
+    yield "    git pull"
+    later = [other for other in history.runs if other.time > run.time]
+    if any(other.source.commit != run.source.commit for other in later):
+        yield f"    git revert --no-edit {others} {run.source.commit[:12]}..HEAD"
+        yield "    git push"
+    yield f"    {hint('up')}"
+    newer = {
+        change.application
+        for other in later
+        for change in other.changes
+        if change.old and change.new and change.old != change.new
+    }
+    for name in sorted(newer):
+        yield (
+            f"{name} has got a different image since. If that may have migrated its data, `up` "
+            f"holds {name} back, and names the label with which a commit accepts that. "
+            f"`{hint('update', app=name, undo=True)}` takes its last update back with the data, "
+            "even an automatic one."
+        )
+
+
+def _row(run: Deployment, *, is_whole: bool) -> tuple[str, ...]:
+    source = run.source
+    changes = [_in_words(change) for change in run.changes]
+    if not is_whole and len(changes) > _MAX_CHANGES:
+        changes[_MAX_CHANGES:] = [f"and {len(changes) - _MAX_CHANGES} more"]
+    return (
+        run.id[:_ID_LENGTH],
+        verdict.when(run),
+        run.admin,
+        f"{source.commit[:8]}{' + edits' * source.uncommitted}" or "-",
+        source.subject or "-",
+        run.result,
+        ", ".join(changes) or "-",
+    )
+
+
+def _in_words(change: ServiceChange) -> str:
+    if not change.service:
+        return f"files of {change.application}"
+    if not change.new:
+        return f"{change.service} removed"
+    if not change.old:
+        return f"{change.service} added with {change.new.partition('@')[0]}"
+    if change.old == change.new:
+        return f"{change.service} changed"
+    return f"{change.service} {' → '.join(contrast(change.old, change.new))}"

@@ -1,0 +1,1 @@
+"""The record of deployments that a lab's managers store. ``dynamic/recording.py`` writes it."""

@@ -1,0 +1,137 @@
+"""What the record of deployments keeps, and what `history` and `status` conclude from it."""
+
+from dataclasses import replace
+
+import pytest
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.history import listing, verdict
+from components.history import store
+from components.history.record import (
+    MAX_ENTRIES,
+    Deployment,
+    History,
+    Result,
+    ServiceChange,
+    Source,
+)
+from components.remote.ssh import Host, PhoneError
+
+A, B = (Source(commit=letter * 40, subject=f"Edit {letter}") for letter in "ab")
+EDITED = replace(B, uncommitted=True)
+
+
+def run(source, result="deployed", *, changed=True, changes=(), **applications):
+    return Deployment(
+        id="",
+        admin="anna@laptop",
+        source=source,
+        result=Result(result),
+        changed=changed,
+        changes=tuple(changes),
+        applications={name: Result(word) for name, word in applications.items()},
+    )
+
+
+def history(*runs):
+    numbered = [replace(one, id=f"{at:06}", time=at) for at, one in enumerate(runs, 1)]
+    return History.parse(History.merged([History(numbered)]).text())
+
+
+@pytest.mark.parametrize(
+    ("later", "running", "kind"),
+    [
+        ([], A, None),
+        ([run(B, changed=False)], B, None),
+        ([run(EDITED)], EDITED, None),
+        ([run(Source())], Source(), None),
+        ([run(B, "refused", changed=False)], A, "deployment-refused"),
+        ([run(B, "refused")], None, "deployment-refused"),
+        ([run(B, "failed")], None, "deployment-failed"),
+        ([run(B, "rolled back")], None, "deployment-failed"),
+        ([run(A, "unfinished")], None, "deployment-unfinished"),
+        ([run(B, "partial")], None, "deployment-partial"),
+        ([run(A, "partial")], A, None),
+        ([run(EDITED, "partial")], None, None),
+        ([run(Source(), "removed")], None, None),
+        ([run(B, "failed"), run(A, changed=False)], A, None),
+        ([run(B, "unfinished"), run(EDITED, "partial")], None, "deployment-unfinished"),
+        ([run(B, "failed", wiki="failed"), run(EDITED, "partial", wiki="deployed")], None, None),
+        (
+            [run(B, "refused", changed=False), run(A, "partial", blog="deployed")],
+            A,
+            "deployment-refused",
+        ),
+    ],
+)
+def test_only_a_whole_run_makes_its_commit_the_running_one(later, running, kind):
+    record = history(run(A), *later)
+    problem = verdict.problem(record)
+    assert (record.running, problem and problem.kind) == (running, kind)
+
+
+def test_each_application_has_its_own_commit_after_a_limited_run():
+    record = history(run(A, wiki="deployed", blog="deployed"), run(B, "partial", wiki="deployed"))
+    assert verdict.what_runs(record) == (
+        "No commit runs wholly. "
+        "Last deployed: blog from commit aaaaaaaa; wiki from commit bbbbbbbb."
+    )
+
+
+def test_a_lab_without_a_record_has_no_problem_and_claims_no_commit():
+    assert (History().running, verdict.problem(History())) == (None, None)
+    assert "no record" in listing.text(History(), "wiki", wide=False)
+
+
+def test_the_record_is_bounded_and_runs_without_a_change_push_nothing_out():
+    assert len(history(*[run(A)] * 500).runs) == MAX_ENTRIES
+    idle = [run(Source(commit=str(number)), changed=False) for number in range(200)]
+    record = history(run(A), *idle, *[run(B, "refused", changed=False)] * 200)
+    assert [one.source for one in listing.entries(record, "")] == [B, A]
+    assert record.running == idle[-1].source
+
+
+@pytest.mark.parametrize("line", ["\0\0", "{", "[]", "7", '{"id": 1}'])
+def test_a_damaged_line_loses_no_other(line):
+    record = history(run(A))
+    assert History.parse(f"{line}\n{record.text()}") == record
+
+
+def test_an_application_lists_only_its_own_changes():
+    wiki = ServiceChange(
+        application="wiki", service="wiki_web", old="w:1@sha256:1", new="w:2@sha256:2"
+    )
+    blog = ServiceChange(application="blog")
+    both = {"wiki": "deployed", "blog": "deployed"}
+    record = history(run(A, changes=[blog], **both), run(B, changes=[wiki, blog], **both))
+    assert [one.changes for one in listing.entries(record, "wiki")] == [[wiki]]
+    assert "wiki_web w:1 → w:2" in listing.text(record, "wiki", wide=False)
+    assert "wiki has got a different image" in "".join(listing.steps_back(record, "000001"))
+    with pytest.raises(OperationError, match="no application 'wki'; it has blog, wiki"):
+        listing.entries(record, "wki")
+
+
+@pytest.mark.parametrize(("entry", "error"), [("000002", "git cannot"), ("0", "not the id")])
+def test_no_steps_are_printed_that_would_not_lead_back(entry, error):
+    with pytest.raises(OperationError, match=error):
+        list(listing.steps_back(history(run(A), run(EDITED)), entry))
+
+
+def test_a_manager_that_missed_the_end_of_a_run_does_not_make_it_look_killed():
+    begun = history(run(A), run(A, "unfinished"))
+    ended = History((begun.runs[0], replace(begun.runs[1], result=Result.DEPLOYED, version=1)))
+    assert History.merged([ended, begun]) == History.merged([begun, ended]) == ended
+    dropped = history(run(A), run(A, changed=False), run(B))
+    assert History.merged([begun, dropped]) == dropped
+
+
+@pytest.mark.parametrize(("off", "is_certain"), [("", True), ("a", True), ("ab", False)])
+def test_a_minority_of_the_managers_is_not_taken_for_the_whole_record(monkeypatch, off, is_certain):
+    def read(host):
+        if host.name in off:
+            raise PhoneError("is off")
+        return history(run(A)) if host.name == "b" else History()
+
+    monkeypatch.setattr(store, "_read", read)
+    reading = store.read([Host(name=name, host="", port=1, user="", key_file="") for name in "abc"])
+    assert (reading.history.running, not reading.doubt) == (A if is_certain else None, is_certain)
