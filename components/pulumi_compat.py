@@ -189,7 +189,7 @@ def _note_success() -> None:
 
     def wait_and_note(request: Any) -> Any:
         response = wait(request)
-        notes.add(notes.NoteKind.SUCCEEDED, *urns)
+        notes.add_success(urns)
         return response
 
     monitor.RegisterResource, monitor.SignalAndWaitForShutdown = register_and_list, wait_and_note

@@ -6,7 +6,7 @@ the engine has checked each of the program's resources: it checks none that it l
 """
 
 from collections.abc import Callable, Collection, Generator, Iterable, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from threading import Lock
 from typing import Any, cast
@@ -51,7 +51,7 @@ class _Recording:
         self.expected: dict[str, set[str]] = {}
         self.settled: set[str] = set()
         self.changes: dict[str, ServiceChange] = {}
-        self.has_changed = False
+        self.has_changed = self.has_ended = False
         # The applications with a failed step; an empty name for any other step.
         self.failed: set[str] = set()
 
@@ -90,7 +90,7 @@ def step(
             run.settled.add(service.name)
         return result
 
-    if urn and method in ("check", *_CHANGES):
+    if engine_address() and urn and method in ("check", *_CHANGES):
         run_end.register(_store_end)
         with run.mutex:
             _learn_hosts(run, sides[-1].get("managers"))
@@ -134,6 +134,8 @@ def _add_change(run: _Recording, method: str, new: DeployedService, old: Deploye
 def _store_beginning() -> None:
     run = shared(_Recording)
     with run.writing:
+        if run.entry is None:
+            in_background(_store_success)
         if run.known is None and (entry := _prepare(run)):
             store.write([*run.hosts.values()], entry, run.known or History())
 
@@ -143,7 +145,7 @@ def _prepare(run: _Recording) -> Deployment | None:
     call, because the user may commit while the run goes on."""
     if run.entry is None:
         run.entry = Deployment(
-            id=lab_lock.new_id(),
+            id=store.new_id(),
             admin=origin.admin(),
             # `destroy` reads no files.
             source=current_source(lab_name()) if run.checked else Source(),
@@ -169,20 +171,23 @@ def current_source(lab: str) -> Source:
     )
 
 
-def _store_end() -> None:
-    run, noted = shared(_Recording), notes.take(engine_address())
-    # A preview has neither.
-    if not (run.entry or noted):
-        return
-    with run.writing:
-        if not (entry := _prepare(run)):
+def _store_success() -> None:
+    notes.await_success(engine_address())
+    _store_end(store.WRITE_TIMEOUT_SECONDS)
+
+
+def _store_end(seconds: float = run_end.SECONDS) -> None:
+    run, noted = shared(_Recording), notes.read(engine_address())
+    with run.writing, ExitStack() as ending:
+        ending.callback(notes.discard, engine_address())
+        # A preview has neither an entry nor notes.
+        if run.has_ended or not (run.entry or noted) or not (entry := _prepare(run)):
             return
         with run.mutex:
-            entry = _concluded(entry, run, noted)
-        hosts, known = [*run.hosts.values()], run.known or History()
-        is_stored = store.write(hosts, entry, known, run_end.SECONDS)
-    if not is_stored and entry.result is not Result.REMOVED:
-        print("warning: no manager has recorded the end of this run", flush=True)
+            entry, run.has_ended = _concluded(entry, run, noted), True
+        is_stored = store.write([*run.hosts.values()], entry, run.known or History(), seconds)
+        if not is_stored and entry.result is not Result.REMOVED:
+            print("warning: no manager has recorded the end of this run", flush=True)
 
 
 def _concluded(entry: Deployment, run: _Recording, noted: _Notes) -> Deployment:

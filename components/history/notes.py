@@ -7,13 +7,18 @@ the notes are a temporary file. Its name has the port of the engine, which both 
 import json
 import os
 import tempfile
-from collections import defaultdict
+from collections.abc import Iterable
 from contextlib import suppress
 from enum import StrEnum
+from math import inf
 from pathlib import Path
 from typing import Any
 
+from components.project.polling import wait_until
 from components.run import shared
+
+_RECORD_TIMEOUT_SECONDS = 30.0
+_POLL_SECONDS = 0.05
 
 
 class NoteKind(StrEnum):
@@ -32,10 +37,9 @@ class _NotesFile:
 
 def begin(engine: str) -> None:
     """Makes :func:`add` write to the providers of the engine at this address."""
-    shared(_NotesFile).path = path = _path(engine)
+    shared(_NotesFile).path = _path(engine)
     # A killed run may have had the same port.
-    with suppress(OSError):
-        path.unlink()
+    discard(engine)
 
 
 def add(kind: NoteKind, *values: object) -> None:
@@ -46,15 +50,41 @@ def add(kind: NoteKind, *values: object) -> None:
             file.write(f"{json.dumps([kind, *values])}\n")
 
 
-def take(engine: str) -> dict[NoteKind, list[Any]]:
-    """Returns the values of each kind of note that the program has written, and deletes them."""
-    notes = defaultdict[NoteKind, list[Any]](list)
+def add_success(urns: Iterable[str]) -> None:
+    """Notes the run's success, and waits until that is recorded. Once the program has ended, the
+    engine leaves all its plugins only five seconds together."""
+    add(NoteKind.SUCCEEDED, *urns)
+    if path := shared(_NotesFile).path:
+        wait_until(lambda: not _flag(path).exists(), _RECORD_TIMEOUT_SECONDS, every=_POLL_SECONDS)
+
+
+def await_success(engine: str) -> None:
+    """Returns when the program has noted its success, and keeps it waiting until :func:`discard`.
+    Never returns in a run that fails."""
+    with suppress(OSError):
+        os.close(_open_own(str(_flag(_path(engine))), os.O_CREAT))
+    wait_until(lambda: NoteKind.SUCCEEDED in read(engine), inf, every=_POLL_SECONDS)
+
+
+def read(engine: str) -> dict[NoteKind, list[Any]]:
+    """Returns the values of each kind of note that the program has written."""
+    notes: dict[NoteKind, list[Any]] = {}
     path = _path(engine)
     with suppress(OSError, ValueError), open(path, encoding="utf-8", opener=_open_own) as file:
-        path.unlink()
         for kind, *values in map(json.loads, file):
-            notes[NoteKind(kind)] += values
-    return dict(notes)
+            notes.setdefault(NoteKind(kind), []).extend(values)
+    return notes
+
+
+def discard(engine: str) -> None:
+    """Deletes the run's notes."""
+    for path in (_path(engine), _flag(_path(engine))):
+        with suppress(OSError):
+            path.unlink()
+
+
+def _flag(notes: Path) -> Path:
+    return notes.with_suffix(".recording")
 
 
 def _path(engine: str) -> Path:

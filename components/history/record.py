@@ -22,6 +22,8 @@ class Result(StrEnum):
     REFUSED = "refused"
     FAILED = "failed"
     REMOVED = "removed"
+    # The swarm of a backup has taken the place of the lab's.
+    RESTORED = "restored"
     # Stored when a run begins, so it stays if the run is killed.
     UNFINISHED = "unfinished"
 
@@ -150,7 +152,7 @@ class History:
         """By application, the files from which it was last deployed with success."""
         sources: dict[str, Source] = {}
         for run in self.runs:
-            if run.result is Result.DEPLOYED:
+            if run.result in (Result.DEPLOYED, Result.RESTORED):
                 sources.clear()
             for name, result in run.applications.items():
                 if result is Result.DEPLOYED:

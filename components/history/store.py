@@ -4,6 +4,7 @@ A write waits for a majority of the managers, and so does a read that is to be t
 gives a phone the whole record, so one that was off, or is new, catches up.
 """
 
+import secrets
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
@@ -15,7 +16,8 @@ from components.remote.parallel import Answers, gather
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
 
-from .record import Deployment, History
+from .origin import admin
+from .record import Deployment, History, Result, Source
 
 READ_TIMEOUT_SECONDS = 6.0
 WRITE_TIMEOUT_SECONDS = 15.0
@@ -46,6 +48,18 @@ def write(
     """Adds ``run`` and the ``known`` runs to each phone's copy, and returns whether one has it."""
     history = History.merged([History([*known.runs, run])])
     return bool(_ask_majority(partial(_write, history), hosts, seconds))
+
+
+def add(hosts: Sequence[Host], result: Result, source: Source, *, changed: bool) -> None:
+    """Records what a command has done without a run of Pulumi."""
+    known = read_majority(hosts)
+    run = Deployment(id=new_id(), admin=admin(), source=source, result=result, changed=changed)
+    write(hosts, as_newest(run, known), known)
+
+
+def new_id() -> str:
+    """Returns the id of a new entry."""
+    return secrets.token_hex(6)
 
 
 def read_majority(hosts: Sequence[Host]) -> History:

@@ -20,6 +20,8 @@ from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.operations.swarm import sole_manager, swarm_folder
 from cloudlet.operations.updates import from_backup
 from cloudlet.operations.volumes import restore_plan, volume_restore
+from components.history import store
+from components.history.record import Result, Source
 from components.mounted_folders.receipts import Receipts
 from components.phones.admission import apply_passwords
 from components.phones.contact import first_contact
@@ -247,6 +249,9 @@ def _restore_swarm(
     lab: DeployedLab, host: Host, backup: Backup, echo: Callable[[str], None]
 ) -> None:
     echo(f"restoring the swarm of {backup.day} on {host.name}")
+    # The other managers may still have a record, which names a commit that will no longer run.
+    others = [manager for manager in lab.managers if manager.name != host.name]
+    store.add([host, *others], Result.RESTORED, Source(), changed=True)
     swarm_folder.upload(host, backup.swarm)
     swarm_id = sole_manager.force_new_cluster(lab, host)
     echo(f"{host.name} leads the swarm {swarm_id} alone")

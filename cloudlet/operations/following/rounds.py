@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from dataclasses import asdict, dataclass, replace
 from importlib.util import find_spec
 from pathlib import Path
@@ -209,11 +209,11 @@ class Follower:
             stdout=subprocess.PIPE,
             check=False,
         )
-        with suppress(ValueError):
-            # The command may first say what it installs.
-            record = json.loads(b"{" + (b"\n" + done.stdout).partition(b"\n{")[2])
-            return record if record["certain"] else None
-        return None
+        if done.returncode:
+            return None
+        # The command may first say what it installs.
+        record = json.loads(b"{" + (b"\n" + done.stdout).partition(b"\n{")[2])
+        return record if record["certain"] else None
 
     def _lock_file(self) -> Path:
         written = (plain_file.settings(self.stack.file) or {}).get("lock")

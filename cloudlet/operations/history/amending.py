@@ -8,9 +8,9 @@ from cloudlet.operations.configuration import lock
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import stored_keys
 from cloudlet.operations.pulumi_cli import PulumiStack
-from components.dynamic import lab_lock, outdated_state, recording
-from components.history import origin, store
-from components.history.record import Deployment, Result
+from components.dynamic import outdated_state, recording
+from components.history import store
+from components.history.record import Result
 from components.names import proxy
 from components.project import run_log
 from components.remote.ssh import Host
@@ -22,11 +22,9 @@ def add_failure(stack: PulumiStack, result: Result) -> None:
     """Records that the present files have not been deployed, unless a run of Pulumi has said so."""
     stack.start_log()
     hosts, source = _keepers(stack), recording.current_source(stack.name)
-    known = store.read_majority(hosts)
-    if known.last and known.last.source == source and known.last.result in _TOLD:
-        return
-    run = Deployment(id=lab_lock.new_id(), admin=origin.admin(), source=source, result=result)
-    store.write(hosts, store.as_newest(run, known), known)
+    last = store.read_majority(hosts).last
+    if not (last and last.source == source and last.result in _TOLD):
+        store.add(hosts, result, source, changed=False)
 
 
 def correct_held_back(lab: DeployedLab) -> None:

@@ -54,6 +54,7 @@ def history(*runs):
         ([run(A, "partial")], A, None),
         ([run(EDITED, "partial")], None, None),
         ([run(Source(), "removed")], None, None),
+        ([run(Source(), "restored")], None, None),
         ([run(B, "failed"), run(A, changed=False)], A, None),
         ([run(B, "unfinished"), run(EDITED, "partial")], None, "deployment-unfinished"),
         ([run(B, "failed", wiki="failed"), run(EDITED, "partial", wiki="deployed")], None, None),

@@ -9,6 +9,8 @@ from components.dynamic import recording
 from components.history import notes, store
 from components.history.notes import NoteKind
 from components.history.record import History, Source
+from components.project.polling import wait_until
+from components.remote.parallel import in_background
 from components.remote.ssh import Host, PhoneError
 from components.stacks.rollout_props import deployed_service
 
@@ -46,6 +48,7 @@ def phones(monkeypatch, tmp_path):
     monkeypatch.setattr(recording, "engine_address", lambda: ENGINE)
     monkeypatch.setattr(recording, "current_source", lambda _: Source(commit="c"))
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    monkeypatch.setattr(recording, "_store_success", lambda: None)
     notes.begin(ENGINE)
     return copies
 
@@ -120,6 +123,14 @@ def test_only_a_change_is_listed(phones, sends_files):
     notes.add(NoteKind.FILES_CHANGED, *["wiki"] * sends_files)
     notes.add(NoteKind.SUCCEEDED, "wiki")
     assert (end(phones).is_listed, phones["a"].running) == (sends_files, Source(commit="c"))
+
+
+def test_the_program_ends_only_when_its_success_is_recorded(phones, tmp_path):
+    roll_out("wiki", "web:2")
+    in_background(lambda: (notes.await_success(ENGINE), recording._store_end()))
+    assert wait_until(lambda: [*tmp_path.glob("*.recording")], 10)
+    notes.add_success(["wiki"])
+    assert (phones["a"].last.result, [*tmp_path.iterdir()]) == ("deployed", [])
 
 
 def test_a_preview_records_nothing(phones):
