@@ -247,8 +247,9 @@ class FollowedLab:
         """Returns the JSON of `history`, and those parts of `status` that do not vary."""
         # The follower's script has its state and its passphrase.
         start = 'eval "$(grep ^export ~/follow)"; ' * (computer is self.follower)
+        options = "--json --stack school 2>/dev/null"
         history, status = (
-            json.loads(computer.run(f"{start}cloudlet {command} --json --stack school").ok().output)
+            json.loads(computer.run(f"{start}cloudlet {command} {options}").ok().output)
             for command in ("history", "status")
         )
         return history, {key: status[key] for key in ("deployed", "problems")}

@@ -17,6 +17,7 @@ from tests.lab.support.admins import (
     listed,
     tasks,
 )
+from tests.lab.support.daily_stack import problems
 from tests.lab.support.harness import wait_for
 from tests.lab.support.shared_lab import change_settings
 
@@ -106,7 +107,8 @@ class TestTakeOver:
             refused = lab.operations(command)
             assert refused.status
             assert OLD_STATE in refused.output
-        assert wait_for(lambda: lab.operations("status", "--check").status == 0, 120)
+        # The other admin's run has not succeeded, which this computer learns, too.
+        assert wait_for(lambda: [*problems(lab)] == [("deployment-refused", "")], 120)
         assert "nothing was done" in at_terminal(lab, "take-over", answer="no").output
 
     def test_it_replaces_the_outdated_state_and_restarts_no_task(self, lab):
