@@ -123,13 +123,13 @@ def lab(monkeypatch):
 
 
 @pytest.mark.parametrize("mount", ["data:/data", "/srv/data:/data"])
-def test_a_reverted_update_stops_with_three_ways_on_until_it_is_forced(lab, mount):
+def test_a_reverted_update_stops_with_the_ways_on_until_it_is_forced(lab, mount):
     assert lab.up(NEW, mount=mount, last_update=UPDATE) == Ruling()
     for _ in range(2):
         first, *ways = lab.up(OLD, mount).refusal.splitlines()
         assert first.startswith("x_web: app:2 → app:1 goes back to an older version")
         commands = ["make update APP=x KEEP=1", "make update APP=x UNDO=1", "make up FORCE=x"]
-        assert [way.split("`")[1] for way in ways] == commands
+        assert [way.split("`")[1] for way in ways] == ["git pull", *commands]
     assert lab.up(OLD, mount, FORCED) == Ruling(warnings=[first])
     assert lab.up(OLD, mount=mount) == Ruling()
 
