@@ -4,7 +4,7 @@ import base64
 import html
 import json
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from itertools import product
 from typing import Any, Final, cast
@@ -65,10 +65,14 @@ class Redactor:
         text = self.hide_values(_SECRET_PATTERNS.sub(SECRET, text))
         return _QUOTED_WIFI.sub(f"'{WIFI}'", text)
 
-    def hide_values(self, text: str) -> str:
+    def hide_distinctive(self, text: str) -> str:
+        """Redacts text in which a short value, such as `1`, is rather a part of a version."""
+        return self.hide_values(_SECRET_PATTERNS.sub(SECRET, text), is_distinctive)
+
+    def hide_values(self, text: str, counts: Callable[[str], bool] = bool) -> str:
         """Redacts the known values in all their spellings, and applies no pattern."""
         # The longest first, because one secret may contain a different one.
-        for spelling in sorted(self._masks, key=len, reverse=True):
+        for spelling in sorted(filter(counts, self._masks), key=len, reverse=True):
             if len(spelling) >= SHORT_SECRET:
                 text = text.replace(spelling, self._masks[spelling])
             else:

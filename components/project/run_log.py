@@ -162,8 +162,10 @@ def without_stack_secrets(text: str) -> str:
 
 def redacted(text: str) -> str:
     """Returns ``text`` without any secret that this process knows; empty if it cannot know them."""
-    log = shared(_ActiveLog).log
-    return log.redactor()(without_stack_secrets(text)) if log and log.knows_secrets() else ""
+    log, known = shared(_ActiveLog).log, shared(_StackSecrets)
+    with known.mutex:
+        text = known.redactor.hide_distinctive(text)
+    return log.redactor().hide_distinctive(text) if log and log.knows_secrets() else ""
 
 
 def hide_encoded(text: str) -> str:

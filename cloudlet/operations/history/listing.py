@@ -98,6 +98,7 @@ def steps_back(history: History, entry: str) -> Iterator[str]:
         for other in later
         for change in other.changes
         if change.old and change.new and change.old != change.new
+        if other.applications.get(change.application) is not Result.FAILED
     }
     for name in sorted(newer):
         yield (

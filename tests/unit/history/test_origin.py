@@ -57,3 +57,8 @@ def test_what_the_follower_is_about_to_commit_is_no_edit(source_after, monkeypat
 def test_a_subject_is_short_text_without_a_secret(source_after):
     subject = source_after(f"{FIRST}; commit 'Set hunter2-hunter2 \033[2J{'x' * 500}'").subject
     assert ("hunter2" in subject, subject.isprintable(), len(subject)) == (False, True, 100)
+
+
+def test_a_switch_with_the_name_of_a_secret_hides_no_version(source_after, monkeypatch):
+    monkeypatch.setenv("NO_PASSWORD", "1")
+    assert source_after(f"{FIRST}; commit 'Update to 1.2'").subject == "Update to 1.2"
