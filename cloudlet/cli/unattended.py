@@ -21,8 +21,8 @@ from components.dynamic.lab_lock import LabBusyError
 from components.history.record import Result
 from components.project.errors import CloudletError
 from components.project.hints import option_hint
-from components.project.saved_state import UnreadableStateError
 from components.remote.swarm_api import NoManagerError
+from components.state.saved_state import UnreadableStateError
 
 _PASSING = (LabBusyError, NoManagerError, RegistryOutageError, UnreadableStateError)
 

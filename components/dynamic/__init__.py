@@ -18,16 +18,18 @@ from pulumi.dynamic import CheckResult, ConfigureRequest, DiffResult, ResourcePr
 from pulumi.output import UNKNOWN
 
 from components import moved, pulumi_compat
-from components.project import ownership, run_log, run_options, saved_state
+from components.project import ownership, run_log, run_options
 from components.project.errors import CloudletError
 from components.project.hints import hint
-from components.project.identities import Saved
 from components.remote import pace, scripts
 from components.remote.ssh import PhoneError
 from components.run import shared
+from components.state import migration, saved_state
+from components.state.records import Records, Saved
+from components.state.swarms import lineages
 
 from . import lab_lock, outdated_state, plan_words, recording, targeting
-from .props import PREVIEW, with_present_names
+from .props import PREVIEW
 
 # A cache lifetime that is longer than any run.
 RUN_SECONDS = 24 * 3600.0
@@ -88,14 +90,13 @@ class Provider(ResourceProvider):
             shared(targeting.Organization).name = organization
         if urn := getattr(pulumi_compat.current_call()[1], "urn", ""):
             project, lab = targeting.lab_of(urn)
-            ownership.work_for(project, lab, functools.partial(targeting.state_of, urn))
+            ownership.work_for(project, lab, lambda: lineages(targeting.state_of(urn)))
             run_log.start_in_pulumi(lab, pulumi_compat.whole_configuration(req))
 
     def check(self, _olds: Any, news: Any) -> CheckResult:
         return CheckResult(news, [])
 
     def diff(self, _id: str, _olds: Any, _news: Any) -> DiffResult:
-        _olds = with_present_names(_olds)
         changed = changed_keys(_olds, _news, [*self.updates, *self.replaces])
         replaces = [key for key in changed if key in self.replaces]
         if changed:
@@ -103,7 +104,7 @@ class Provider(ResourceProvider):
                 echo_once(line)
         return DiffResult(bool(changed), replaces, delete_before_replace=self.deletes_first)
 
-    def predecessors(self, _olds: Any, _news: Any, _state: Callable[[], Saved], /) -> Saved:
+    def predecessors(self, _olds: Any, _news: Any, _state: Callable[[], Saved], /) -> Records:
         """Returns the state's resources for the object that this one is about to take. If there is
         one, ``check`` asks for an alias. A component's first children implement this."""
         return ()
@@ -136,7 +137,7 @@ def before_failure(wait: Callable[[], None]) -> None:
 
 
 def _wrap_method(method: Callable[..., Any]) -> Callable[..., Any]:
-    """Wraps a provider method to log the call, rename older releases' property names, and report
+    """Wraps a provider method to log the call, convert older releases' properties, and report
     errors without a traceback. Before a create, update or delete, the wrapper records on the
     managers that this run changes the lab. From then on, the run waits for a phone that stalls.
     """
@@ -155,7 +156,7 @@ def _wrap_method(method: Callable[..., Any]) -> Callable[..., Any]:
                     if arguments[0].changes_lab:
                         lab_lock.stamp()
                 with recording.step(urn, method.__name__, arguments[0], arguments[1:]) as passed:
-                    return passed(method(*map(with_present_names, arguments), **named))
+                    return passed(method(*map(migration.properties, arguments), **named))
         except Exception as error:
             for wait in [*shared(_BeforeFailure)]:
                 wait()

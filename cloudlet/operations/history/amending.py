@@ -8,12 +8,13 @@ from cloudlet.operations.configuration import lock
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import stored_keys
 from cloudlet.operations.pulumi_cli import PulumiStack
-from components.dynamic import outdated_state, recording
+from components.dynamic import recording
 from components.history import store
 from components.history.record import Result
 from components.names import proxy
 from components.project import run_log
 from components.remote.ssh import Host
+from components.state.swarms import DeployedRollCall
 
 _TOLD = (Result.FAILED, Result.REFUSED, Result.ROLLED_BACK)
 
@@ -41,4 +42,5 @@ def correct_held_back(lab: DeployedLab) -> None:
 def _keepers(stack: PulumiStack) -> Sequence[Host]:
     """Returns the managers from the state, because the refused edit may be that of the phones."""
     stored_keys.use_own_key(stack)
-    return outdated_state.keepers(stack.resources())
+    roll_calls = DeployedRollCall.all(stack.resources())
+    return [Host.from_inputs(login) for roll_call in roll_calls for login in roll_call.keepers]

@@ -9,11 +9,11 @@ from unittest.mock import Mock
 import pytest
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.lifecycle import state_edits
 from cloudlet.operations.volumes import move
 from components.phones import copy_places
 from components.placement.groups import VolumeGroup
 from components.remote.ssh import Host, PhoneError, UnreachableError
+from components.state import state_edits
 from components.volumes import advice, choosing, inventory, on_phones
 from components.volumes.scan_model import Copy, HomeError, Inventory, Kind
 from components.volumes.volume_homes import VolumesProvider
@@ -341,7 +341,11 @@ def test_a_refresh_of_a_lab_that_is_well_or_has_a_phone_off_finds_nothing(runnin
 
 def test_a_volume_that_the_user_has_deleted_starts_empty_without_a_question(running):
     state = {
-        "deployment": {"resources": [{"type": "x/cloudlet:Volumes", "outputs": running.outputs}]}
+        "deployment": {
+            "resources": [
+                {"type": "pulumi-python:dynamic/cloudlet:Volumes", "outputs": running.outputs}
+            ]
+        }
     }
     (resource,) = state_edits.without_volume(state, DATA, 2**31)["deployment"]["resources"]
     running.outputs, running.volumes["b"], running.copy_by = resource["outputs"], {}, "b"

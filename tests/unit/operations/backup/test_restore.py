@@ -18,7 +18,6 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.mounted_folders.kept_files import Receipt
 from components.mounted_folders.receipts import Receipts
-from components.project.saved_state import UnreadableStateError
 from components.remote.ssh import (
     AuthenticationError,
     Host,
@@ -27,6 +26,7 @@ from components.remote.ssh import (
     UnreachableError,
     load_key,
 )
+from components.state.saved_state import UnreadableStateError
 from tests.unit.operations_samples import a_backup, host_key, lab, state_of
 
 PHONES = {"phone-1": "manager", "phone-2": "worker"}
@@ -289,7 +289,7 @@ def test_a_manager_that_is_cut_off_from_a_living_swarm_is_no_reason_to_recover(w
 
 def test_a_lab_that_runs_with_a_newer_swarm_is_not_restored_over(world):
     world.swarms = {"phone-1": "newer"}
-    world.resources = [{"type": "x/cloudlet:SwarmInit", "id": "newer"}]
+    world.resources = [{"type": "pulumi-python:dynamic/cloudlet:SwarmInit", "id": "newer"}]
     with pytest.raises(OperationError, match="the lab still runs"):
         world.restore()
 
