@@ -185,7 +185,9 @@ def _note_success() -> None:
 
     def register_and_list(request: Any) -> Any:
         response = register(request)
-        if request.type.startswith("pulumi-python:dynamic/cloudlet:"):
+        # With --continue-on-error, a different provider's resource may have failed.
+        has_failed = response.result != resource_pb2.Result.SUCCESS
+        if has_failed or request.type.startswith("pulumi-python:dynamic/cloudlet:"):
             urns.append(response.urn)
         return response
 

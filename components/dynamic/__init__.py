@@ -109,7 +109,7 @@ class Provider(ResourceProvider):
         one, ``check`` asks for an alias. A component's first children implement this."""
         return ()
 
-    def service_in(self, _props: Any, /) -> recording.DeployedService | None:
+    def service_in(self, _props: Any, /) -> recording.ServiceImage | None:
         """Returns the service that a resource with these properties deploys, if it deploys one."""
         return None
 
@@ -155,8 +155,9 @@ def _wrap_method(method: Callable[..., Any]) -> Callable[..., Any]:
                     pace.allow_stalls()
                     if arguments[0].changes_lab:
                         lab_lock.stamp()
-                with recording.step(urn, method.__name__, arguments[0], arguments[1:]) as passed:
-                    return passed(method(*map(migration.properties, arguments), **named))
+                provider, *values = map(migration.properties, arguments)
+                with recording.step(urn, method.__name__, provider, values) as passed:
+                    return passed(method(provider, *values, **named))
         except Exception as error:
             for wait in [*shared(_BeforeFailure)]:
                 wait()

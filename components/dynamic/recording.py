@@ -30,7 +30,7 @@ _Notes = Mapping[NoteKind, Sequence[Any]]
 
 
 @dataclass(frozen=True, kw_only=True)
-class DeployedService:
+class ServiceImage:
     """What the record may say of the service that a resource deploys. ``image`` has no secret."""
 
     application: str
@@ -49,6 +49,7 @@ class _Recording:
         self.known: History | None = None
         self.checked: set[str] = set()
         self.expected: dict[str, set[str]] = {}
+        self.removed: set[str] = set()
         self.settled: set[str] = set()
         self.changes: dict[str, ServiceChange] = {}
         self.has_changed = self.has_ended = False
@@ -74,6 +75,13 @@ def expect(application: str, services: Iterable[str]) -> None:
         run.expected[application] = {*services}
 
 
+def remove(application: str) -> None:
+    """Declares that this run has removed a whole application."""
+    run = shared(_Recording)
+    with run.mutex:
+        run.removed.add(application)
+
+
 @contextmanager
 def step(
     urn: str, method: str, provider: Any, arguments: Sequence[Any]
@@ -81,7 +89,7 @@ def step(
     """Surrounds a call of a provider. The call's result must pass through the yielded function."""
     run = shared(_Recording)
     sides = [cast("dict[str, Any]", side) for side in arguments if isinstance(side, dict)]
-    service: DeployedService | None = provider.service_in(sides[-1]) if urn else None
+    service: ServiceImage | None = provider.service_in(sides[-1]) if urn else None
 
     def passed(result: Any) -> Any:
         is_same = method == "diff" and not result.changes
@@ -121,7 +129,7 @@ def _learn_hosts(run: _Recording, managers: object) -> None:
                 pass
 
 
-def _add_change(run: _Recording, method: str, new: DeployedService, old: DeployedService) -> None:
+def _add_change(run: _Recording, method: str, new: ServiceImage, old: ServiceImage) -> None:
     # A replacement deletes and creates, in either order.
     change = run.changes.get(new.name, ServiceChange(application=new.application, service=new.name))
     run.changes[new.name] = replace(
@@ -193,7 +201,6 @@ def _store_end(seconds: float = run_end.SECONDS) -> None:
 def _concluded(entry: Deployment, run: _Recording, noted: _Notes) -> Deployment:
     files = [ServiceChange(application=name) for name in noted.get(NoteKind.FILES_CHANGED, ())]
     changes = [*(run.changes[name] for name in sorted(run.changes)), *dict.fromkeys(files)]
-    result = _result(run, noted)
 
     def result_of(name: str) -> Result:
         if name in run.failed:
@@ -201,19 +208,18 @@ def _concluded(entry: Deployment, run: _Recording, noted: _Notes) -> Deployment:
         if name in noted.get(NoteKind.REFUSED, ()):
             return Result.REFUSED
         if name not in run.expected:
-            is_gone = result in (Result.DEPLOYED, Result.ROLLED_BACK, Result.REMOVED)
-            return Result.REMOVED if is_gone else Result.PARTIAL
+            return Result.REMOVED if name in run.removed else Result.PARTIAL
         if not run.expected[name] <= run.settled:
             return Result.PARTIAL
         is_old = name in noted.get(NoteKind.ROLLED_BACK, ())
         return Result.ROLLED_BACK if is_old else Result.DEPLOYED
 
-    names = {*run.expected, *(change.application for change in changes)}
+    names = {*run.expected, *run.removed, *(change.application for change in changes)}
     return replace(
         entry,
         version=1,
-        result=result,
-        changed=run.has_changed or bool(files),
+        result=_result(run, noted),
+        changed=run.has_changed or bool(files) or NoteKind.PHONE_CHANGED in noted,
         applications={name: result_of(name) for name in sorted(names)},
         changes=tuple(changes),
         held_back=next(iter(noted.get(NoteKind.HELD_BACK, ())), None),

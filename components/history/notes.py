@@ -24,11 +24,12 @@ _POLL_SECONDS = 0.05
 class NoteKind(StrEnum):
     """The kinds of notes, each with what its values are."""
 
-    SUCCEEDED = "succeeded"  # the URNs of all of cloudlet's dynamic resources in the program
+    SUCCEEDED = "succeeded"  # the URNs of cloudlet's dynamic resources, and of any failed one
     REFUSED = "refused"  # the stacks that a data check has blocked
     ROLLED_BACK = "rolled back"  # the stacks that get an earlier image than their files name
     HELD_BACK = "held back"  # one value: ``Deployment.held_back``
     FILES_CHANGED = "files changed"  # the stacks whose mounted folders were sent
+    PHONE_CHANGED = "phone changed"  # none: a setup script is about to run on a phone
 
 
 class _NotesFile:

@@ -32,13 +32,15 @@ def printable(who: str) -> str:
 
 
 def commit_of(folder: Path) -> Source:
-    """Returns the last commit of a person. Those of `follow` only record what it has led to."""
+    """Returns the last commit of a person. Those of `follow` only record what it has led to.
+    A shallow clone may have no other; then its oldest commit counts."""
     log = ("log", "--topo-order", "--no-show-signature", "--max-count=5000", "--format=%H %s")
-    for line in (_git(folder, *log) or "").split("\n"):
+    commit = subject = ""
+    for line in filter(None, (_git(folder, *log) or "").split("\n")):
         commit, _, subject = line.partition(" ")
         if not subject.startswith(FOLLOWER_SUBJECT):
-            return Source(commit=commit, subject=subject)
-    return Source()
+            break
+    return Source(commit=commit, subject=subject)
 
 
 def has_edits(lab_file: Path) -> bool:

@@ -33,7 +33,8 @@ class Source:
     """The files of a run. ``commit`` is empty if git knows none."""
 
     commit: str = ""
-    subject: str = ""
+    # It is empty if the recording command could not redact it.
+    subject: str = field(default="", compare=False)
     uncommitted: bool = False
 
     @property

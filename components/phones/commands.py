@@ -13,6 +13,7 @@ from typing import Any
 import pulumi
 from pulumi_command import remote
 
+from components.history import notes
 from components.project.hints import hint
 from components.project.hook_threads import in_thread
 from components.project.program_terms import with_setting_names
@@ -114,6 +115,7 @@ class PhoneCommands:
         # The plugin waits forever for a phone that accepts a connection and then stops responding.
         # The upload has timeouts, so it fails first, with a helpful message.
         async def before(_args: Any) -> None:
+            notes.add(notes.NoteKind.PHONE_CHANGED)
             host = Host.from_inputs(await self.host.future() or {})
             await in_thread(upload, host, path, script)
             await in_thread(plugin_login.offer_key, host, folder)

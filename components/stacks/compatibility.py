@@ -72,6 +72,10 @@ class CompatibilityProvider(Provider):
     def create(self, props: _Props) -> CreateResult:
         return CreateResult(props["stack"], dict(props))
 
+    def delete(self, _id: str, _props: _Props) -> None:
+        # Pulumi deletes this resource after all of its stack's services.
+        recording.remove(_props["stack"])
+
 
 class Compatibility(Resource, module="cloudlet", name="Compatibility"):
     """Blocks dependent resources unless each service's image runs on all its eligible phones.

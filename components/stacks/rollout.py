@@ -20,7 +20,7 @@ from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.units import whole_numbers
 from components.dynamic import Provider, echo, echo_once, plan_words, show
 from components.dynamic.props import DRIFT, UNSETTLED
-from components.dynamic.recording import DeployedService
+from components.dynamic.recording import ServiceImage
 from components.handover import unfinished
 from components.handover.name_plan import becomes_job
 from components.handover.service_plan import CLAIMS
@@ -144,7 +144,7 @@ class RolloutProvider(Provider):
             rollout_plan.replaced_inputs(_news["service"], recorded_inputs)
         return diff
 
-    def service_in(self, props: Any, /) -> DeployedService:
+    def service_in(self, props: Any, /) -> ServiceImage:
         return deployed_service(props)
 
     def reasons(self, olds: RolloutOutputs, news: RolloutInputs) -> Iterable[str]:

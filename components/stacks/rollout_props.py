@@ -8,7 +8,7 @@ from pulumi.output import UNKNOWN, Unknown
 
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.dynamic.props import SwarmProps
-from components.dynamic.recording import DeployedService
+from components.dynamic.recording import ServiceImage
 from components.handover.services import HandoverProps
 from components.remote.swarm_objects import ServiceSpec
 from components.services.spec_changes import Legend
@@ -83,7 +83,7 @@ def image_of(spec: ServiceSpec) -> str:
     return spec["TaskTemplate"]["ContainerSpec"]["Image"]
 
 
-def deployed_service(props: Mapping[str, Any]) -> DeployedService:
+def deployed_service(props: Mapping[str, Any]) -> ServiceImage:
     """Returns a rollout's service for the record of deployments. Only ``image_name`` is known to
     have no secret, and only a digest may follow it: before any other `@` stands a login."""
     name: str = props["service"]
@@ -98,7 +98,7 @@ def deployed_service(props: Mapping[str, Any]) -> DeployedService:
         case _:
             pass
     stack = labels.get(NAMESPACE_LABEL, name.partition("_")[0])
-    return DeployedService(application=stack, name=name, image=image)
+    return ServiceImage(application=stack, name=name, image=image)
 
 
 def trial_of(props: Mapping[str, Any]) -> TrialProps:

@@ -32,6 +32,7 @@ def run(
     stack: str,
 ) -> int:
     """List newer images, or update APP. A failed update is rolled back, with its data."""
+    from cloudlet.operations.history import amending
     from cloudlet.operations.updates import listing, running_lab, update
     from cloudlet.operations.updates import undo as undoing
     from cloudlet.operations.updates.keep import keep as keep_installed
@@ -60,9 +61,12 @@ def run(
     questions.before_up(lab.stack, yes=yes)
     deploy = partial(lifecycle.deploy, stack, yes=yes, verbose=verbose)
     with running_lab.locked(lab, app, deploy, echo, seconds) as opened:
-        if keep:
-            keep_installed(opened)
-        else:
-            act = undoing.undo if undo else update.update
-            act(opened, yes=yes)
+        try:
+            if keep:
+                keep_installed(opened)
+            else:
+                act = undoing.undo if undo else update.update
+                act(opened, yes=yes)
+        finally:
+            amending.correct_held_back(lab)
     return 0

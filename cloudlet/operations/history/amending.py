@@ -1,7 +1,7 @@
-"""Adds to the record what an unattended command finds before or after its runs of Pulumi. Nobody
-watches such a command, so only the record can tell the other computers."""
+"""Adds to the record what a command finds before or after its runs of Pulumi."""
 
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 
 from cloudlet.operations.configuration import lock
@@ -13,6 +13,7 @@ from components.history import store
 from components.history.record import Result
 from components.names import proxy
 from components.project import run_log
+from components.project.errors import CloudletError
 from components.remote.ssh import Host
 from components.state.swarms import DeployedRollCall
 
@@ -29,14 +30,17 @@ def add_failure(stack: PulumiStack, result: Result) -> None:
 
 
 def correct_held_back(lab: DeployedLab) -> None:
-    """Records the versions that the lock file now skips. They may change without an `up`."""
-    locks = lock.load(lab.stack, lab.configured).held_back([*lab.configured.stacks, *proxy.STACKS])
-    held_back = {name: run_log.redacted(images) for name, images in locks.items()}
-    hosts = _keepers(lab.stack)
-    known = store.read_majority(hosts)
-    last = known.last
-    if last and last.result is not Result.UNFINISHED and known.held_back != held_back:
-        store.write(hosts, replace(last, held_back=held_back, version=last.version + 1), known)
+    """Records the versions that the lock file now skips. They may change without an `up`. A
+    failure does not fail the command, and the next `up` makes up for it."""
+    with suppress(CloudletError):
+        locks = lock.load(lab.stack, lab.configured)
+        images = locks.held_back([*lab.configured.stacks, *proxy.STACKS])
+        held_back = {name: run_log.redacted(text) for name, text in images.items()}
+        hosts = _keepers(lab.stack)
+        known = store.read_majority(hosts)
+        last = known.last
+        if last and last.result is not Result.UNFINISHED and known.held_back != held_back:
+            store.write(hosts, replace(last, held_back=held_back, version=last.version + 1), known)
 
 
 def _keepers(stack: PulumiStack) -> Sequence[Host]:

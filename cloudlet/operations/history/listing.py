@@ -88,11 +88,14 @@ def steps_back(history: History, entry: str) -> Iterator[str]:
     others = f"--no-merges --invert-grep --grep='^{FOLLOWER_SUBJECT}'"
     yield f"To go back to {run.source}, in a clone without uncommitted edits:"
     yield "    git pull"
-    later = [other for other in history.runs if other.time > run.time]
-    if any(other.source.commit != run.source.commit for other in later):
-        yield f"    git revert --no-edit {others} {run.source.commit[:12]}..HEAD"
-        yield "    git push"
+    yield f"    git revert --no-edit {others} {run.source.commit[:12]}..HEAD"
+    yield "    git push"
     yield f"    {hint('up')}"
+    yield (
+        "That reverts every later commit of the repository, also in other folders. If there is "
+        'none, git says "empty commit set"; go on.'
+    )
+    later = [other for other in history.runs if other.time > run.time]
     newer = {
         change.application
         for other in later

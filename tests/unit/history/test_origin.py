@@ -49,6 +49,12 @@ def test_any_edit_counts_and_a_commit_of_the_follower_does_not(source_after, edi
     assert (source.subject, source.uncommitted) == ("First", uncommitted)
 
 
+def test_a_shallow_clone_with_only_the_followers_commits_keeps_one_commit(source_after):
+    first = source_after(FIRST.replace("First", "'cloudlet follow: wiki 1 → 2'"))
+    assert first.is_commit
+    assert source_after("commit 'cloudlet follow: wiki 2 → 3'") == first
+
+
 def test_what_the_follower_is_about_to_commit_is_no_edit(source_after, monkeypatch):
     monkeypatch.setenv(origin.FOLLOWING, "1")
     assert source_after(f"{FIRST}; touch school.lock.yml").is_commit

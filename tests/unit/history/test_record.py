@@ -1,11 +1,12 @@
 """What the record of deployments keeps, and what `history` and `status` conclude from it."""
 
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.history import listing, verdict
+from cloudlet.operations.history import amending, listing, verdict
 from components.history import store
 from components.history.record import (
     MAX_ENTRIES,
@@ -52,6 +53,8 @@ def history(*runs):
         ([run(A, "unfinished")], None, "deployment-unfinished"),
         ([run(B, "partial")], None, "deployment-partial"),
         ([run(A, "partial")], A, None),
+        # A computer without the secrets records no subject.
+        ([run(replace(A, subject=""), "partial")], A, None),
         ([run(EDITED, "partial")], None, None),
         ([run(Source(), "removed")], None, None),
         ([run(Source(), "restored")], None, None),
@@ -116,6 +119,15 @@ def test_an_application_lists_only_its_own_changes():
 def test_no_steps_are_printed_that_would_not_lead_back(entry, error):
     with pytest.raises(OperationError, match=error):
         list(listing.steps_back(history(run(A), run(EDITED)), entry))
+
+
+def test_the_steps_back_revert_commits_that_the_lab_has_not_seen_yet():
+    assert "git revert" in "".join(listing.steps_back(history(run(A)), "000001"))
+
+
+def test_a_record_that_cannot_be_amended_fails_no_command(monkeypatch):
+    monkeypatch.setattr(amending.lock, "load", Mock(side_effect=OperationError("is unreadable")))
+    amending.correct_held_back(Mock())
 
 
 def test_a_manager_that_missed_the_end_of_a_run_does_not_make_it_look_killed():

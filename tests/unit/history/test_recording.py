@@ -12,6 +12,7 @@ from components.history.record import History, Source
 from components.project.polling import wait_until
 from components.remote.parallel import in_background
 from components.remote.ssh import Host, PhoneError
+from components.stacks.compatibility import CompatibilityProvider
 from components.stacks.rollout_props import deployed_service
 
 ENGINE = "127.0.0.1:1"
@@ -141,8 +142,26 @@ def test_a_preview_records_nothing(phones):
 
 def test_a_destroy_claims_no_commit(phones):
     call("delete", "wiki", props("wiki"))
+    CompatibilityProvider().delete("wiki", {"stack": "wiki"})
     run = end(phones)
     assert (run.result, run.source, run.applications) == ("removed", Source(), {"wiki": "removed"})
+
+
+@pytest.mark.parametrize(("is_whole", "result"), [(True, "removed"), (False, "partial")])
+def test_a_limited_run_tells_a_removed_application_from_a_removed_service(phones, is_whole, result):
+    roll_out("blog")
+    call("delete", "wiki", props("wiki"))
+    if is_whole:
+        CompatibilityProvider().delete("wiki", {"stack": "wiki"})
+    notes.add(NoteKind.SUCCEEDED, "blog", "left out")
+    run = end(phones)
+    assert (run.result, run.applications) == ("partial", {"blog": "deployed", "wiki": result})
+
+
+def test_a_run_that_fails_in_a_phones_setup_leaves_no_commit_running(phones):
+    roll_out("wiki")
+    notes.add(NoteKind.PHONE_CHANGED)
+    assert end(phones).changed
 
 
 def test_a_new_manager_inherits_the_record_of_the_one_that_it_replaces(phones):
