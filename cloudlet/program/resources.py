@@ -160,12 +160,13 @@ def stacks(
 
 def _note_failed_versions(lab: LabArgs) -> None:
     """Passes on what the lock file says of rollbacks, so that every computer can report them."""
-    older = [name for name, spec in lab.stacks.items() if lock_file.rolled_back(lab.lock, spec)]
+    lock = lab.storage.lock
+    older = [name for name, spec in lab.stacks.items() if lock_file.rolled_back(lock, spec)]
     notes.add(notes.NoteKind.ROLLED_BACK, *older)
     # The lock file learns of an update's success only after this run.
     options = run_options.current()
     others = [name for name in lab.stacks if name != options.updating or not options.update_began]
-    held_back = lab.lock.held_back(others).items()
+    held_back = lock.held_back(others).items()
     notes.add(notes.NoteKind.HELD_BACK, {name: run_log.redacted(text) for name, text in held_back})
 
 
