@@ -2,7 +2,7 @@
 first resource of each `up`, it also locks the lab and rejects an outdated Pulumi state."""
 
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from functools import partial
 from typing import Any, NotRequired, TypedDict
 
@@ -97,7 +97,7 @@ class RollCallProvider(Provider):
         return UpdateResult(dict(_news))
 
 
-def _lock_hosts(props: Mapping[str, Any], *, among: Mapping[str, Any]) -> list[Host]:
+def _lock_hosts(props: Mapping[str, Any], *, among: Container[str]) -> list[Host]:
     """Returns the phones named in ``among`` that store the lock file against concurrent runs."""
     return [Host.from_inputs(props["phones"][name]) for name in props["keepers"] if name in among]
 
