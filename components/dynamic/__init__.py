@@ -28,7 +28,7 @@ from components.state import migration, saved_state
 from components.state.records import Records, Saved
 from components.state.swarms import lineages
 
-from . import lab_lock, outdated_state, plan_words, targeting
+from . import lab_lock, outdated_state, plan_words, recording, targeting
 from .props import PREVIEW
 
 # A cache lifetime that is longer than any run.
@@ -108,6 +108,10 @@ class Provider(ResourceProvider):
         one, ``check`` asks for an alias. A component's first children implement this."""
         return ()
 
+    def service_in(self, _props: Any, /) -> recording.ServiceImage | None:
+        """Returns the service that a resource with these properties deploys, if it deploys one."""
+        return None
+
     def hand_over(self, _successor: Any, /) -> None:
         """Takes the place of ``delete`` if a resource with these outputs keeps the object."""
 
@@ -150,7 +154,9 @@ def _wrap_method(method: Callable[..., Any]) -> Callable[..., Any]:
                     pace.allow_stalls()
                     if arguments[0].changes_lab:
                         lab_lock.stamp()
-                return method(*map(migration.properties, arguments), **named)
+                provider, *values = map(migration.properties, arguments)
+                with recording.step(urn, method.__name__, provider, values) as passed:
+                    return passed(method(provider, *values, **named))
         except Exception as error:
             for wait in [*shared(_BeforeFailure)]:
                 wait()

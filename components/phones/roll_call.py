@@ -2,7 +2,7 @@
 first resource of each `up`, it also locks the lab and rejects an outdated Pulumi state."""
 
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from functools import partial
 from typing import Any, NotRequired, TypedDict
 
@@ -10,7 +10,7 @@ import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, DiffResult, Resource, UpdateResult
 from pulumi.output import UNKNOWN
 
-from components.dynamic import Provider, echo, lab_lock, memo
+from components.dynamic import Provider, echo, lab_lock, memo, recording
 from components.dynamic.props import PREVIEW, HostProps
 from components.dynamic.revisions import RESTORED, REVISION, Revision, newest
 from components.project import ownership
@@ -70,6 +70,10 @@ class RollCallProvider(Provider):
             lab_lock.refuse_old_state(before.unknown(stamps))
         revision = before.after(stamps, lab_lock.new_id())
         lab_lock.begin(revision, stamps)
+        known = _olds.get("phones", ())
+        replaced = {*_olds.get("keepers", ())} - {*news["keepers"]}
+        former = _lock_hosts(_olds, among=replaced) if replaced else ()
+        recording.begin(news["keepers"], _lock_hosts(news, among=known), former)
         pace.allow_stalls()
         claim = _claim_known_phones(_olds, news, owner)
         return CheckResult({**inputs, REVISION: revision.to_inputs(), _CLAIM: claim}, [])
@@ -83,6 +87,7 @@ class RollCallProvider(Provider):
         stamps = lab_lock.acquire(_lock_hosts(props, among=props["phones"]))
         if last := newest(stamps):
             echo(f"{last.who} changed this lab last, at {last.when}")
+            recording.begin(props["keepers"], _lock_hosts(props, among=props["phones"]))
         lab_lock.begin(Revision.from_inputs(props["revision"]), stamps)
         return CreateResult("roll-call", dict(props))
 
@@ -92,7 +97,7 @@ class RollCallProvider(Provider):
         return UpdateResult(dict(_news))
 
 
-def _lock_hosts(props: Mapping[str, Any], *, among: Mapping[str, Any]) -> list[Host]:
+def _lock_hosts(props: Mapping[str, Any], *, among: Container[str]) -> list[Host]:
     """Returns the phones named in ``among`` that store the lock file against concurrent runs."""
     return [Host.from_inputs(props["phones"][name]) for name in props["keepers"] if name in among]
 
