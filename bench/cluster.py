@@ -16,10 +16,10 @@ import yaml
 from bench import large_images, network
 from bench.measure import Measured, measure
 from bench.network import UNLIMITED, Speeds
+from cloudlet.pulumi_run.environment import pulumi_environment
 from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.topology import SimulatedLab
-from cloudlet.toolchain.environment import pulumi_environment
-from cloudlet.toolchain.layout import current_layout
+from components.project.layout import current_layout
 
 ROOT = Path(__file__).resolve().parent.parent
 STACK_FILE = "bench/stack.yml"

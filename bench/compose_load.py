@@ -6,7 +6,7 @@ import time
 from pathlib import Path
 
 from components.compose import load_compose
-from components.mounted_folders.app_folder import AppFolder
+from components.storage.folders.app_folder import AppFolder
 
 _SERVICE = """
   web{n}:

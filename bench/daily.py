@@ -13,7 +13,7 @@ from bench.measure import Measured
 from bench.results import BenchResult
 from cloudlet.operations import plain_file
 from cloudlet.operations.phones import ssh_command
-from components.project.polling import Deadline, poll
+from components.base.polling import Deadline, poll
 from components.remote.parallel import in_background
 from components.remote.ssh import Host
 

@@ -11,9 +11,9 @@ import yaml
 
 from bench.cluster import UP, Cluster
 from cloudlet.simulator.faults import Faults
-from cloudlet.toolchain.tables import table
-from components.failover.record import Record
-from components.project.polling import poll
+from cloudlet.terminal.tables import table
+from components.base.polling import poll
+from components.storage.failover.program.record import Record
 
 PHONES = ("phone-1", "phone-2", "phone-3", "phone-4")
 # Each runs one PostgreSQL. Only the last one has no failover.

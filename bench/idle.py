@@ -4,7 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.toolchain.tables import table
+from cloudlet.terminal.tables import table
 from components.remote.scripts import checked
 from components.remote.shell import command, parse_facts
 from components.remote.ssh import Host, connect

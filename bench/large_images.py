@@ -9,7 +9,7 @@ import yaml
 from cloudlet.simulator import registry
 from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.topology import SimulatedLab
-from cloudlet.toolchain.progress import print_stderr
+from cloudlet.terminal.progress import print_stderr
 
 _MEGABYTE = 1_000_000
 # A program that runs on every phone. The registry of every lab has it.

@@ -14,7 +14,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.images import build
 from components import compose
-from components.project.polling import poll
+from components.base.polling import poll
 from load_test.shop import Shop, ask
 
 NAME = "cloudlet-plain"

@@ -12,9 +12,10 @@ from threading import Thread
 from typing import Any
 
 from cloudlet.simulator import commands, engine, preflight, system, topology
-from cloudlet.toolchain import build, download, progress
-from cloudlet.toolchain.layout import Layout
+from cloudlet.terminal import progress
+from cloudlet.toolchain import build, download
 from components.project import folder, hints
+from components.project.layout import Layout
 
 _INSTALL = (sys.executable, "-m", "cloudlet.toolchain", "ensure")
 # A shell line that kills its process group when its standard input closes. That happens even if

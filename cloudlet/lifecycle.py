@@ -10,8 +10,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudlet.display.running import PulumiRun
+from cloudlet.errors import SetupError
+from cloudlet.lab_file.lab_location import used_state_files
 from cloudlet.operations import new_passphrase, recorded
-from cloudlet.operations.configuration import backup_passwords
+from cloudlet.operations.backup import backup_passwords
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lifecycle import stored_keys
 from cloudlet.operations.prompts import confirm
@@ -19,13 +21,11 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.pulumi_run.process import INTERRUPTED, SIGNALLED
 from cloudlet.simulator import configuration
 from cloudlet.simulator.topology import SimulatedLab
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.layout import Layout, current_layout
-from cloudlet.toolchain.project import used_state_files
-from cloudlet.toolchain.terminal import plain, say
+from cloudlet.terminal.printing import plain, say
 from components.project import run_log
 from components.project.folder import lab_folder
 from components.project.hints import DEFAULT_STACK, hint
+from components.project.layout import Layout, current_layout
 from components.project.run_options import RunOptions
 from components.project.selection import is_simulated
 from components.state.saved_state import UnreadableStateError
@@ -214,10 +214,10 @@ def clean(layout: Layout) -> int:
     """Removes the simulated lab ``dev`` and cloudlet's generated files. Returns the exit code.
 
     Raises:
-        ToolchainError: a real lab needs these files.
+        SetupError: a real lab needs these files.
     """
     for lab in new_passphrase.interrupted(layout.root):
-        raise ToolchainError(
+        raise SetupError(
             f"a change of the passphrase of {lab} was interrupted; to end it, first run "
             f"`{hint('preview', stack=lab)}` with the same PULUMI_BACKEND_URL"
         )
@@ -225,7 +225,7 @@ def clean(layout: Layout) -> int:
     if real := [
         name for name in states if not _simulator_made(layout, name.rpartition(".json")[0])
     ]:
-        raise ToolchainError(
+        raise SetupError(
             f"{layout.state} has the state of labs that the simulator does not run "
             f"({', '.join(real)}), which they need. To remove such a lab, too, first run "
             f"`{hint('down', stack='<lab>')}`"
@@ -260,7 +260,7 @@ def pulumi(*arguments: str, watch: PulumiRun) -> int:
         stored_keys.remove(lab)
     try:
         return watch.run(arguments)
-    except (ToolchainError, UnreadableStateError) as error:
+    except (SetupError, UnreadableStateError) as error:
         # A caller such as `update` treats this like any other failure of the run.
         say(error, file=sys.stderr)
         run_log.failure(f"pulumi {arguments[0]}", error)

@@ -4,11 +4,11 @@ from pathlib import Path
 from typing import Final
 
 from cloudlet import requirement, shipped_files, shipped_programs
+from cloudlet.errors import SetupError
+from cloudlet.lab_file import lab_files
+from cloudlet.lab_file.lab_location import project_name
 from cloudlet.shipped_files import TEMPLATE
-from cloudlet.toolchain import lab_files
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.project import project_name
-from components.project import atomic_file
+from components.base import atomic_file
 from components.project.dial_file import DIAL, copy_if_changed
 from components.project.folder import PROJECT_FILE, is_clone
 from components.project.own_program import SCHEMA, is_own_program
@@ -33,10 +33,10 @@ def write_project(folder: Path) -> list[str]:
     Existing files stay as they are, except that a requirements.txt gets a line for cloudlet.
 
     Raises:
-        ToolchainError: the folder already contains a project.
+        SetupError: the folder already contains a project.
     """
     if (folder / PROJECT_FILE).exists():
-        raise ToolchainError(f"{folder} has a {PROJECT_FILE} already")
+        raise SetupError(f"{folder} has a {PROJECT_FILE} already")
     return write_missing(folder)
 
 
@@ -63,7 +63,7 @@ def _copy_missing(folder: Path, files: list[str]) -> list[str]:
 
 def write_for_ci(folder: Path) -> list[str]:
     """Pins the installed cloudlet in an existing project, and adds the workflow if it is missing.
-    Returns the paths that it wrote. Raises ToolchainError in any other folder."""
+    Returns the paths that it wrote. Raises SetupError in any other folder."""
     _check_project(folder)
     written = requirement.write(folder)
     if not (folder / WORKFLOW).exists():
@@ -74,7 +74,7 @@ def write_for_ci(folder: Path) -> list[str]:
 
 def upgrade(folder: Path) -> tuple[list[str], list[str]]:
     """Renews the unedited files of an existing project, and its pin of an installed cloudlet.
-    Returns the paths that it wrote, and the edited ones. Raises ToolchainError in other folders."""
+    Returns the paths that it wrote, and the edited ones. Raises SetupError in other folders."""
     _check_project(folder)
     project_name(folder)
     outdated, edited = shipped_files.compare(folder)
@@ -89,9 +89,9 @@ def upgrade(folder: Path) -> tuple[list[str], list[str]]:
 
 def _check_project(folder: Path) -> None:
     if not (folder / PROJECT_FILE).exists():
-        raise ToolchainError(f"{folder} has no {PROJECT_FILE}; go to the folder of your labs")
+        raise SetupError(f"{folder} has no {PROJECT_FILE}; go to the folder of your labs")
     if is_clone(folder):
-        raise ToolchainError(
+        raise SetupError(
             "a clone of cloudlet already has its workflow and its requirements, and git renews its "
             "files; see docs/guides/upgrade-cloudlet.md"
         )
@@ -110,7 +110,7 @@ def update_own_files(folder: Path) -> None:
 def _check_links() -> None:
     """Raises if cloudlet was cloned by Git for Windows, which writes symlinks as text files."""
     if (TEMPLATE / DIAL).read_bytes().startswith(b"../"):
-        raise ToolchainError(
+        raise SetupError(
             f"{TEMPLATE} has text files instead of links, as Git for Windows writes them; clone "
             "cloudlet again with the git of WSL, and install it from that clone"
         )
@@ -128,7 +128,7 @@ def _shipped_content(name: str) -> bytes:
     try:
         return shipped_files.read(name)
     except FileNotFoundError as error:
-        raise ToolchainError(str(error)) from None
+        raise SetupError(str(error)) from None
 
 
 def _shipped_mode(name: str) -> int:

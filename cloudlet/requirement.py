@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import Any, Final
 from urllib.parse import urlsplit
 
-from cloudlet.toolchain.errors import ToolchainError
-from components.project import atomic_file, user_files
+from cloudlet.errors import SetupError
+from components.base import atomic_file, user_files
 from components.project.folder import SOURCE
 
 FILE: Final = "requirements.txt"
@@ -96,7 +96,7 @@ def _read(folder: Path) -> str:
     except FileNotFoundError:
         return ""
     except user_files.FileTooLargeError as error:
-        raise ToolchainError(f"{FILE} cannot be read: {error.strerror}; make it smaller") from None
+        raise SetupError(f"{FILE} cannot be read: {error.strerror}; make it smaller") from None
     return user_files.decoded(content, "surrogateescape")
 
 

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Final
 
 from cloudlet import shipped_programs
-from components.project import user_files
+from components.base import user_files
 from components.project.folder import SOURCE, is_clone
 from components.project.hints import hint
 

@@ -5,8 +5,8 @@ from importlib import metadata
 from pathlib import Path
 
 from cloudlet import release
+from components.base.processes import capture
 from components.project.folder import SOURCE, is_checkout
-from components.project.processes import capture
 
 
 def describe() -> str:

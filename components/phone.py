@@ -9,9 +9,10 @@ from typing import Any, Unpack, cast, overload
 import pulumi
 from pulumi_command import remote
 
+from .base.arguments import check_one_form
 from .compose import StackSpec
 from .dynamic import interruption
-from .phones import programs, stored_key_file, wifi
+from .phones import programs, wifi
 from .phones.commands import PhoneCommands
 from .phones.condition import Condition
 from .phones.contact import Contact
@@ -19,6 +20,7 @@ from .phones.docker_config import DockerConfig
 from .phones.facts import Facts
 from .phones.graphical_interface import GraphicalInterface
 from .phones.keywords import PhoneKeywords, read_keywords
+from .phones.login import stored_key_file
 from .phones.open_ports import FirewallPorts, OpenPorts
 from .phones.phone_args import PhoneArgs
 from .phones.phones_only import Admitted, PhonesOnly
@@ -27,7 +29,6 @@ from .phones.step import Step
 from .phones.wifi import Wifi, WifiJoined
 from .placement import host_network
 from .placement.constraints import Node
-from .project.arguments import check_one_form
 from .project.own_program import Form, record_form
 from .pulumi_compat import begin_program, is_mocked, pass_on_aliases
 from .remote import shell

@@ -7,10 +7,10 @@ from typing import Any, Unpack, cast, overload
 
 import pulumi
 
+from .base.arguments import check_one_form
 from .compose import StackSpec
-from .images import build_secrets
+from .images.builds import build_secrets
 from .project import run_limit
-from .project.arguments import check_one_form
 from .pulumi_compat import pass_on_aliases
 from .services.early_start import EarlyStarts
 from .services.stack_order import in_dependency_order

@@ -9,12 +9,14 @@ from typing import Any, Required, TypedDict, Unpack, cast, overload
 import pulumi
 import pulumi_docker as docker
 
+from .base.argument_errors import ArgumentValueError
+from .base.arguments import check_choice, check_keywords, check_one_form, check_plain, check_type
 from .compose.identifiers import ARCHITECTURE_LABEL, PHONE_LABEL
 from .config import fields
 from .config.keywords import check_setting
 from .config.model import Availability, Role
 from .dynamic import aliases, program_state
-from .images.image_facts import Registries
+from .images.versions.image_facts import Registries
 from .members.docker_host import provider
 from .members.known_managers import KnownManagers
 from .members.layout import Endpoint, SwarmLayout
@@ -25,13 +27,11 @@ from .phone import Phone
 from .phones.phones_only import Admitted
 from .placement.constraints import Node
 from .placement.groups import volume_groups
-from .project.argument_errors import ArgumentValueError
-from .project.arguments import check_choice, check_keywords, check_one_form, check_plain, check_type
 from .pulumi_compat import is_mocked, pass_on_aliases
 from .remote import pace
 from .remote.swarm_api import Access
-from .services import privileges
 from .services.provider_retries import retry_hooks
+from .services.specs import privileges
 from .state import identities, retired
 from .state.phones import endpoint
 from .state.records import Saved

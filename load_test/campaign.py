@@ -12,9 +12,9 @@ from typing import NamedTuple
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.simulator.faults import Faults
+from components.base.html_page import render
+from components.base.polling import Deadline, clock
 from components.project.hints import hint
-from components.project.html_page import render
-from components.project.polling import Deadline, clock
 
 from .campaign_lab import CampaignLab
 from .client import Attempt, recording

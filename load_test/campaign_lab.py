@@ -17,7 +17,7 @@ from cloudlet.operations.monitoring.page_problems import fault_of
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.simulator import commands as simulator
 from cloudlet.simulator.faults import Faults
-from components.project.polling import wait_until
+from components.base.polling import wait_until
 from components.project.run_log import CONFIG_FILE
 
 from .client import SECONDS, Database

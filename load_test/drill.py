@@ -10,9 +10,9 @@ from pathlib import Path
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.toolchain.tables import table
+from cloudlet.terminal.tables import table
+from components.base.polling import poll, wait_until
 from components.project.hints import hint
-from components.project.polling import poll, wait_until
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import any_manager
 

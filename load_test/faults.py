@@ -19,8 +19,8 @@ from components.remote.shell import command
 from components.remote.ssh import connect
 from components.remote.swarm_api import any_manager, name_of, update_node, update_spec
 from components.remote.swarm_objects import NodeSpec, ServiceSpec
-from components.services.convergence import assess
-from components.services.task_records import tasks_by_service
+from components.services.readiness.convergence import assess
+from components.services.readiness.task_records import tasks_by_service
 
 from .shop import STACK
 from .watch import SwarmLayout, read_swarm

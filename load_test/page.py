@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 
-from components.project.html_page import render
+from components.base.html_page import render
 
 from .plot import png
 from .record import by_kind, percentile, summary

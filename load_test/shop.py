@@ -15,9 +15,9 @@ from typing import Any
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab, open_without_secrets
 from cloudlet.operations.services import forward
-from cloudlet.toolchain.terminal import say
+from cloudlet.terminal.printing import say
+from components.base.polling import Deadline, clock
 from components.project.hints import hint
-from components.project.polling import Deadline, clock
 from components.remote.reasons import reason
 from components.remote.swarm_api import any_manager
 

@@ -7,7 +7,7 @@ from cloudlet import first_up
 from cloudlet.simulator import commands
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.topology import SimulatedLab
-from cloudlet.toolchain.layout import current_layout
+from components.project.layout import current_layout
 from tests.lab.support.harness import NAME, ROOT
 
 

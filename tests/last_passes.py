@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from cloudlet.toolchain.launchers import is_launcher
-from components.project import atomic_file
+from components.base import atomic_file
 from tests.parts import LAST_PASSES, OF_LABS, parts
 
 _HEADER = (

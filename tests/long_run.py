@@ -19,7 +19,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from xml.etree import ElementTree
 
-from cloudlet.toolchain.tables import table
+from cloudlet.terminal.tables import table
 from tests import last_passes, promises
 from tests.parts import (
     ALONE,

@@ -13,7 +13,7 @@ ready-packages: check-arguments
 	$(call install,tests,the tools for tests)
 
 ready-tools: ready-packages
-	@sh cloudlet/toolchain/test-programs.sh
+	@sh tools/test-programs.sh
 
 ready-tests: ready-tools ready
 

@@ -8,7 +8,7 @@ from cloudlet.simulator import commands
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.preflight import UnsupportedError
 from cloudlet.simulator.topology import SimulatedLab
-from cloudlet.toolchain.terminal import say
+from cloudlet.terminal.printing import say
 from tests.lab.support.harness import NAME
 
 

@@ -6,7 +6,7 @@ from typing import Any, cast
 
 import click
 
-from components.project import user_files
+from components.base import user_files
 from components.project.folder import lab_folder
 from components.project.selection import default_lab
 

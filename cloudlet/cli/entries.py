@@ -2,9 +2,9 @@
 
 import click
 
+from cloudlet.terminal.progress import print_stderr
 from cloudlet.toolchain import ensure
-from cloudlet.toolchain.layout import current_layout
-from cloudlet.toolchain.progress import print_stderr
+from components.project.layout import current_layout
 
 toolchain = click.Group("python -m cloudlet.toolchain")
 

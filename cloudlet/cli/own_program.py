@@ -8,11 +8,11 @@ from typing import Final
 
 import click
 
+from cloudlet.lab_file.lab_location import used_state_files
 from cloudlet.operations.errors import OperationError
-from cloudlet.toolchain.layout import current_layout
-from cloudlet.toolchain.project import used_state_files
-from components.project import user_files
+from components.base import user_files
 from components.project.folder import PROJECT_FILE, lab_folder
+from components.project.layout import current_layout
 from components.project.own_program import Form, has_run, record_form
 
 # What to do instead of each command that edits the lab's file or its lock file.

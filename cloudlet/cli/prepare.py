@@ -12,18 +12,19 @@ from types import ModuleType
 from typing import TYPE_CHECKING
 
 from cloudlet import project
+from cloudlet.errors import SetupError
+from cloudlet.lab_file import lab_files
+from cloudlet.lab_file.lab_location import parse_invocation
 from cloudlet.operations import passphrase, plain_file
 from cloudlet.operations.errors import OperationError, SimulatorStoppedError
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.toolchain import lab_files, plugins
-from cloudlet.toolchain.environment import absolute_paths
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.layout import current_layout
-from cloudlet.toolchain.project import parse_invocation
-from cloudlet.toolchain.terminal import say
+from cloudlet.pulumi_run.environment import absolute_paths
+from cloudlet.terminal.printing import say
+from cloudlet.toolchain import plugins
 from components.project import ownership, run_log
 from components.project.folder import PROJECT_FILE, SOURCE, is_checkout, lab_folder, project_folder
 from components.project.hints import hint
+from components.project.layout import current_layout
 from components.project.own_program import is_own_program
 from components.state.swarms import lineages
 
@@ -34,7 +35,7 @@ if TYPE_CHECKING:
 
 
 def folder(*, create: bool = False) -> None:
-    """Raises ToolchainError if there is no Pulumi project. With the flag ``create``, it instead
+    """Raises SetupError if there is no Pulumi project. With the flag ``create``, it instead
     writes a new project into the current directory, if that is empty."""
     own_program.expect_first_lab()
     if is_own_program():
@@ -46,7 +47,7 @@ def folder(*, create: bool = False) -> None:
     elif create and project.is_empty(Path.cwd()):
         say(f"wrote {', '.join(project.write_project(Path.cwd()))}")
     else:
-        raise ToolchainError(
+        raise SetupError(
             f"there is no {PROJECT_FILE} in {Path.cwd()}: go to the folder of your labs, or make "
             f"one with `{hint('init')}`"
         )
@@ -161,7 +162,7 @@ def load_test(module: str = "commands") -> ModuleType:
     try:
         return import_module(f"{'' if is_checkout(SOURCE) else 'cloudlet.'}load_test.{module}")
     except ModuleNotFoundError as error:
-        raise ToolchainError(
+        raise SetupError(
             f"{error.name} is not installed; install what the load test needs: "
             "python -m pip install locust matplotlib pg8000"
         ) from None

@@ -11,7 +11,7 @@ from cloudlet.operations.lifecycle import real_phones
 from cloudlet.operations.plan.model import Plan
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.toolchain.terminal import say
+from cloudlet.terminal.printing import say
 from components.compose.identifiers import PROXY_STACKS
 from components.project import run_options
 from components.project.folder import lab_folder
@@ -106,8 +106,8 @@ def prune(stack: PulumiStack, volumes: str) -> None:
     one that belongs to no mounted folder."""
     if not volumes:
         return
-    from components.compose.data_folders import RELEASE_SUFFIX
-    from components.mounted_folders.receipts import Receipts
+    from components.compose.folders.data_folders import RELEASE_SUFFIX
+    from components.storage.folders.receipts import Receipts
 
     os.environ[run_options.PRUNE] = volumes
     receipts = Receipts(lab_folder(), stack.name)

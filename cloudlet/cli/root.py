@@ -14,9 +14,9 @@ from typing import Any, Final
 import click
 
 from cloudlet.simulator.errors import LabError
-from cloudlet.toolchain.terminal import say
+from cloudlet.terminal.printing import say
+from components.base.errors import CloudletError
 from components.project import run_log
-from components.project.errors import CloudletError
 from components.project.folder import SOURCE, is_checkout, lab_folder
 
 from . import commands

@@ -3,7 +3,7 @@
 from cloudlet import lifecycle
 from cloudlet.cli import prepare, questions
 from cloudlet.cli.root import echo
-from cloudlet.toolchain.layout import current_layout
+from components.project.layout import current_layout
 
 
 def set_and_deploy(stack: str, app: str, *, stopped: bool, yes: bool, verbose: bool) -> int:

@@ -16,10 +16,10 @@ from cloudlet.operations.lifecycle import obstacles, unfinished_down
 from cloudlet.operations.recorded import not_up
 from cloudlet.operations.updates import outages, running_lab, unattended
 from cloudlet.pulumi_run.process import SIGNALLED
-from cloudlet.toolchain.terminal import say
+from cloudlet.terminal.printing import say
+from components.base.errors import CloudletError
 from components.dynamic.lab_lock import LabBusyError
 from components.history.record import Result
-from components.project.errors import CloudletError
 from components.project.hints import option_hint
 from components.remote.swarm_api import NoManagerError
 from components.state.saved_state import UnreadableStateError

@@ -17,7 +17,7 @@ from cloudlet.pulumi_run.events import (
     name_of,
     section,
 )
-from cloudlet.toolchain.terminal import plain
+from cloudlet.terminal.printing import plain
 from components.compose.identifiers import OWNER_STOPPED_LABEL
 
 from .lines import DisplayLine, Ending, Message, RowKind, RowState

@@ -17,7 +17,7 @@ from cloudlet.pulumi_run.launch import Launch
 from cloudlet.pulumi_run.output_filter import OutputFilter
 from cloudlet.pulumi_run.process import INTERRUPTED, SIGNALLED
 from cloudlet.pulumi_run.watcher import Watcher
-from cloudlet.toolchain import terminal
+from cloudlet.terminal import printing
 from components.project import run_limit
 from components.project.hints import hint, option_hint
 from components.project.run_options import RunOptions
@@ -60,7 +60,7 @@ class PulumiRun:
     @property
     def is_live(self) -> bool:
         """Whether cloudlet's live progress display replaces Pulumi's own output."""
-        return not self.verbose and terminal.is_live(sys.stdout)
+        return not self.verbose and printing.is_live(sys.stdout)
 
     def question(self) -> str:
         """Returns the confirmation prompt that the Pulumi program wrote, if any."""
@@ -137,7 +137,7 @@ class _Live(Watcher):
     def _screen(self) -> "Screen":
         from .screen import Screen  # noqa: PLC0415  Rich loads slowly, so Pulumi starts first
 
-        screen = Screen(self._board, self._title, terminal.console(sys.stdout))
+        screen = Screen(self._board, self._title, printing.console(sys.stdout))
         screen.start()
         return screen
 

@@ -11,7 +11,7 @@ from rich.spinner import Spinner
 from rich.text import Text
 
 from cloudlet.pulumi_run.events import Event
-from cloudlet.toolchain.terminal import (
+from cloudlet.terminal.printing import (
     DONE_MARK,
     FAILED_MARK,
     NAME_WIDTH,

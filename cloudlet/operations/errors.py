@@ -1,6 +1,6 @@
 """Errors that are printed as a message, without a traceback."""
 
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
 
 
 class OperationError(CloudletError):

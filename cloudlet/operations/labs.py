@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from cloudlet.pulumi_run.launch import Launch
-from cloudlet.toolchain import terminal
+from cloudlet.terminal import printing
 from components import config
 from components.config.encrypted_values import EncryptedValues
 from components.config.lab import LabConfig as Configured
@@ -205,7 +205,7 @@ def own_values(stack: PulumiStack) -> dict[str, dict[str, Any]]:
     }
     texts = {key: value.get("value", "") for key, value in settings.items()}
     encrypted = [key for key, value in settings.items() if value.get("secret")]
-    terminal.hide(EncryptedValues(texts, encrypted, stack.file).spellings(ROOT))
+    printing.hide(EncryptedValues(texts, encrypted, stack.file).spellings(ROOT))
     return settings
 
 

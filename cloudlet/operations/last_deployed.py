@@ -3,9 +3,9 @@
 from functools import partial
 
 from components.config import LabConfig
-from components.mounted_folders import last_deployment
 from components.state.records import Saved
 from components.state.saved_state import UnreadableStateError
+from components.storage.folders import last_deployment
 
 from .pulumi_cli import PulumiStack
 

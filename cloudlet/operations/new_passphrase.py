@@ -8,11 +8,12 @@ import os
 import sys
 from pathlib import Path
 
+from cloudlet.lab_file import lab_drafts, lab_writes
+from cloudlet.pulumi_run.environment import PASSPHRASES
 from cloudlet.pulumi_run.launch import Launch
-from cloudlet.toolchain import lab_drafts, lab_writes
-from cloudlet.toolchain.environment import PASSPHRASES
-from components.project import atomic_file, lab_key
-from components.project.slow_hash import slow_hash
+from components.base import atomic_file
+from components.base.slow_hash import slow_hash
+from components.project import lab_key
 from components.state.saved_state import State
 
 from .errors import OperationError

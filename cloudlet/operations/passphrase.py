@@ -13,11 +13,11 @@ from functools import cache
 from pathlib import Path
 from typing import Final
 
-from cloudlet.toolchain.environment import PASSPHRASES, pulumi_environment
-from cloudlet.toolchain.layout import current_layout
-from cloudlet.toolchain.project import file_backend
+from cloudlet.lab_file.lab_location import file_backend
+from cloudlet.pulumi_run.environment import PASSPHRASES, pulumi_environment
 from components.project import ignored_folders, lab_key, public_passphrase
 from components.project.hints import DEFAULT_STACK, hint
+from components.project.layout import current_layout
 from components.project.selection import is_simulated
 from components.state.saved_state import UnreadableStateError
 

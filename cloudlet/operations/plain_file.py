@@ -3,7 +3,7 @@
 from pathlib import Path
 from typing import Any, Final, cast
 
-from components.project import user_files
+from components.base import user_files
 from components.project.folder import PROJECT_FILE, lab_folder
 
 NAMESPACE: Final = "cloudlet:"

@@ -14,7 +14,6 @@ from components.config.lab import RegistryConfig
 from components.config.model import Battery, Configuration, Routing, WrittenSwarm
 from components.config.model.phones import PhoneSsh, WrittenPhone, WrittenSsh
 from components.config.resolving import resolve
-from components.mounted_folders.stack_paths import StackPaths
 from components.placement.constraints import Node
 from components.remote.ssh import Host
 from components.state import identities
@@ -23,6 +22,7 @@ from components.state.records import Saved, current
 from components.state.stacks import DeployedService
 from components.state.storage import DeployedCopies
 from components.state.swarms import DeployedMember, DeployedRegistry, DeployedSwarm, SwarmComponent
+from components.storage.folders.stack_paths import StackPaths
 
 from .errors import OperationError
 from .plain_file import HIDDEN

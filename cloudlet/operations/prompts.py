@@ -9,7 +9,7 @@ import sys
 from collections.abc import Callable
 from typing import TypeVar
 
-from cloudlet.toolchain.terminal import say
+from cloudlet.terminal.printing import say
 from components.project.hints import option_hint
 
 from .errors import OperationError

@@ -11,14 +11,14 @@ from pathlib import Path
 from subprocess import CompletedProcess
 from typing import Any, Self
 
+from cloudlet.errors import SetupError
+from cloudlet.lab_file import lab_drafts, lab_writes
+from cloudlet.lab_file.lab_location import file_backend, missing_file, parse_invocation, state_file
 from cloudlet.pulumi_run import exports, locks, new_stack, process
 from cloudlet.pulumi_run.launch import Launch
-from cloudlet.toolchain import lab_drafts, lab_writes
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.layout import current_layout
-from cloudlet.toolchain.project import file_backend, missing_file, parse_invocation, state_file
 from components.project import run_log
 from components.project.folder import lab_folder
+from components.project.layout import current_layout
 from components.project.run_options import RunOptions
 from components.state import saved_state
 from components.state.records import Saved
@@ -100,7 +100,7 @@ class PulumiStack:
         try:
             with lab_drafts.changing(self.file) as draft:
                 yield draft
-        except ToolchainError as error:
+        except SetupError as error:
             raise OperationError(passphrase_advice(self.name, str(error)) or str(error)) from None
 
     def make(self) -> None:
@@ -164,7 +164,7 @@ class PulumiStack:
     def preview_into(self, variable: str) -> str:
         """Previews the program, and returns what it writes into the file that the environment
         ``variable`` names. The preview itself may fail, as it does if it refuses an edit."""
-        with tempfile.NamedTemporaryFile("r", encoding="utf-8") as file, suppress(ToolchainError):
+        with tempfile.NamedTemporaryFile("r", encoding="utf-8") as file, suppress(SetupError):
             words = ("preview", *self._from_file(), "--stack", self.name, "--non-interactive")
             launch = Launch(words, ROOT, {variable: file.name})
             process.capture(launch, RunOptions(previews_command=True))
@@ -219,7 +219,7 @@ class PulumiStack:
         words = (*arguments, "--stack", self.name, "--non-interactive")
         try:
             return process.capture(Launch(words, ROOT), given=given)
-        except ToolchainError as error:
+        except SetupError as error:
             return CompletedProcess(words, 1, "", str(error))
 
     def _call(self, *arguments: str, given: str = "") -> str:

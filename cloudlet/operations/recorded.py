@@ -5,9 +5,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, cast
 
-from cloudlet.toolchain.layout import current_layout
-from components.images.image_lock import Locked
+from components.images.versions.image_lock import Locked
 from components.project.hints import DEFAULT_STACK, hint
+from components.project.layout import current_layout
 from components.state import swarms
 from components.state.records import Saved
 from components.state.stacks import DeployedImage, DeployedService, DeployedStack, DockerService

@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 
 from components.compose import StackSpec
-from components.compose.received import received
+from components.compose.checks.received import received
 
 # Each group is the prefix of the variable's name, as ``WIKI_`` in ``WIKI_PASSWORD``.
 _PASSWORD = re.compile(r"(.*?)(?:PASSWORD|PASSWD|PASS|PWD?)|(.*ADMIN_)TOKEN")

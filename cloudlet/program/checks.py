@@ -7,13 +7,14 @@ from pulumi.runtime import config as given
 
 from cloudlet import shipped_files
 from components import config
+from components.base.errors import CloudletError
 from components.dynamic import interruption, plan_words, program_state
 from components.handover import limited
 from components.phones.roll_call import RollCall
 from components.project import run_limit, run_options
-from components.project.errors import CloudletError
 from components.pulumi_compat import is_inline, is_mocked
-from components.services import stack_order, waiting
+from components.services import stack_order
+from components.services.readiness import waiting
 
 from . import inputs, plan_guard
 

@@ -12,32 +12,34 @@ import pulumi
 from pydantic import SecretStr
 
 from components import config
+from components.base.errors import CloudletError
 from components.compose import StackSpec, secret_places
 from components.compose.units import parse_duration
 from components.config.paths import portable
-from components.images import lab_images, lock_file, registry_login
-from components.images.build_context import Context
-from components.images.image_facts import Registries
+from components.images import lab_images, registry_login
+from components.images.builds.build_context import Context
 from components.images.lab_images import registry_place
-from components.images.lock_file import LockFile
 from components.images.registry_place import RegistryPlace
+from components.images.versions import lock_file
+from components.images.versions.image_facts import Registries
+from components.images.versions.lock_file import LockFile
 from components.members.swarm_init import SwarmSettings
-from components.mounted_folders.image_mounts import ImageMounts
 from components.names import host_routes, public
 from components.names.hostnames import Hostnames
 from components.phone import FirewallPorts, PhoneArgs, Wifi
-from components.phones import copy_places, ssh_login
 from components.phones.admission import Admission
-from components.phones.copy_places import ssh_place
+from components.phones.login import ssh_login
 from components.phones.wifi import Static
 from components.placement import dns_port
-from components.project.errors import CloudletError
 from components.project.own_program import Form, record_form
 from components.pulumi_compat import is_mocked
 from components.remote.ssh import Host
 from components.storage import planning
+from components.storage.backups import backup_destinations
+from components.storage.backups.backup_destinations import ssh_place
+from components.storage.backups.scheduled_backups import CopiesArgs
+from components.storage.folders.image_mounts import ImageMounts
 from components.storage.swarm_storage import StorageArgs
-from components.volumes.copies import CopiesArgs
 
 from . import applications, host_names, key_in_git, other_stacks, public_passwords, stack_variables
 from .other_stacks import Contexts
@@ -230,7 +232,7 @@ def backup_args(lab: config.LabConfig, specs: Mapping[str, StackSpec]) -> dict[s
     if backup is None:
         return {}
     phones = list(lab.phones.values())
-    commands = copy_places.commands(specs)
+    commands = backup_destinations.commands(specs)
     environment = {
         name: secret.get_secret_value()
         for name, secret in lab.secrets.items()
@@ -241,8 +243,8 @@ def backup_args(lab: config.LabConfig, specs: Mapping[str, StackSpec]) -> dict[s
             phones=list(lab.phones),
             every=backup.every,
             keep=backup.keep,
-            places=copy_places.places(backup, phones, name),
-            copies=copy_places.copies(backup, len(phones), name),
+            places=backup_destinations.places(backup, phones, name),
+            copies=backup_destinations.copies(backup, len(phones), name),
             targets=len(backup.phones) + len(backup.addresses),
             commands=commands,
             password=backup.password.get_secret_value() if backup.password else "",

@@ -7,8 +7,8 @@ from pathlib import Path
 
 from components.compose.report import one_line
 from components.compose.translation.disk import GitError
-from components.mounted_folders import git_files
 from components.project import run_options
+from components.storage.folders import git_files
 
 
 def path_in_project(key: Path, root: Path) -> Path | None:

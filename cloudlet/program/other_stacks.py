@@ -5,12 +5,12 @@ from contextlib import suppress
 
 import pulumi
 
+from components.base.errors import CloudletError
 from components.compose.identifiers import PROXY_STACKS
 from components.compose.model import services_by_name
-from components.images.build_context import Context
+from components.images.builds.build_context import Context
 from components.names.hostnames import Specs
 from components.project import run_limit
-from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.services.stack_order import arrange
 from components.stacks.loading import LabStacks

@@ -14,7 +14,7 @@ from dataclasses import is_dataclass
 from typing import Any, cast
 
 from components.compose import Content, StackSpec
-from components.services.fingerprints import fingerprint
+from components.services.specs.fingerprints import fingerprint
 
 from .inputs import LabArgs
 

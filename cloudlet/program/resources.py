@@ -10,10 +10,10 @@ import pulumi_docker as docker
 
 from components.compose.model import services_by_name
 from components.history import notes
-from components.images import image_lock, lock_file
 from components.images.registry import Registry, RegistryArgs
 from components.images.registry_login import header_for, header_for_cache, host_of
 from components.images.sent_images import SentImages
+from components.images.versions import image_lock, lock_file
 from components.images.wanted import plan_transfers
 from components.members.docker_host import provider
 from components.names import proxy

@@ -9,14 +9,14 @@ from pathlib import Path
 
 from components import config
 from components.compose import ComposeError, Mount, Service, StackSpec
-from components.compose.data_folders import FileContent
-from components.compose.devices import TUN
-from components.compose.files import LARGEST
+from components.compose.folders.data_folders import FileContent
+from components.compose.keys.devices import TUN
+from components.compose.keys.files import LARGEST
 from components.compose.report import one_line
 from components.compose.translation.disk import DiskEntry
-from components.mounted_folders.app_folder import AppFolder
 from components.names.hostnames import owner
 from components.project import run_options
+from components.storage.folders.app_folder import AppFolder
 
 # Files in this folder may have placeholders for variables, so that they need contain no secret.
 FILES = "files"

@@ -12,25 +12,25 @@ from pathlib import Path
 from cloudlet import shipped_files
 from components import compose, config
 from components.compose import StackSpec
-from components.compose.data_folders import FolderRole
+from components.compose.folders.data_folders import FolderRole
 from components.compose.report import one_line
 from components.compose.service_defaults import as_stopped, with_limits, with_timezone
 from components.config.paths import portable
 from components.images import lab_images
 from components.images.lab_images import private_files
-from components.images.lock_file import LockFile
+from components.images.versions.lock_file import LockFile
 from components.members.layout import Endpoint, SwarmLayout
-from components.mounted_folders.app_folder import AppFolder
-from components.mounted_folders.image_mounts import ImageMounts
-from components.mounted_folders.last_deployment import NOTHING, LastDeployment
-from components.mounted_folders.review import Review
-from components.mounted_folders.stack_source import StackSource, text_of
 from components.names.hostnames import Hostnames
 from components.placement import dns_port
 from components.placement.constraints import Node
 from components.project import run_options, stack_settings
 from components.project.folder import PROJECT_FILE
 from components.stacks.loading import LabStacks, Surroundings, WantedStack, load_stacks
+from components.storage.folders.app_folder import AppFolder
+from components.storage.folders.image_mounts import ImageMounts
+from components.storage.folders.last_deployment import NOTHING, LastDeployment
+from components.storage.folders.review import Review
+from components.storage.folders.stack_source import StackSource, text_of
 
 from . import colliding_secrets, sandbox, stack_variables
 

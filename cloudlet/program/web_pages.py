@@ -6,7 +6,7 @@ from urllib.parse import urlsplit
 
 from components.compose import Service, StackSpec
 from components.compose.identifiers import PAGE_LABEL
-from components.compose.labels import closed_pages
+from components.compose.keys.labels import closed_pages
 from components.project import localhost
 
 # A path after the port stays out of the link, because it may contain a secret.

@@ -10,8 +10,8 @@ import shlex
 from collections.abc import Collection
 from pathlib import Path
 
-from cloudlet.toolchain.errors import ToolchainError
-from components.project import atomic_file
+from cloudlet.errors import SetupError
+from components.base import atomic_file
 
 
 def restore(path: Path, *, killed: bool) -> bool:
@@ -21,7 +21,7 @@ def restore(path: Path, *, killed: bool) -> bool:
     if a run was `killed`: otherwise somebody has removed the Pulumi stack.
 
     Raises:
-        ToolchainError: a file cannot be read, or the state and its copy are damaged.
+        SetupError: a file cannot be read, or the state and its copy are damaged.
     """
     copy = path.with_name(path.name + ".bak")
     for file in (path, copy):
@@ -36,7 +36,7 @@ def restore(path: Path, *, killed: bool) -> bool:
     if not _is_state(copy):
         if not path.is_file():
             return False
-        raise ToolchainError(f"{path} and its copy are damaged; {_remedy(path)}")
+        raise SetupError(f"{path} and its copy are damaged; {_remedy(path)}")
     atomic_file.write(path, copy.read_bytes())
     return True
 
@@ -60,4 +60,4 @@ def _keys(path: Path) -> Collection[str]:
     except (FileNotFoundError, ValueError, AttributeError, RecursionError):
         return ()
     except OSError as error:
-        raise ToolchainError(f"cannot read {path}: {error.strerror}") from None
+        raise SetupError(f"cannot read {path}: {error.strerror}") from None

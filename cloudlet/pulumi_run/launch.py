@@ -9,16 +9,16 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-from cloudlet.toolchain import file_lock, lab_files
-from cloudlet.toolchain.environment import pulumi_environment, speed_variables
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.layout import current_layout
-from cloudlet.toolchain.project import CHANGING, names_a_stack, parse_invocation
-from components.project import run_log
+from cloudlet.errors import SetupError
+from cloudlet.lab_file import lab_files
+from cloudlet.lab_file.lab_location import CHANGING, names_a_stack, parse_invocation
+from components.project import file_lock, run_log
 from components.project.hints import DEFAULT_STACK, LAB, hint
+from components.project.layout import current_layout
 from components.state.saved_state import UnreadableStateError, resources_in
 
 from . import docker_variables, locks, new_stack, orphans, read_only, recovery
+from .environment import pulumi_environment, speed_variables
 from .short_commands import PulumiCli
 
 # With these arguments, Pulumi configures providers as the state records them.
@@ -29,7 +29,7 @@ class Launch:
     """A command that is ready to start in ``folder``, with more environment ``variables``.
 
     The constructor creates a missing Pulumi stack without selecting it, and removes a killed run's
-    lock and pending operations. It raises ToolchainError if Pulumi must not start.
+    lock and pending operations. It raises SetupError if Pulumi must not start.
     """
 
     def __init__(
@@ -47,7 +47,7 @@ class Launch:
         environment = self._environment({**os.environ, **(variables or {})})
         program = shutil.which("pulumi", path=environment["PATH"])
         if program is None:
-            raise ToolchainError(f"pulumi is not installed yet; run `{hint('ready')}`")
+            raise SetupError(f"pulumi is not installed yet; run `{hint('ready')}`")
         self.cli = PulumiCli(program, environment, self.about)
         orphans.end(environment)
         lab_files.check_command(self.about, self.cli.state_folder)
@@ -134,7 +134,7 @@ def _make_folder(state: Path) -> None:
     try:
         state.mkdir(parents=True, exist_ok=True)
     except OSError as error:
-        raise ToolchainError(
+        raise SetupError(
             f"cannot make the state's folder {state}: {error.strerror}; correct its "
             "permissions, or PULUMI_BACKEND_URL"
         ) from None
@@ -150,9 +150,9 @@ def select_stack(stack: str) -> bool:
         launch = Launch(("stack", "--stack", stack))
         launch.close()
         launch.cli.call("stack", "select", stack)
-    except (ToolchainError, UnreadableStateError) as error:
+    except (SetupError, UnreadableStateError) as error:
         # Without Pulumi, there is neither a selection nor a command that could follow it.
-        with suppress(ToolchainError, UnreadableStateError):
+        with suppress(SetupError, UnreadableStateError):
             cli = Launch(("stack", "unselect")).cli
             print(f"warning: plain `pulumi` has no selected stack: {error}", file=sys.stderr)
             cli.call("stack", "unselect")

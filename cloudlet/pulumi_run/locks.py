@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from pathlib import Path
 
-from components.project.processes import is_alive
+from components.base.processes import is_alive
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -4,11 +4,11 @@ import sys
 from contextlib import suppress
 from dataclasses import replace
 
-from cloudlet.toolchain import lab_writes
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.layout import current_layout
+from cloudlet.errors import SetupError
+from cloudlet.lab_file import lab_writes
 from components.project import lab_key, public_passphrase
 from components.project.hints import hint
+from components.project.layout import current_layout
 from components.project.selection import is_simulated
 from components.state.saved_state import UnreadableStateError, resources_in
 
@@ -20,13 +20,13 @@ def create(cli: PulumiCli) -> None:
     """Creates the Pulumi stack, unless it exists by now. Only a file without a key gets a new one.
 
     Raises:
-        ToolchainError: the lab's file is missing, or its key is unusable.
+        SetupError: the lab's file is missing, or its key is unusable.
     """
     file = cli.about.lab_file
     if not file.is_file():
         file = replace(cli.about, config_file=None).lab_file
     if not file.is_file():
-        raise ToolchainError(
+        raise SetupError(
             f"there is no stack {cli.stack} and no {file.name}: make one with "
             f"`{hint('new-lab', name=cli.stack)}`, or name a different lab, as in "
             f"`{hint('up', stack='school')}`"
@@ -47,13 +47,13 @@ def create(cli: PulumiCli) -> None:
 
 def _check_new_key(cli: PulumiCli, key: lab_key.LabKey, name: str) -> None:
     if key.secrets:
-        raise ToolchainError(
+        raise SetupError(
             f"{name} has secrets, but neither encryptionsalt nor encryptedkey, and a new key would "
             "not open them; restore that line. If Pulumi Cloud has the key, set PULUMI_BACKEND_URL"
         )
     is_public = not key.is_service and public_passphrase.is_in(cli.environment)
     if is_public and not is_simulated(cli.stack):
-        raise ToolchainError(
+        raise SetupError(
             f"the lab {cli.stack} must not get the simulated lab's public passphrase; set your own "
             "in PULUMI_CONFIG_PASSPHRASE"
         )

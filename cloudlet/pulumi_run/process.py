@@ -14,7 +14,7 @@ from dataclasses import replace
 from types import FrameType
 from typing import IO, Final
 
-from cloudlet.toolchain.project import value_of
+from cloudlet.lab_file.lab_location import value_of
 from components.project.run_options import RunOptions
 
 from . import events, exports, orphans

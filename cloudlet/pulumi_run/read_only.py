@@ -4,8 +4,8 @@ import hashlib
 import shutil
 from typing import Final
 
-from cloudlet.toolchain.layout import current_layout
 from components.project import lab_key
+from components.project.layout import current_layout
 
 from .short_commands import PulumiCli
 

@@ -9,11 +9,9 @@ from collections.abc import Collection, Sequence
 from pathlib import Path
 from typing import Final
 
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.layout import current_layout
-from cloudlet.toolchain.project import (
-    plain_state_file,
-)
+from cloudlet.errors import SetupError
+from cloudlet.lab_file.lab_location import plain_state_file
+from components.project.layout import current_layout
 from components.state.records import Record
 from components.state.saved_state import State, pending, resources_in
 
@@ -71,7 +69,7 @@ def run_marker(cli: PulumiCli) -> Path:
 
 
 def unlock(cli: PulumiCli) -> None:
-    """Removes a killed run's lock. Raises ToolchainError if the lock's run may still be alive."""
+    """Removes a killed run's lock. Raises SetupError if the lock's run may still be alive."""
     held_locks: list[locks.Lock] = []
     if cli.state_folder:
         held_locks = locks.read(cli.state_folder, cli.about.project, cli.stack)
@@ -90,7 +88,7 @@ def _remove_stale_locks(cli: PulumiCli, stack: str, held_locks: Sequence[locks.L
             dead = f"; if it ended long ago, run `pulumi cancel {stack}`"
             # The zone stays, because the other computer may be in a different one.
             since = re.sub(r"\.\d+", "", lock.since)
-            raise ToolchainError(
+            raise SetupError(
                 f"another command is changing the lab {stack} (process {lock.pid} of "
                 f"{lock.user}@{lock.host}, since {since}). Wait until that command "
                 f"ends, then run yours again{dead if status is locks.LockStatus.ELSEWHERE else ''}"

@@ -11,14 +11,14 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Self
 
-from cloudlet.toolchain.environment import PASSPHRASES, absolute_paths
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.project import DEFAULT_STACK, Invocation, file_backend, state_file
+from cloudlet.errors import SetupError
+from cloudlet.lab_file.lab_location import DEFAULT_STACK, Invocation, file_backend, state_file
 from components.project import run_log
 from components.project.folder import PROJECT_FILE
 from components.state import saved_state
 
 from . import exports
+from .environment import PASSPHRASES, absolute_paths
 
 
 @dataclass(frozen=True)
@@ -65,11 +65,11 @@ class PulumiCli:
         return subprocess.CompletedProcess(arguments, done.returncode, *texts)
 
     def call(self, *arguments: str, given: str = "") -> str:
-        """Returns the command's output. Raises ToolchainError if it fails."""
+        """Returns the command's output. Raises SetupError if it fails."""
         done = self.run("--non-interactive", *arguments, given=given)
         if done.returncode != 0:
             reason = " ".join((done.stderr or done.stdout).split())
-            raise ToolchainError(f"pulumi {' '.join(arguments[:2])} failed: {reason}")
+            raise SetupError(f"pulumi {' '.join(arguments[:2])} failed: {reason}")
         return done.stdout
 
     def read_state(self) -> saved_state.State | None:

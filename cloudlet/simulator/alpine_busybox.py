@@ -6,7 +6,7 @@ from pathlib import Path
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.system import STATE, Log, System
 
-SCRIPT = Path(__file__).parents[1] / "toolchain" / "alpine-busybox.sh"
+SCRIPT = Path(__file__).with_name("alpine-busybox.sh")
 CACHE = STATE / "cache" / "alpine-busybox"
 
 

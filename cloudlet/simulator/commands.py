@@ -13,8 +13,8 @@ from cloudlet.simulator.step_rows import DOCKER_STEP, StepRows, no_step
 from cloudlet.simulator.system import FOLDER, STATE
 from cloudlet.simulator.topology import MAX_PHONES, PHONES, SimulatedLab, SimulatedPhone
 from cloudlet.simulator.virtual.phone import VirtualPhone
-from cloudlet.toolchain.file_lock import exclusive
-from cloudlet.toolchain.terminal import say
+from cloudlet.terminal.printing import say
+from components.project.file_lock import exclusive
 
 
 def log(line: str) -> None:

@@ -7,7 +7,7 @@ from typing import Any
 
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.topology import MAX_PHONES, USER, SimulatedLab, SimulatedPhone
-from components.project import user_files
+from components.base import user_files
 
 _MANAGERS = 3
 

@@ -9,7 +9,7 @@ from typing import Any
 from cloudlet.simulator.kinds import PhoneKind
 from cloudlet.simulator.system import Completed, Log, System
 from cloudlet.simulator.topology import KIND_LABEL, LABEL
-from cloudlet.toolchain import progress
+from cloudlet.terminal import progress
 
 # `Step 3/8 : RUN …` of the classic builder, `#7 [3/8] RUN …` of BuildKit.
 _STEP = re.compile(r"^(?:Step |#\d+ \[)(?P<done>\d+)/(?P<all>\d+)", re.MULTILINE)

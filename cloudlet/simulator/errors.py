@@ -1,6 +1,6 @@
 """The error of the phone simulator's commands, which is printed without a traceback."""
 
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
 
 
 class LabError(CloudletError):

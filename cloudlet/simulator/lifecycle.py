@@ -34,8 +34,8 @@ from cloudlet.simulator.kinds import PhoneKind
 from cloudlet.simulator.step_rows import DOCKER_STEP, Step, no_step
 from cloudlet.simulator.system import FOLDER, STATE, Log, Notice
 from cloudlet.simulator.topology import LABEL, REGISTRY_PUSH_PORT, SimulatedLab, SimulatedPhone
+from components.base.polling import wait_until
 from components.project.hints import DEFAULT_STACK, hint, simulator_hint
-from components.project.polling import wait_until
 
 T = TypeVar("T")
 

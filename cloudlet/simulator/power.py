@@ -4,7 +4,7 @@ from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.lifecycle import BOOT_TIMEOUT_SECONDS, Lifecycle
 from cloudlet.simulator.topology import SimulatedPhone
-from components.project.polling import wait_until
+from components.base.polling import wait_until
 
 
 def stop(lifecycle: Lifecycle, name: str) -> None:

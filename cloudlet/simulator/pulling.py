@@ -7,9 +7,9 @@ from collections.abc import Iterable
 
 from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.system import TIMED_OUT, Completed, Log
-from cloudlet.toolchain import progress
+from cloudlet.terminal import progress
+from components.base.retries import attempts
 from components.project import offline
-from components.project.retries import attempts
 
 # Docker can take minutes to give up on a registry that drops packets.
 _RESPONSE_TIMEOUT_SECONDS = 30

@@ -21,8 +21,8 @@ from cloudlet.simulator.preflight import SAME_MACHINE_ADVICE
 from cloudlet.simulator.pulling import pull_all, pulled_tag
 from cloudlet.simulator.system import STATE, Log
 from cloudlet.simulator.topology import REGISTRY_PUSH_PORT, SimulatedLab
+from components.base.polling import wait_until
 from components.images.media_types import ACCEPT
-from components.project.polling import wait_until
 
 _RECORD = STATE / "cache" / "registry.json"
 _HUB = "docker.io/"

@@ -4,8 +4,8 @@ import socket
 from contextlib import suppress
 from pathlib import Path
 
-from components.project import atomic_file
-from components.project.polling import poll
+from components.base import atomic_file
+from components.base.polling import poll
 
 KEY = "id_ed25519"
 

@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 from cloudlet.simulator import machine_images
 from cloudlet.simulator.docker import Container, DockerCli
 from cloudlet.simulator.topology import SimulatedLab, SimulatedPhone
-from cloudlet.toolchain import tables
+from cloudlet.terminal import tables
 
 _HEADER = ("PHONE", "KIND", "STATE", "ADDRESS", "SSH", "MEMORY", "IMAGE")
 # docker stats shows nothing for a container that renamed its network interface, but its cgroup

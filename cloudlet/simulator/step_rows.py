@@ -7,8 +7,8 @@ from pathlib import Path
 from threading import Lock
 
 from cloudlet.simulator.system import Notice
-from cloudlet.toolchain import progress
-from cloudlet.toolchain.terminal import NAME_WIDTH, say
+from cloudlet.terminal import progress
+from cloudlet.terminal.printing import NAME_WIDTH, say
 
 # Takes a row's name, its text during the step, and its text afterwards.
 Step = Callable[[str, str, str], AbstractContextManager[object]]

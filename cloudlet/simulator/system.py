@@ -11,7 +11,7 @@ from pathlib import Path
 from threading import Event
 
 from cloudlet.simulator.errors import LabError
-from cloudlet.toolchain import progress
+from cloudlet.terminal import progress
 from components.project.folder import lab_folder
 
 FOLDER = lab_folder()

@@ -10,7 +10,7 @@ from typing import Any
 
 from cloudlet.simulator.images.catalogue import HERE, DebianImage
 from cloudlet.simulator.system import STATE
-from components.project import user_files
+from components.base import user_files
 
 _MINIFLUX = "miniflux/miniflux:2.3.5"
 _OLD_VOLUME = "/var/lib/postgresql/data"

@@ -1,1 +1,1 @@
-"""Installs Pulumi and its plugins, and runs them for a lab."""
+"""Installs Pulumi and its plugins."""

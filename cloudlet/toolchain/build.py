@@ -10,12 +10,13 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from cloudlet.errors import SetupError
+from cloudlet.terminal.progress import ProgressCounter, print_stderr, reporting
+from components.project.file_lock import exclusive
+from components.project.layout import Layout
+
 from . import without_clouds
-from .errors import ToolchainError
-from .file_lock import exclusive
 from .golang import compiler, telemetry_settings
-from .layout import Layout
-from .progress import ProgressCounter, print_stderr, reporting
 from .versions import WANTED
 
 _PACKAGE: Final = "github.com/pulumi/pulumi/pkg/v3/cmd/pulumi"
@@ -35,7 +36,7 @@ CALLER_CLEANS: Final = "CLOUDLET_CALLER_CLEANS"
 
 
 def build(layout: Layout, environment: Mapping[str, str] | None = None) -> Path:
-    """Builds `.cloudlet/bin/pulumi` and returns its path; raises `ToolchainError`.
+    """Builds `.cloudlet/bin/pulumi` and returns its path; raises `SetupError`.
 
     The build takes minutes, and resumes after an interruption. It finally calls `clean`, unless the
     environment variable `CALLER_CLEANS` is set.
@@ -155,7 +156,7 @@ def _run(
         counter.join()
     if process.returncode != 0:
         last_lines = "\n  ".join(errors[-_ERROR_LINES:])
-        raise ToolchainError(f"`go {command[1]}` failed; its last lines:\n  {last_lines}")
+        raise SetupError(f"`go {command[1]}` failed; its last lines:\n  {last_lines}")
     return lines
 
 

@@ -11,14 +11,15 @@ from http.client import HTTPException
 from pathlib import Path, PurePosixPath
 from typing import Final
 
-from components.project import atomic_file, offline
-from components.project.polling import Deadline
+from cloudlet.errors import SetupError
+from cloudlet.terminal.progress import ProgressCounter, print_stderr, reporting
+from components.base import atomic_file
+from components.base.polling import Deadline
+from components.project import downloads, offline
+from components.project.layout import Layout
 from components.remote.reasons import download_reason
 
-from . import install_log, web
-from .errors import ToolchainError
-from .layout import Layout
-from .progress import ProgressCounter, print_stderr, reporting
+from . import install_log
 from .versions import WANTED
 
 # In the order of Pulumi's own installer. Both have the same files.
@@ -62,12 +63,12 @@ def reachable(layout: Layout, sources: Iterable[str] = SOURCES) -> bool:
         # urllib wraps a connection timeout in URLError. A bare TimeoutError means that the server
         # accepted the request, and is only slow.
         with suppress(TimeoutError):
-            web.get(f"{source}/{name}", _RESPONSE_TIMEOUT_SECONDS).close()
+            downloads.get(f"{source}/{name}", _RESPONSE_TIMEOUT_SECONDS).close()
 
     try:
         with reporting(ProgressCounter(what="asking for Pulumi's download server")):
             _try_sources(layout, [*sources] * 2, ask, deadline)
-    except ToolchainError as error:
+    except SetupError as error:
         postpone(layout, f"Pulumi's download servers cannot be used ({error})")
         return False
     stamp.unlink(missing_ok=True)
@@ -86,10 +87,10 @@ def postpone(layout: Layout, reason: str) -> None:
 
 
 def download(layout: Layout, sources: Iterable[str] = SOURCES) -> None:
-    """Downloads Pulumi's official executables into `.cloudlet/bin`; raises `ToolchainError`."""
+    """Downloads Pulumi's official executables into `.cloudlet/bin`; raises `SetupError`."""
     name = archive_name()
     if name is None:
-        raise ToolchainError(f"Pulumi has no release for {platform.machine()}")
+        raise SetupError(f"Pulumi has no release for {platform.machine()}")
     layout.cache.mkdir(parents=True, exist_ok=True)
     archive = layout.cache / name
     print_stderr(f"Downloading Pulumi {WANTED} into .cloudlet.")
@@ -102,8 +103,8 @@ def download(layout: Layout, sources: Iterable[str] = SOURCES) -> None:
     try:
         _try_sources(layout, [*sources] * 2, fetch)
         unpack(archive, layout.bin)
-    except (ToolchainError, OSError, tarfile.TarError) as error:
-        raise ToolchainError(f"Cannot download Pulumi: {error}") from None
+    except (SetupError, OSError, tarfile.TarError) as error:
+        raise SetupError(f"Cannot download Pulumi: {error}") from None
     finally:
         archive.unlink(missing_ok=True)
 
@@ -142,12 +143,12 @@ def _try_sources(
         except (OSError, HTTPException) as error:
             install_log.write(layout, f"{source}: {type(error).__name__}: {error}")
             reasons[source] = download_reason(error)
-    raise ToolchainError("; ".join(dict.fromkeys(reasons.values())))
+    raise SetupError("; ".join(dict.fromkeys(reasons.values())))
 
 
 def _fetch(address: str, path: Path, progress: ProgressCounter) -> None:
     received = 0
-    with web.get(address, _READ_TIMEOUT_SECONDS) as source, path.open("wb") as target:
+    with downloads.get(address, _READ_TIMEOUT_SECONDS) as source, path.open("wb") as target:
         length = int(source.headers.get("Content-Length") or 0)
         progress.total = length // _BLOCK
         while block := source.read(_BLOCK):
@@ -159,7 +160,7 @@ def _fetch(address: str, path: Path, progress: ProgressCounter) -> None:
 
 
 def _verify(archive: Path, checksums: str) -> None:
-    with web.get(checksums, _READ_TIMEOUT_SECONDS) as source:
+    with downloads.get(checksums, _READ_TIMEOUT_SECONDS) as source:
         lines = source.read().decode(errors="replace").splitlines()
     with archive.open("rb") as opened:
         actual = hashlib.file_digest(opened, "sha256").hexdigest()

@@ -8,26 +8,26 @@ from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from components.project.processes import capture
+from cloudlet.errors import SetupError
+from cloudlet.pulumi_run.environment import path_without, user_path
+from cloudlet.terminal.progress import print_stderr
+from components.base.processes import capture
+from components.project.file_lock import exclusive
+from components.project.layout import Layout
 
 from . import download, plugins, versions, without_clouds
 from .build import build
-from .environment import path_without, user_path
-from .errors import ToolchainError
-from .file_lock import exclusive
-from .layout import Layout
 from .plugins import BUNDLED, Plugin
-from .progress import print_stderr
 
 _STAND_INS = "Stand-ins for official plugins: "
 
 
-class NoSshError(ToolchainError):
+class NoSshError(SetupError):
     """Pulumi's official Docker plugin needs the `ssh` executable, which is missing."""
 
 
 def ensure(layout: Layout, given: Mapping[str, str] | None = None) -> None:
-    """Installs `pulumi` and the plugins that cloudlet needs, if missing; raises `ToolchainError`.
+    """Installs `pulumi` and the plugins that cloudlet needs, if missing; raises `SetupError`.
 
     It reuses existing installations, changes nothing outside the checkout, and is idempotent.
     """
@@ -82,7 +82,7 @@ def stand_ins(layout: Layout) -> list[str]:
 def _check_folder(root: Path) -> None:
     """Refuses a project path with a colon (PATH's separator) or non-UTF-8 bytes (Pulumi fails)."""
     if os.pathsep in str(root) or os.fsencode(root).decode(errors="ignore") != str(root):
-        raise ToolchainError(
+        raise SetupError(
             f"Pulumi cannot work in {str(root)!r}, because this path has a colon or is not UTF-8; "
             "rename the folder"
         )
@@ -172,7 +172,7 @@ def _download(layout: Layout) -> bool:
         return False
     try:
         download.download(layout)
-    except ToolchainError as error:
+    except SetupError as error:
         download.postpone(layout, str(error))
         return False
     return True

@@ -7,12 +7,11 @@ import sys
 from collections.abc import Mapping
 from pathlib import Path
 
-from components.project.processes import capture
-
-from .errors import ToolchainError
-from .file_lock import exclusive
-from .layout import Layout
-from .progress import ProgressCounter, print_stderr, reporting
+from cloudlet.errors import SetupError
+from cloudlet.terminal.progress import ProgressCounter, print_stderr, reporting
+from components.base.processes import capture
+from components.project.file_lock import exclusive
+from components.project.layout import Layout
 
 
 def compiler(layout: Layout, environment: Mapping[str, str]) -> Path:
@@ -45,7 +44,7 @@ def required_version(go_mod: str) -> tuple[int, ...]:
     """Returns the version in the `go` line of go.mod."""
     match = re.search(r"^go (\d+(?:\.\d+)*)", go_mod, re.MULTILINE)
     if match is None:
-        raise ToolchainError("toolchain/cli/go.mod has no `go` line")
+        raise SetupError("toolchain/cli/go.mod has no `go` line")
     return tuple(int(part) for part in match[1].split("."))
 
 
@@ -72,7 +71,7 @@ def _install(layout: Layout) -> Path:
         done = subprocess.run(command, capture_output=True, text=True, check=False)
     if done.returncode != 0:
         reason = done.stderr.strip().splitlines()[-1:] or ["pip failed"]
-        raise ToolchainError(
+        raise SetupError(
             f"cannot install a Go compiler ({reason[0]}). Install Pulumi yourself, or the newest Go"
         )
     shutil.rmtree(layout.go, ignore_errors=True)

@@ -4,7 +4,7 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Final
 
-from .layout import Layout
+from components.project.layout import Layout
 
 # A lab's own logs begin with its name, so this one is not among them.
 PATH: Final = ".cloudlet/install.log"

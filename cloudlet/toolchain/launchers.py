@@ -4,9 +4,8 @@ import shlex
 from pathlib import Path
 from typing import Final
 
-from components.project import atomic_file
-
-from .layout import Layout
+from components.base import atomic_file
+from components.project.layout import Layout
 
 _MARK: Final = "made by `python -m toolchain ensure`"
 _HEAD: Final = 400

@@ -6,13 +6,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from components.project.processes import capture
-from components.project.retries import attempts
+from cloudlet.pulumi_run.environment import pulumi_environment, pulumi_home, user_path
+from cloudlet.terminal.progress import ProgressCounter, print_stderr, reporting
+from components.base.processes import capture
+from components.base.retries import attempts
+from components.project.layout import Layout
 
 from . import install_log, launchers
-from .environment import pulumi_environment, pulumi_home, user_path
-from .layout import Layout
-from .progress import ProgressCounter, print_stderr, reporting
 from .versions import WANTED
 
 _LANGUAGE_HOST: Final = "pulumi-language-python"

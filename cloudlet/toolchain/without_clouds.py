@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Final
 
-from .layout import Layout
+from components.project.layout import Layout
 
 # The modules of which only some packages are replaced.
 _PARTLY: Final = (

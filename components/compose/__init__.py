@@ -4,7 +4,9 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from .data_folders import DataFolder
+    from .checks.stack_conflicts import conflicts
+    from .checks.unused import misspelt_secrets, unused_variables
+    from .folders.data_folders import DataFolder
     from .loader import ComposeFile, load, load_compose, load_files
     from .model import (
         Attachment,
@@ -25,8 +27,6 @@ if TYPE_CHECKING:
     )
     from .origin import Origin
     from .report import ComposeError
-    from .stack_conflicts import conflicts
-    from .unused import misspelt_secrets, unused_variables
 
 __all__ = [
     "Attachment",
@@ -55,7 +55,7 @@ __all__ = [
     "misspelt_secrets",
     "unused_variables",
 ]
-_MODULES = ("model", "origin", "report", "stack_conflicts", "unused", "loader")
+_MODULES = ("model", "origin", "report", "checks.stack_conflicts", "checks.unused", "loader")
 
 
 def _load(name: str) -> object:

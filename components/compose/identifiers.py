@@ -15,7 +15,7 @@ PROXY_STACKS = ("cloudlet-names", "cloudlet-network", "cloudlet-public")
 NAMESPACE_LABEL = "com.docker.stack.namespace"
 # Marks an external network that `up` has created, because it was missing.
 CREATED_EXTERNAL_LABEL = "cloudlet.external"
-# Says that cloudlet has made a service, network, secret or config: see `services/marks.py`.
+# Says that cloudlet has made a service, network, secret or config: see `services/specs/marks.py`.
 MARK_LABEL = "cloudlet.made"
 IMAGE_LABEL = "com.docker.stack.image"
 # A label PAGE_LABEL + PORT of a service holds the title of the page at this port.
@@ -32,7 +32,7 @@ EARLY_NAME_LABEL = "cloudlet.early-name"
 RESTART_UNHEALTHY_LABEL = "cloudlet.restart-unhealthy"
 # If this label is off, a service's new task may start while its old task still writes.
 ONE_WRITER_LABEL = "cloudlet.one-writer"
-# The risks to the stack's data to which the user consents (see volumes/consent.py).
+# The risks to the stack's data to which the user consents (see storage/volumes/consent.py).
 ACCEPT_LABEL = "cloudlet.accept"
 # Marks a service to which an update's rollback gave its old definition. It has the image tried.
 ROLLED_BACK_LABEL = "cloudlet.rolled-back"
@@ -50,7 +50,7 @@ RUN_LABEL = "cloudlet.run"
 ONE_OFF_LABEL = "cloudlet.one-off"
 # Marks a job whose runs cannot overlap, because it has a guard port and a pinned volume.
 GUARDED_LABEL = "cloudlet.schedule.guarded"
-# Tells monitoring that the service is healthy during its restart delay (services/periodic.py).
+# Tells monitoring that the service is healthy during its restart delay (services/specs/periodic.py).
 PERIODIC_LABEL = "cloudlet.periodic"
 # Each service of a stack with `stopped: true` has this label.
 OWNER_STOPPED_LABEL = "cloudlet.stopped"
@@ -73,7 +73,7 @@ _CONTENT = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9_.-]*[a-zA-Z0-9])?", re.ASCII)
 _INVALID_NAME = "Swarm refuses this name; write letters, digits, and - or _ between them"
 LONGEST_SERVICE = 63
 _LONGEST_CONTENT = 64
-# The length of the suffix that ``services/fingerprints.py`` adds to such a name: -0123abcd.
+# The length of the suffix that ``services/specs/fingerprints.py`` adds to such a name: -0123abcd.
 _FINGERPRINT = 9
 LONGEST_UNPINNED_CONTENT = _LONGEST_CONTENT - _FINGERPRINT
 

@@ -7,7 +7,7 @@ import posixpath
 from collections.abc import Iterable
 from dataclasses import replace
 
-from .data_folders import key_of
+from .folders.data_folders import key_of
 from .identifiers import NAMESPACE_LABEL
 from .model import Mount, Service
 from .storage import leaves_volume

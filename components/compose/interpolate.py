@@ -14,8 +14,8 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from components.project.errors import CloudletError
-from components.project.user_files import MAX_TEXT_MIB
+from components.base.errors import CloudletError
+from components.base.user_files import MAX_TEXT_MIB
 
 _NAME = re.compile(r"[_a-zA-Z][_a-zA-Z0-9]*", re.ASCII)
 _OPERATORS = (":-", ":?", ":+", "-", "?", "+")

@@ -4,22 +4,27 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from dataclasses import dataclass, replace
 from typing import cast
 
-from . import secret_marks, secret_places, specification
-from .build import share_builds
-from .data_folders import KnownFolder
-from .dependencies import check_cycles, check_ends
-from .files import contents
+from . import secret_marks, secret_places
+from .checks import specification
+from .checks.stand_ins import STAND_INS, warn_of_stand_ins
+from .folders import releases
+from .folders.data_folders import KnownFolder
+from .folders.filler import finish_fillers
+from .folders.imports import check_imports
 from .identifiers import check_network_name
-from .keys import TOP_IGNORED, TOP_KEYS, top_refusals
+from .keys.build import share_builds
+from .keys.dependencies import check_cycles, check_ends
+from .keys.files import contents
+from .keys.mounts import volumes
+from .keys.networks import networks
+from .keys.phones_needed import phones_needed, same_word_size
+from .keys.prefixes import check_environment
+from .keys.protections import check_pulls
+from .keys.replacement import replacements, without_replaced
+from .keys.supported_keys import TOP_IGNORED, TOP_KEYS, top_refusals
 from .model import Content, Service, StackSpec
-from .mounts import volumes
-from .networks import networks
 from .node import YamlNode
 from .origin import Origins
-from .phones_needed import phones_needed, same_word_size
-from .prefixes import check_environment
-from .protections import check_pulls
-from .replacement import replacements, without_replaced
 from .report import Report
 from .sections import (
     Part,
@@ -31,14 +36,10 @@ from .sections import (
     without_extensions,
 )
 from .services import FileContext, service
-from .stand_ins import STAND_INS, warn_of_stand_ins
 from .substitution import fill
 from .tag_variables import tag_variables
-from .translation import releases
 from .translation.companions import check_companions
 from .translation.disk import Disk
-from .translation.filler import finish_fillers
-from .translation.imports import check_imports
 from .translation.run_time import as_at_run_time
 from .translation.stack_files import report_closed_ports, translate_stack_files
 from .translation.steps import translate

@@ -3,7 +3,7 @@
 Durations are whole nanoseconds and sizes whole bytes, as in the Docker API. ``None`` means that the
 file does not set the value, so Swarm's default applies.
 
-A new field needs a default. The hash that detects a changed service (``services/fingerprints.py``)
+A new field needs a default. The hash that detects a changed service (``services/specs/fingerprints.py``)
 omits fields that have their default value, so that upgrading cloudlet restarts no service.
 """
 
@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
-from .data_folders import DataFolder
+from .folders.data_folders import DataFolder
 
 Mode = Literal["replicated", "global", "replicated-job", "global-job"]
 MountType = Literal["volume", "bind", "tmpfs"]

@@ -10,10 +10,10 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 from typing import TypeVar
 
+from components.base.yaml_mistakes import glued_key
 from components.project.program_terms import lab_source
-from components.project.yaml_mistakes import glued_key
 
-from .misplaced_keys import suggested_paths
+from .checks.misplaced_keys import suggested_paths
 from .report import Report, join
 from .spelling import misspelt, nearest
 from .substitution import Text, not_set

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
 from components.project.hints import set_secret
 from components.project.program_terms import by_form
 

@@ -6,7 +6,7 @@ and translating keep that location, so the mark survives even if the text is spl
 
 from collections.abc import Iterable, Iterator, Mapping
 
-from components.project.redaction import SHORT_SECRET
+from components.base.redaction import SHORT_SECRET
 
 from .model import SecretMark, Service, StackSpec
 from .node import YamlNode

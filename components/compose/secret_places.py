@@ -10,9 +10,9 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from components.project import typed_passwords
+from components.base import typed_passwords
+from components.base.redaction import SECRET, SHORT_SECRET, is_distinctive, replace_words
 from components.project.hints import hint
-from components.project.redaction import SECRET, SHORT_SECRET, is_distinctive, replace_words
 
 from .image_references import familiar, untagged
 from .model import SecretPlaces, StackSpec

@@ -5,16 +5,16 @@ from typing import TypeAlias
 
 from components.project.program_terms import setting_name
 
-from .data_folders import ROLE
-from .dependencies import RESTART_WITH
-from .files import FROM_VARIABLE
-from .formats import FORMAT
-from .keys import SERVICE_IGNORED, SERVICE_KEYS, SERVICE_REFUSED
+from .folders.data_folders import ROLE
+from .keys.dependencies import RESTART_WITH
+from .keys.files import FROM_VARIABLE
+from .keys.formats import FORMAT
+from .keys.phones_needed import PHONES_NEEDED, SAME_WORD_SIZE
+from .keys.prefixes import BEGINS_WITH
+from .keys.schedules import SCHEDULE
+from .keys.supported_keys import SERVICE_IGNORED, SERVICE_KEYS, SERVICE_REFUSED
 from .node import YamlNode, auto_update_place, is_auto_update
-from .phones_needed import PHONES_NEEDED, SAME_WORD_SIZE
-from .prefixes import BEGINS_WITH
 from .report import VARIABLE_PLACES, as_secret
-from .schedules import SCHEDULE
 from .spelling import nearest
 from .yaml_text import Value
 

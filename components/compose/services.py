@@ -8,18 +8,23 @@ from components.project.plan_data import PLACEHOLDER
 from components.project.program_terms import by_form
 
 from . import secret_marks
-from .build import build
-from .capabilities import capabilities
-from .dependencies import Dependencies, depends_on, with_restarts
-from .deploy import deploy, duration, restart
-from .devices import with_devices
-from .environment import Read, environment
-from .files import references
-from .healthcheck import healthcheck
 from .identifiers import IMAGE_LABEL, NAMESPACE_LABEL, check_service_name
 from .image_references import is_reference
-from .keys import SERVICE_IGNORED, SERVICE_KEYS, SERVICE_LOSSES, service_refusals
-from .labels import check_names, check_pages, check_places
+from .keys.build import build
+from .keys.capabilities import capabilities
+from .keys.dependencies import Dependencies, depends_on, with_restarts
+from .keys.deploy import deploy, duration, restart
+from .keys.devices import with_devices
+from .keys.environment import Read, environment
+from .keys.files import references
+from .keys.healthcheck import healthcheck
+from .keys.labels import check_names, check_pages, check_places
+from .keys.mounts import Volume, mounts
+from .keys.networks import HOST_MODE, attachments, is_cut_off
+from .keys.ports import closed_ports, ports, warn_if_many
+from .keys.protections import check_namespaces, no_new_privileges
+from .keys.schedules import as_job, schedule_node
+from .keys.supported_keys import SERVICE_IGNORED, SERVICE_KEYS, SERVICE_LOSSES, service_refusals
 from .merge import merged
 from .model import (
     Attachment,
@@ -32,13 +37,8 @@ from .model import (
     Service,
     Ulimit,
 )
-from .mounts import Volume, mounts
-from .networks import HOST_MODE, attachments, is_cut_off
 from .node import Fields, YamlNode
-from .ports import closed_ports, ports, warn_if_many
-from .protections import check_namespaces, no_new_privileges
 from .report import use_compose
-from .schedules import as_job, schedule_node
 from .spelling import misspelt
 from .units import SECOND
 from .words import split_words

@@ -5,9 +5,9 @@ Placement, draining, upgrades, backups and restore all follow these rules.
 
 from collections.abc import Iterable, Mapping
 
-from .data_folders import is_release
+from .folders.data_folders import is_release
 from .identifiers import FOLDERS_LABEL, LEAVES_VOLUME_LABEL, VOLUME_LABEL
-from .labels import is_on
+from .keys.labels import is_on
 from .model import Mount, Service
 from .system_paths import is_system
 

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from components.project.typed_passwords import is_credential_name
+from components.base.typed_passwords import is_credential_name
 
-from . import empty_credentials, origin
+from . import origin
+from .checks import empty_credentials
 from .interpolate import Missing, TemplateError
 from .report import VARIABLE_PLACES, Report, as_secret, join
 from .spelling import misspelt_variable

@@ -14,8 +14,8 @@ from typing import Any, TypeAlias, cast
 
 import yaml
 
-from components.project.user_files import LimitedLoader, YamlLimitError, position
-from components.project.yaml_mistakes import explain
+from components.base.user_files import LimitedLoader, YamlLimitError, position
+from components.base.yaml_mistakes import explain
 
 from .report import ComposeError, one_line, use_compose
 from .yaml_blanks import ODD_BLANK, cause, has_odd_blank

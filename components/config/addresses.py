@@ -5,7 +5,7 @@ from typing import Annotated
 
 from pydantic import AfterValidator, Field, JsonValue, WithJsonSchema
 
-from components.project import ranges
+from components.base import ranges
 
 from .fields import matching, quoted, text_like, within
 

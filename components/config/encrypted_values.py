@@ -13,9 +13,9 @@ from os.path import normpath
 from typing import cast
 from urllib.parse import urlsplit
 
+from components.base.redaction import is_distinctive, replace_words
 from components.compose.report import one_line
 from components.project import stack_settings
-from components.project.redaction import is_distinctive, replace_words
 
 from .fields import from_root, quoted
 from .keys import SECRET_KEYS, TEXT_KEYS

@@ -15,10 +15,10 @@ from urllib.parse import urlsplit
 
 from pydantic import AfterValidator, BeforeValidator, Field, SecretStr, WithJsonSchema
 
+from components.base import ranges
 from components.compose.timezones import timezone_mistake
 from components.compose.units import parse_cpus
 from components.compose.usual_files import usual_files
-from components.project import ranges
 
 _PHONE_NAME = r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"
 _STACK_NAME = r"^[A-Za-z0-9][A-Za-z0-9_-]{0,60}$"

@@ -4,7 +4,7 @@ from typing import Any
 
 from pydantic import TypeAdapter, ValidationError
 
-from components.project.argument_errors import ArgumentValueError
+from components.base.argument_errors import ArgumentValueError
 
 
 def check_setting(name: str, value: object, setting: Any) -> Any:

@@ -8,9 +8,9 @@ from pathlib import Path
 
 from pydantic import SecretStr
 
+from components.base.redaction import SECRET, replace_words
 from components.compose.model import Resources
 from components.project.hints import DEFAULT_STACK
-from components.project.redaction import SECRET, replace_words
 
 from . import model
 from .model import Availability, Battery, Cleanup, Role, Routing, WrittenEngine, WrittenSwarm

@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from components.project import user_files
+from components.base import user_files
 from components.project.run_log import CONFIG_FILE
 
 from .model import WrittenStack

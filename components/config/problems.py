@@ -8,9 +8,9 @@ from typing import Annotated, Any, cast, get_args, get_origin
 from pydantic import BaseModel, TypeAdapter, ValidationError
 from pydantic.fields import FieldInfo
 
+from components.base.errors import CloudletError
 from components.compose.spelling import TYPING_MISTAKE, nearest
 from components.project import http_bind
-from components.project.errors import CloudletError
 from components.project.hints import set_secret
 
 from .fields import quoted

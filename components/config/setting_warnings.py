@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from urllib.parse import urlsplit
 
-from components.members import quorum
+from components.base import quorum
 
 from .addresses import private_block
 from .fields import seconds

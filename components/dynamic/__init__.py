@@ -18,8 +18,8 @@ from pulumi.dynamic import CheckResult, ConfigureRequest, DiffResult, ResourcePr
 from pulumi.output import UNKNOWN
 
 from components import pulumi_compat
+from components.base.errors import CloudletError
 from components.project import ownership, run_log, run_options
-from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.remote import pace
 from components.remote.ssh import PhoneError

@@ -5,7 +5,7 @@ from typing import cast
 
 import pulumi
 
-from components.project.hook_threads import in_thread
+from components.base.hook_threads import in_thread
 from components.state.records import Record, Records, Saved
 
 from . import program_state

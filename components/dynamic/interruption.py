@@ -19,8 +19,9 @@ from typing import Any
 import pulumi
 
 from components import pulumi_compat
-from components.project import hook_threads, run_log
-from components.project.polling import Deadline, clock
+from components.base import hook_threads
+from components.base.polling import Deadline, clock
+from components.project import run_log
 
 # With this exit code, Pulumi's language host knows that the message is already printed.
 ALREADY_REPORTED = 32

@@ -19,11 +19,11 @@ from threading import Lock, Thread
 
 import paramiko
 
+from components.base.polling import Deadline
+from components.base.quorum import majority
 from components.history.origin import admin, printable
-from components.members.quorum import majority
 from components.project.folder import lab_folder
 from components.project.hints import hint
-from components.project.polling import Deadline
 from components.pulumi_compat import engine_address
 from components.remote import logins, shell
 from components.remote.ssh import Host, OtherLabError, PhoneError

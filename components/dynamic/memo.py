@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from threading import Lock
 from typing import Any, TypeVar, cast
 
-from components.project.polling import clock
+from components.base.polling import clock
 from components.run import shared
 
 T = TypeVar("T")

@@ -17,7 +17,7 @@ from typing import Any
 from pulumi.output import Unknown
 
 from components import pulumi_compat
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
 from components.project.hints import hint
 from components.run import shared
 from components.state import identities, saved_state

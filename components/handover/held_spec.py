@@ -10,9 +10,9 @@ from typing import NotRequired, TypedDict
 from components.compose.storage import home_constraint
 from components.remote.swarm_objects import AttachmentSpec, PortSpec, ServiceSpec
 from components.services import holds
-from components.services.disk_marks import mounts_of
-from components.services.docker_spec import constraints_of
 from components.services.holds import HANDOVER_RECORD, Hold
+from components.services.specs.disk_marks import mounts_of
+from components.services.specs.docker_spec import constraints_of
 
 # By the id of each network that is deleted: its name, and those of its successors.
 OldNetworks = Mapping[str, list[str]]

@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 
 from components.compose import StackSpec
-from components.services.fingerprints import fingerprint
+from components.services.specs.fingerprints import fingerprint
 from components.state.identities import docker_stacks
 from components.state.records import Saved
 from components.state.stacks import DockerObject

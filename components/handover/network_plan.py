@@ -15,8 +15,8 @@ from itertools import count
 
 from components.compose import Network, StackSpec
 from components.compose.model import services_by_name
-from components.services import marks
-from components.services.fingerprints import network_suffix
+from components.services.specs import marks
+from components.services.specs.fingerprints import network_suffix
 from components.state.identities import docker_stacks
 from components.state.records import Saved
 from components.state.stacks import DeployedExternal, DeployedService, DeployedStack, DockerObject

@@ -7,10 +7,10 @@ from functools import partial
 from threading import Lock
 from typing import Any
 
+from components.base.polling import wait_until
 from components.compose import Network
 from components.compose.identifiers import CREATED_EXTERNAL_LABEL, NAMESPACE_LABEL
 from components.project.hints import hint
-from components.project.polling import wait_until
 from components.remote import host_cache
 from components.remote.engine_api import Engine
 from components.remote.parallel import map_all

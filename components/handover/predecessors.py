@@ -3,21 +3,22 @@
 from collections.abc import Callable, Collection, Iterator, Mapping
 from functools import partial
 
+from components.base.retries import attempts
 from components.project.hints import hint
-from components.project.retries import attempts
 from components.remote import host_cache
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service, update_spec
 from components.remote.swarm_objects import ServiceSpec
-from components.services import job_runs, jobs, one_time, stopping
-from components.services.health_checks import declares_health_check
-from components.services.port_probe import opened_ports
-from components.services.ports import AwaitedPorts, ContainerPort
-from components.services.task_records import is_wanted
+from components.services import job_runs, jobs, stopping
+from components.services.readiness.health_checks import declares_health_check
+from components.services.readiness.port_probe import opened_ports
+from components.services.readiness.ports import AwaitedPorts, ContainerPort
+from components.services.readiness.task_records import is_wanted
+from components.services.readiness.waiting import ServiceFailedError, Startup, wait_converged
+from components.services.specs import one_time
 from components.services.volume_data import restore_advice
-from components.services.waiting import ServiceFailedError, Startup, wait_converged
-from components.volumes import anonymous_volumes
+from components.storage.volumes import anonymous_volumes
 
 from . import held_spec, resuming
 

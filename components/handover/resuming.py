@@ -5,8 +5,8 @@ from collections.abc import Collection, Mapping
 from components.compose.identifiers import OWNER_STOPPED_LABEL
 from components.remote.swarm_objects import ServiceSpec
 from components.services import holds, jobs
-from components.services.convergence import ENDED_LABEL
 from components.services.holds import Hold
+from components.services.readiness.convergence import ENDED_LABEL
 from components.services.sending import wants_tasks
 
 from .held_spec import Record, has_port, has_volume, record_of

@@ -8,21 +8,21 @@ from functools import partial
 from threading import Lock
 from typing import TypedDict
 
+from components.base.errors import CloudletError
 from components.compose.storage import home_constraint
 from components.dynamic import show
-from components.project.errors import CloudletError
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 from components.run import shared
-from components.services.convergence import Progress
-from components.services.docker_spec import constraints_of, stack_of
-from components.services.drift import changed_keys
-from components.services.ports import ContainerPort
+from components.services.readiness.convergence import Progress
+from components.services.readiness.ports import ContainerPort
+from components.services.readiness.waiting import progress_of
 from components.services.sending import update_service, wants_tasks
+from components.services.specs.docker_spec import constraints_of, stack_of
+from components.services.specs.drift import changed_keys
 from components.services.volume_data import has_new_version_run
-from components.services.waiting import progress_of
 
 from . import held_spec, predecessors, resuming, unfinished
 

@@ -11,9 +11,9 @@ from dataclasses import dataclass, field
 from threading import Thread
 from typing import Any, Final, TypedDict
 
+from components.base.polling import Deadline, clock
 from components.dynamic import echo, run_end
 from components.project.hints import hint
-from components.project.polling import Deadline, clock
 from components.remote.engine_api import Engine
 from components.remote.parallel import map_all
 from components.remote.ssh import PhoneError
@@ -21,9 +21,9 @@ from components.remote.swarm_api import down_node_ids, manager_of
 from components.remote.swarm_objects import ServiceSpec
 from components.run import shared
 from components.services import jobs
-from components.services.convergence import ALIVE
-from components.services.disk_marks import mounts_of
-from components.services.waiting import progress_of
+from components.services.readiness.convergence import ALIVE
+from components.services.readiness.waiting import progress_of
+from components.services.specs.disk_marks import mounts_of
 from components.state.records import Saved
 
 from . import network_plan, predecessors, resuming

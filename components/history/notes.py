@@ -14,7 +14,7 @@ from math import inf
 from pathlib import Path
 from typing import Any
 
-from components.project.polling import wait_until
+from components.base.polling import wait_until
 from components.run import shared
 
 _RECORD_TIMEOUT_SECONDS = 30.0

@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
-from components.members.quorum import majority
+from components.base.quorum import majority
 from components.remote import logins
 from components.remote.parallel import Answers, gather
 from components.remote.scripts import run_script

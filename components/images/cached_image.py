@@ -12,10 +12,10 @@ from typing import TypedDict
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
+from components.base.polling import Deadline, clock
 from components.compose.image_references import hub_repository
 from components.dynamic import Provider, echo
 from components.dynamic.props import HostProps
-from components.project.polling import Deadline, clock
 from components.remote.ssh import Host, PhoneError, Session, connect
 from components.services.activity import busy
 

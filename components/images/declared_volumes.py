@@ -7,11 +7,12 @@ from contextlib import suppress
 from pathlib import Path
 from threading import Lock
 
+from components.base import atomic_file
 from components.compose.image_references import familiar, registry_of, untagged
-from components.project import atomic_file, ignored_folders
+from components.project import ignored_folders
 
-from .image_facts import configuration
 from .upstream import HUB, NoResponseError, RefusedError, Upstream, endpoints
+from .versions.image_facts import configuration
 
 _TIMEOUT_SECONDS = 10.0
 

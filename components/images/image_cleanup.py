@@ -21,7 +21,7 @@ from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import manager_of, name_of
 from components.remote.swarm_objects import NodeObject, ServiceObject
-from components.services.docker_spec import constraints_of
+from components.services.specs.docker_spec import constraints_of
 
 
 class _Props(SwarmProps):

@@ -6,15 +6,15 @@ from dataclasses import replace
 from pathlib import Path
 
 from components import compose, config
+from components.base.secret_names import editor_copies
 from components.compose import StackSpec
-from components.compose.build import users_by_build
+from components.compose.keys.build import users_by_build
 from components.compose.report import one_line
 from components.config.paths import portable
 from components.project.program_terms import setting_name
-from components.project.secret_names import editor_copies
 
-from . import build_context
-from .build_context import Context, PrivateFiles
+from .builds import build_context
+from .builds.build_context import Context, PrivateFiles
 from .registry_place import RegistryPlace
 
 

@@ -8,7 +8,7 @@ from components.remote.engine_api import Engine, engine
 from components.remote.host_cache import host_of
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_node, name_of
-from components.services.task_records import created_at
+from components.services.readiness.task_records import created_at
 
 from .registry import pull
 from .upstream import rate_limit_advice

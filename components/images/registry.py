@@ -11,12 +11,12 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 
+from components.base import ranges
+from components.base.arguments import check_plain, check_range
+from components.base.polling import poll
 from components.dynamic import Provider, echo, echo_once, repair_hint
 from components.dynamic.props import HostProps
-from components.project import ranges
-from components.project.arguments import check_plain, check_range
 from components.project.hints import hint
-from components.project.polling import poll
 from components.project.program_terms import setting_name
 from components.remote.engine_api import (
     Engine,

@@ -5,7 +5,7 @@ import tempfile
 from collections.abc import Iterator
 from threading import Condition
 
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
 
 _BLOCK = 65536
 

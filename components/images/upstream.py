@@ -15,11 +15,11 @@ from http.client import HTTPException, HTTPMessage
 from typing import TYPE_CHECKING, Any, TypeVar
 from urllib.parse import urlencode, urlsplit
 
+from components.base.errors import CloudletError
+from components.base.retries import while_busy
 from components.compose.image_references import registry_of
 from components.project import offline
-from components.project.errors import CloudletError
 from components.project.program_terms import setting_name
-from components.project.retries import while_busy
 from components.remote.reasons import logged_download_reason
 
 from .media_types import ACCEPT

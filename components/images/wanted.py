@@ -7,8 +7,8 @@ from components.compose import Service
 from components.compose.image_references import registry_of
 from components.placement.constraints import Node, candidates
 
-from . import image_lock
-from .image_lock import Lock
+from .versions import image_lock
+from .versions.image_lock import Lock
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -6,10 +6,10 @@ from http import HTTPStatus
 from threading import Lock, Semaphore
 from typing import Any
 
+from components.base.polling import poll, wait_past_stall, wait_until
 from components.dynamic import echo
 from components.dynamic.props import SwarmProps
 from components.project.hints import hint
-from components.project.polling import poll, wait_past_stall, wait_until
 from components.remote.engine_api import NO_LEADER, Engine, EngineError, NoLeaderError, engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import (

@@ -6,15 +6,16 @@ from typing import NamedTuple, Self
 
 from components import compose
 from components.compose import StackSpec
-from components.compose.schedules import zone_warnings
-from components.compose.shared_folders import unshared_folders
+from components.compose.folders.shared_folders import unshared_folders
+from components.compose.keys.schedules import zone_warnings
 from components.config.model import Routing
-from components.images import build_secrets, lab_images
+from components.images import lab_images
+from components.images.builds import build_secrets
 from components.images.registry_place import RegistryPlace
 from components.placement import diagnostics, host_network
 from components.placement.constraints import Node
 from components.placement.pipeline import Ingress, place
-from components.services.reserved import Reserved
+from components.services.specs.reserved import Reserved
 
 
 class Endpoint(NamedTuple):

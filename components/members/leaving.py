@@ -8,9 +8,10 @@ from contextlib import suppress
 from typing import Any
 
 from components import dial
+from components.base import quorum
+from components.base.polling import poll, wait_past_stall, wait_until
 from components.dynamic import echo, reporting_phone_errors
 from components.project.hints import hint
-from components.project.polling import poll, wait_past_stall, wait_until
 from components.project.program_terms import lab_source, role_setting
 from components.remote.engine_api import Engine, NoLeaderError, engine
 from components.remote.manager_client import until_answered
@@ -25,8 +26,6 @@ from components.remote.swarm_api import (
 )
 from components.remote.swarm_objects import NodeObject
 from components.run import RunLock, shared
-
-from . import quorum
 
 DRAIN_TIMEOUT_SECONDS = 120.0
 ROLE_TIMEOUT_SECONDS = 40.0

@@ -32,8 +32,8 @@ from components.remote.swarm_api import (
     update_node,
 )
 from components.remote.swarm_objects import NodeObject, NodeSpec
-from components.services.settling import await_tasks
-from components.volumes.in_swarm import data_labels
+from components.services.readiness.settling import await_tasks
+from components.storage.volumes.in_swarm import data_labels
 
 from . import joining, leaving, portainer_agents, unlisted
 

@@ -11,10 +11,10 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
 
+from components.base.polling import wait_past_stall, wait_until
 from components.compose.units import SECOND
 from components.dynamic import echo, show
 from components.project.hints import hint
-from components.project.polling import wait_past_stall, wait_until
 from components.remote.engine_api import Engine
 from components.remote.parallel import query_all
 from components.remote.scripts import run_script

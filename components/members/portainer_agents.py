@@ -4,16 +4,16 @@ The agent reads the role only at its start. On a demoted phone, it then answers 
 node is not a swarm manager": https://github.com/portainer/agent/issues/114
 """
 
+from components.base.polling import wait_until
 from components.compose.image_references import untagged
 from components.dynamic import echo
 from components.project.hints import hint
-from components.project.polling import wait_until
 from components.remote.engine_api import REQUEST_TIMEOUT_SECONDS, Engine, engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import inspect_service
 from components.remote.swarm_objects import TaskObject
+from components.services.readiness.task_records import container_id
 from components.services.stopping import GRACE_SECONDS
-from components.services.task_records import container_id
 
 REPOSITORY = "portainer/agent"
 # The timeout for the managers to see that the stopped task has ended.

@@ -4,7 +4,7 @@ import shlex
 from collections.abc import Sequence
 from functools import partial
 
-from components.project.polling import wait_until
+from components.base.polling import wait_until
 from components.remote import pace
 from components.remote.logins import connect
 from components.remote.parallel import map_all

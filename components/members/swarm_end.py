@@ -11,12 +11,12 @@ import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, DiffResult, Resource
 from pulumi.output import UNKNOWN
 
+from components.base.errors import CloudletError
 from components.dynamic import Provider, echo_once, lab_lock, reporting_phone_errors
 from components.dynamic.props import PREVIEW, HostProps, SwarmProps
 from components.dynamic.revisions import LINEAGE, newest
-from components.images.update_record import Stage
+from components.images.versions.update_record import Stage
 from components.project import run_limit
-from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.project.program_terms import setting_name
 from components.pulumi_compat import recorded_inputs
@@ -26,9 +26,9 @@ from components.remote.parallel import map_all
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import Access, hosts_of, leader_of, manager_of
 from components.services.stopping import stop_all
-from components.updates import journal, services, steps
-from components.updates.swarm_lab import Site, SwarmLab
-from components.volumes import image_records
+from components.storage.downgrades import image_records
+from components.storage.updates import journal, services, steps
+from components.storage.updates.swarm_lab import Site, SwarmLab
 
 from . import joining, leaving
 

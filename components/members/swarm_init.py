@@ -11,18 +11,18 @@ import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
 from pulumi.output import contains_unknowns
 
+from components.base import quorum, ranges
+from components.base.argument_errors import ArgumentValueError
+from components.base.arguments import check_plain, check_range
+from components.base.polling import poll
 from components.compose.units import SECOND
 from components.config.addresses import Machines
 from components.config.keywords import check_setting
 from components.dial import ELECTION_SECONDS, QUORUM_NEXT_STEPS
 from components.dynamic import Provider, echo, echo_once, plan_words, reporting_phone_errors
 from components.dynamic.props import ManagerProps
-from components.project import ranges
-from components.project.argument_errors import ArgumentValueError
-from components.project.arguments import check_plain, check_range
 from components.project.hints import hint
 from components.project.plan_data import EXPIRY_CHECK
-from components.project.polling import poll
 from components.remote.engine_api import Engine, engine
 from components.remote.manager_client import until_answered
 from components.remote.parallel import map_all
@@ -38,7 +38,7 @@ from components.remote.swarm_api import (
     update_spec,
 )
 
-from . import addresses, node_certificates, quorum, taking_over
+from . import addresses, node_certificates, taking_over
 
 _HOUR = 3600 * SECOND
 # How many tasks Swarm keeps of each replica, with their containers and logs. A rollback needs

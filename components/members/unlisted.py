@@ -9,8 +9,8 @@ managers, the quorum is then three of four members, so none of the three may fai
 from collections.abc import Sequence
 
 from components import dial
+from components.base.polling import wait_until
 from components.dynamic import echo
-from components.project.polling import wait_until
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import Host
 from components.remote.swarm_api import (

@@ -18,7 +18,7 @@ from components.compose.identifiers import (
     PAGE_LABEL,
     PROXY_STACKS,
 )
-from components.compose.labels import closed_pages
+from components.compose.keys.labels import closed_pages
 from components.compose.model import services_by_name, with_defaults
 from components.compose.spelling import nearest
 from components.compose.translation.run_time import is_on_host

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
 
 # The rule CertificateExpires of stacks/monitoring/rules.yml has the same number.
 WARNING = timedelta(days=30)

@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 
+from components.base.html_page import render
 from components.project import localhost
-from components.project.html_page import render
 
 from .login import USER, USER_PREFIX
 from .proxy import Route

@@ -11,9 +11,9 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final, Literal, TypedDict
 
+from components.base.polling import Deadline, clock
 from components.dynamic import echo, plan_words
 from components.project.hints import hint
-from components.project.polling import Deadline, clock
 from components.project.program_terms import setting_name
 from components.remote import shell
 from components.remote.logins import connect

@@ -13,9 +13,9 @@ from typing import Any
 import pulumi
 from pulumi_command import remote
 
+from components.base.hook_threads import in_thread
 from components.history import notes
 from components.project.hints import hint
-from components.project.hook_threads import in_thread
 from components.project.program_terms import with_setting_names
 from components.pulumi_compat import is_mocked, plugin_folder
 from components.remote import shell
@@ -23,7 +23,7 @@ from components.remote.logins import connect
 from components.remote.scripts import checked
 from components.remote.ssh import Host
 
-from . import plugin_login
+from .login import plugin_login
 from .postponed import PostponedCommands
 from .step import STEP_TIMEOUT_SECONDS
 

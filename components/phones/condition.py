@@ -27,9 +27,10 @@ from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, UnreachableError
 from components.run import shared
 
-from . import access, admission, daemon_json, docker_config, settings_text, stock_pin, wifi
+from . import admission, daemon_json, docker_config, settings_text, stock_pin, wifi
 from .admission import Admission, AdmissionProps
 from .contact import replace_public_pin
+from .login import access
 from .survey import Survey, cached_survey, invalidate_survey, survey
 from .wifi import WifiSettings
 

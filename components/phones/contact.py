@@ -15,6 +15,7 @@ import paramiko
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
 
+from components.base.hook_threads import in_thread
 from components.dynamic import (
     Provider,
     echo,
@@ -29,7 +30,6 @@ from components.dynamic.props import HostProps
 from components.project import ownership, public_passphrase, run_options, stack_settings
 from components.project.folder import lab_folder
 from components.project.hints import DEFAULT_STACK, hint
-from components.project.hook_threads import in_thread
 from components.project.own_program import is_own_program
 from components.project.program_terms import lab_source
 from components.remote import shell
@@ -41,9 +41,10 @@ from components.state.phones import DeployedPhone, endpoint
 from components.state.records import Records, Saved
 from components.state.swarms import lineages
 
-from . import access, claiming, stock_pin
+from . import claiming, stock_pin
 from . import cleanup as cleanup_setting
 from .admission import Admission, AdmissionProps, apply, apply_passwords, public_key
+from .login import access
 
 FOUND = ("docker_enabled", "docker_running", "in_docker_group")
 # The rules that restore.sh leaves on a phone, by the names under which it prints their files.

@@ -5,9 +5,9 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, cast
 
+from components.base.errors import CloudletError
 from components.compose.units import whole_numbers
 from components.images.registry_place import RegistryPlace
-from components.project.errors import CloudletError
 
 # A running Docker reads these keys without a restart.
 _REGISTRY_LISTS = ("registry-mirrors", "insecure-registries")

@@ -6,19 +6,19 @@ from typing import Any, Literal, Required, TypedDict, cast
 
 import pulumi
 
+from components.base.argument_errors import ArgumentTypeError
+from components.base.arguments import check_keywords, check_plain, is_output
 from components.config import addresses, fields
 from components.config.admins import AdminName, PublicKey
 from components.config.keywords import check_setting
 from components.config.model import Cleanup, Routing
 from components.images.registry_place import RegistryPlace
-from components.project.argument_errors import ArgumentTypeError
-from components.project.arguments import check_keywords, check_plain, is_output
 from components.project.program_terms import reading_keywords
 from components.pulumi_compat import is_mocked
 from components.remote.ssh import Host
 
-from . import ssh_login
 from .admission import Admission
+from .login import ssh_login
 from .phone_args import PhoneArgs
 from .wifi import Wifi
 

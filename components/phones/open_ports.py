@@ -9,9 +9,9 @@ from typing import Any
 import pulumi
 from pulumi.dynamic import Resource
 
+from components.base import ranges
+from components.base.arguments import check_range
 from components.dynamic import plan_words
-from components.project import ranges
-from components.project.arguments import check_range
 from components.remote import shell
 from components.remote.ssh import COMMAND_TIMEOUT_SECONDS
 

@@ -7,12 +7,12 @@ from typing import Any
 
 import pulumi
 
+from components.base import ranges
+from components.base.arguments import check_choice, check_plain, check_range, check_type
 from components.config.fields import LogSize
 from components.config.keywords import check_setting
 from components.config.model import Battery, Cleanup, Routing, WrittenEngine
 from components.images.registry_place import RegistryPlace
-from components.project import ranges
-from components.project.arguments import check_choice, check_plain, check_range, check_type
 from components.remote.ssh import Host
 
 from . import battery, daemon_json

@@ -21,8 +21,9 @@ from components.remote.logins import connect
 from components.remote.parallel import query_all
 from components.remote.ssh import AuthenticationError, Host, PhoneError, UnreachableError
 
-from . import access, claiming, stored_key_file
+from . import claiming
 from .docker_config import parse_file
+from .login import access, stored_key_file
 
 # The input with the lab's owner record, and the phones that lack this record.
 _CLAIM = "claim"

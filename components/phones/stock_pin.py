@@ -9,7 +9,8 @@ import secrets
 from pathlib import Path
 from typing import Final
 
-from components.project import atomic_file, ignored_folders
+from components.base import atomic_file
+from components.project import ignored_folders
 from components.project.folder import lab_folder
 from components.project.hints import set_secret
 from components.project.program_terms import by_form

@@ -11,11 +11,11 @@ from typing import Any, TypedDict
 import pulumi
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
 
+from components.base.argument_errors import ArgumentValueError
+from components.base.arguments import check_plain
+from components.base.polling import Deadline, clock
 from components.dynamic import Provider
 from components.dynamic.props import HostProps
-from components.project.argument_errors import ArgumentValueError
-from components.project.arguments import check_plain
-from components.project.polling import Deadline, clock
 from components.project.program_terms import with_setting_names
 from components.remote import shell
 from components.remote.logins import connect

@@ -10,8 +10,8 @@ import re
 from dataclasses import replace
 
 from components.compose import Service, StackSpec
-from components.compose.deploy import EndpointMode
 from components.compose.image_references import untagged
+from components.compose.keys.deploy import EndpointMode
 
 # Matches the whole name of an image or a service. Clients of these servers resolve the name for
 # each new connection.

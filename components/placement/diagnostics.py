@@ -5,7 +5,7 @@ from collections.abc import Collection, Container, Iterable, Iterator, Mapping, 
 from dataclasses import replace
 
 from components.compose import Service, StackSpec, storage
-from components.compose.data_folders import DataFolder, FolderRole
+from components.compose.folders.data_folders import DataFolder, FolderRole
 from components.compose.identifiers import (
     LEAVES_VOLUME_LABEL,
     ONE_TASK_LABEL,

@@ -2,7 +2,7 @@
 
 A service starts with the constraints of its compose file, and the steps only add to them. Swarm
 chooses among the phones that meet all constraints. Two rules are elsewhere: ``compose/storage.py``
-finds the data that is on one phone only, and ``volumes/choosing.py`` chooses each volume's phone.
+finds the data that is on one phone only, and ``storage/volumes/choosing.py`` chooses each volume's phone.
 """
 
 import zlib
@@ -10,7 +10,7 @@ from collections.abc import Container, Iterable, Mapping
 from dataclasses import dataclass, replace
 
 from components.compose import Service, StackSpec, storage
-from components.compose.data_folders import is_release
+from components.compose.folders.data_folders import is_release
 from components.compose.identifiers import (
     GUARD_PORTS,
     LEAVES_VOLUME_LABEL,
@@ -18,7 +18,7 @@ from components.compose.identifiers import (
     ONE_WRITER_LABEL,
     PHONE_LABEL,
 )
-from components.compose.labels import is_on
+from components.compose.keys.labels import is_on
 from components.compose.model import services_by_name
 from components.config.model import Routing
 

@@ -1,1 +1,1 @@
-"""Shared helpers that need no Pulumi: the project's folder, logs, command hints and polling."""
+"""The user's project: its folder, the selected lab, its logs, and how messages name commands."""

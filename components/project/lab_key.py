@@ -7,7 +7,7 @@ from pathlib import Path
 
 import yaml
 
-from . import user_files
+from components.base import user_files
 
 
 @dataclass(frozen=True, kw_only=True)

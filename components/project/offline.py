@@ -5,7 +5,7 @@ import os
 from typing import Final
 from urllib.parse import urlsplit
 
-from .errors import CloudletError
+from components.base.errors import CloudletError
 
 VARIABLE: Final = "CLOUDLET_OFFLINE"
 REASON: Final = f"{VARIABLE} is set"

@@ -13,9 +13,10 @@ from enum import StrEnum
 from pathlib import Path
 from typing import Final
 
+from components.base import atomic_file
 from components.run import shared
 
-from . import atomic_file, ignored_folders, stack_settings
+from . import ignored_folders, stack_settings
 from .dial_file import DIAL
 from .folder import PROJECT_FILE, is_clone, lab_folder
 from .stack_settings import LAB, text_or_empty

@@ -15,12 +15,13 @@ from pathlib import Path
 from threading import Lock
 from typing import Any, Final
 
+from components.base import user_files
+from components.base.redaction import SECRET_NAME, Redactor
 from components.run import shared
 
-from . import ignored_folders, run_options, stack_settings, user_files
+from . import ignored_folders, run_options, stack_settings
 from .folder import lab_folder
 from .hints import hint, option_hint
-from .redaction import SECRET_NAME, Redactor
 
 DEBUG: Final = "CLOUDLET_DEBUG"
 CONFIG_FILE: Final = stack_settings.CONFIG_FILE

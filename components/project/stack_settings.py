@@ -9,7 +9,8 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, Final, cast
 
-from . import user_files
+from components.base import user_files
+
 from .folder import PROJECT_FILE
 
 # The environment variable with the lab of the user's command, so that hints from child processes

@@ -7,8 +7,10 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from . import run_options, user_files
-from .errors import CloudletError
+from components.base import user_files
+from components.base.errors import CloudletError
+
+from . import run_options
 
 EMPTY = "is a git submodule that is not checked out; run `git submodule update --init --recursive`"
 _PATH = re.compile(r'^\s*path\s*=\s*"?(.*?)"?\s*$', re.MULTILINE)

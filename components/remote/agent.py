@@ -8,7 +8,7 @@ from typing import Any
 import paramiko
 from cryptography.exceptions import UnsupportedAlgorithm
 
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
 from components.project.program_terms import setting_name
 
 _OPENSSH = b"openssh-key-v1\0"

@@ -1,6 +1,6 @@
 """The errors of a connection to a phone. Each message names the phone."""
 
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
 
 
 class PhoneError(CloudletError):

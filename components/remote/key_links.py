@@ -11,9 +11,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from components.base.atomic_file import replace_link
 from components.dial import key_link
 from components.project import ignored_folders
-from components.project.atomic_file import replace_link
 from components.project.folder import lab_folder
 
 

@@ -14,7 +14,7 @@ from functools import partial
 from http import HTTPStatus
 from typing import Any, TypeVar
 
-from components.project.retries import while_failing
+from components.base.retries import while_failing
 
 from .engine_api import NAME_TAKEN, NOT_FOUND, TEMPORARY_ERRORS, Engine, EngineError, asks_registry
 from .errors import NoAnswerError

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 
 import paramiko
 
+from components.base.polling import Deadline, clock
 from components.project import run_log
-from components.project.polling import Deadline, clock
 
 from . import pace, shell
 from .channels import open_session

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import paramiko
 
-from components.project.atomic_file import replace_link
+from components.base.atomic_file import replace_link
 
 _FAILURE = b"\x05"
 _LIST, _LISTED, _SIGN, _SIGNED = b"\x0b", b"\x0c", b"\x0d", b"\x0e"

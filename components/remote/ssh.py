@@ -17,9 +17,9 @@ from pathlib import Path
 
 import paramiko
 
+from components.base.polling import Deadline, clock
 from components.project import ownership, run_log
 from components.project.hints import hint, set_secret
-from components.project.polling import Deadline, clock
 from components.project.program_terms import by_form, setting_name
 from components.run import shared
 

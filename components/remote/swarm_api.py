@@ -9,11 +9,11 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from components.base.polling import Deadline, clock
+from components.base.retries import attempts
 from components.compose.identifiers import PHONE_LABEL
 from components.dial import ELECTION_SECONDS, LEADERLESS, no_answer
 from components.project.hints import hint
-from components.project.polling import Deadline, clock
-from components.project.retries import attempts
 from components.remote import pace
 from components.remote.engine_api import (
     TEMPORARY_ERRORS,

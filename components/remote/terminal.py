@@ -2,7 +2,7 @@
 
 import re
 
-from components.project.polling import Deadline
+from components.base.polling import Deadline
 
 from .ssh import CommandResult, PhoneError, Session, connection_error
 

@@ -1,9 +1,9 @@
-# As root. Sets up the failover program (components/failover), and passes requests on to it.
+# As root. Sets up the failover program (components/storage/failover/program), and passes requests on to it.
 #   failover_setup.sh install         needs the variables below
 #   failover_setup.sh report          prints whether the kernel has btrfs, and then a paragraph for each stack
 #   failover_setup.sh state STACK...  prints what is missing on the phone; nothing if all is there
 #   failover_setup.sh start           restarts the program
-#   failover_setup.sh on STACK ...    see answer_user in components/failover/requests.py
+#   failover_setup.sh on STACK ...    see answer_user in components/storage/failover/program/requests.py
 #   failover_setup.sh forget STACK    removes its store, if the volumes are plain again; with the last one, the program
 # shellcheck shell=sh
 . include/services.sh

@@ -1,4 +1,4 @@
-# As root. The phone's side of components/mounted_folders. The files gather in IMPORT beside the volume's own, where no
+# As root. The phone's side of components/storage/folders. The files gather in IMPORT beside the volume's own, where no
 # container sees them, until volume_replace.sh gives them to the volume.
 #   volume_import.sh facts VOLUME... prints a line for each: its state (imported, filled, begun, empty, or closed if it
 #                                    is not served); the checksum of LIST; whether it has KEEP; the word in RESTORED;

@@ -1,4 +1,4 @@
-# As root. The phone's side of components/volumes/replacing.py. New files are first staged beside the volume's own.
+# As root. The phone's side of components/storage/volumes/replacing.py. New files are first staged beside the volume's own.
 #   volume_replace.sh room VOLUME    prints in KB: its size, the room beside its files, and the room on the disk; then
 #                                    whether it is in a store
 #   volume_replace.sh stage NAME VOLUME [link]

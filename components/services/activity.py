@@ -5,11 +5,11 @@ from collections.abc import Collection, Generator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
-from components.project.polling import clock
+from components.base.polling import clock
 from components.remote.swarm_objects import ServiceSpec
 from components.run import shared
 
-from .startup_dependencies import may_need
+from .readiness.startup_dependencies import may_need
 
 
 @dataclass(eq=False, kw_only=True)

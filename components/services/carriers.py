@@ -6,7 +6,7 @@ from components.compose.identifiers import ONE_OFF_LABEL
 from components.remote.engine_api import Engine, suppress_status
 from components.remote.swarm_objects import ServiceSpec
 
-from .task_records import is_wanted
+from .readiness.task_records import is_wanted
 
 
 def sweep(manager: Engine) -> list[ServiceSpec]:

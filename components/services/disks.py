@@ -11,8 +11,8 @@ from components.remote.ssh import Host, connect
 from components.remote.swarm_api import name_of, nodes_by_id
 from components.remote.swarm_objects import ServiceSpec
 
-from . import disk_marks
-from .drift import changed_keys, touches
+from .specs import disk_marks
+from .specs.drift import changed_keys, touches
 
 SCRIPT = "disks.sh"
 

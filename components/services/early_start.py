@@ -13,17 +13,17 @@ from typing import Any
 
 import pulumi
 
+from components.base.hook_threads import in_thread
+from components.base.polling import Deadline
 from components.compose import Service, StackSpec
-from components.project.hook_threads import in_thread
-from components.project.polling import Deadline
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
 from components.remote.swarm_objects import ServiceSpec
 
-from .disk_marks import may_be_on_disk
-from .periodic import LONG_DELAY
 from .sending import update_service
+from .specs.disk_marks import may_be_on_disk
+from .specs.periodic import LONG_DELAY
 
 # The rollout removes this label, so it marks services of an `up` that is running or was killed.
 EARLY_LABEL = "cloudlet.started-early"

@@ -13,7 +13,7 @@ from components.compose.identifiers import NOWHERE, OWNER_STOPPED_LABEL
 from components.remote.swarm_objects import ServiceSpec
 
 from . import jobs
-from .docker_spec import constraints_of, set_constraints
+from .specs.docker_spec import constraints_of, set_constraints
 
 # The label with what a service has given up during its ``Hold.HANDOVER``.
 HANDOVER_RECORD = "cloudlet.handover"

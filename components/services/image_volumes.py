@@ -13,8 +13,8 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_node, name_of
 from components.remote.swarm_objects import ServiceSpec
 
-from .disk_marks import mounts_of
-from .task_records import container_id
+from .readiness.task_records import container_id
+from .specs.disk_marks import mounts_of
 
 
 def may_lose_data(spec: ServiceSpec) -> bool:

@@ -3,11 +3,11 @@
 from collections.abc import Callable, Iterator
 from datetime import datetime
 
+from components.base.durations import format_duration
+from components.base.polling import poll
 from components.compose.identifiers import NEEDS_LABEL, TIMEOUT_LABEL, TIMETABLE_LABEL
 from components.dynamic import echo_once
-from components.project.durations import format_duration
 from components.project.hints import hint
-from components.project.polling import poll
 from components.remote.engine_api import Engine
 from components.remote.swarm_api import down_node_ids, inspect_service, update_spec
 from components.remote.swarm_objects import ServiceSpec

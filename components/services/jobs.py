@@ -32,8 +32,8 @@ from components.project.hints import hint
 from components.project.program_terms import lab_source
 from components.remote.swarm_objects import ServiceSpec, TaskObject
 
-from .docker_spec import constraints_of, set_constraints
-from .task_records import COMPLETED, FAILED, created_at, is_wanted
+from .readiness.task_records import COMPLETED, FAILED, created_at, is_wanted
+from .specs.docker_spec import constraints_of, set_constraints
 
 RunResult = Literal["waiting", "running", "unreachable", "succeeded", "failed"]
 _KEPT_RESULTS = 10

@@ -5,9 +5,9 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
+from components.base.polling import poll, wait_until
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.project.hints import hint
-from components.project.polling import poll, wait_until
 from components.project.program_terms import setting_name
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError

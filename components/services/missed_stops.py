@@ -8,13 +8,13 @@ https://github.com/moby/swarmkit/blob/master/manager/orchestrator/replicated/ser
 
 from collections.abc import Callable
 
-from components.project.polling import Deadline, poll
+from components.base.polling import Deadline, poll
 from components.remote.engine_api import Engine
 from components.remote.swarm_api import down_node_ids, update_spec
 from components.remote.swarm_objects import ServiceSpec
 
 from . import jobs
-from .task_records import is_wanted
+from .readiness.task_records import is_wanted
 
 # Enough for Swarm to act on a change of a service.
 SETTLE_SECONDS = 5.0

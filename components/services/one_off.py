@@ -20,12 +20,12 @@ from components.compose.identifiers import (
     ONE_OFF_LABEL,
     ONE_WRITER_LABEL,
 )
-from components.compose.labels import is_on
+from components.compose.keys.labels import is_on
 from components.compose.model import MountType
 from components.remote.swarm_objects import MountSpec, PortSpec, ServiceSpec
 
-from .disk_marks import mounts_of
-from .docker_spec import constraints_of
+from .specs.disk_marks import mounts_of
+from .specs.docker_spec import constraints_of
 
 # The container ends, and its service is removed, after so long without a line from the client.
 LEASE_SECONDS = 60

@@ -12,11 +12,11 @@ from typing import Any
 import pulumi
 
 from components import dial
+from components.base.errors import CloudletError
+from components.base.hook_threads import in_thread
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.dynamic import program_state
-from components.project.errors import CloudletError
 from components.project.hints import hint
-from components.project.hook_threads import in_thread
 from components.remote.engine_api import NAME_TAKEN, NO_LEADER, NOT_FOUND, NOT_MANAGER
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of

@@ -4,14 +4,15 @@ from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime
 
-from components.project.polling import Deadline, poll, wait_until
-from components.project.retries import attempts
+from components.base.polling import Deadline, poll, wait_until
+from components.base.retries import attempts
 from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import CONFLICT_PAUSES, force_update, inspect_service, update_spec
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
 
-from .convergence import (
+from .job_runs import time_of
+from .readiness.convergence import (
     IN_PROGRESS,
     Progress,
     first_start_seconds,
@@ -19,16 +20,14 @@ from .convergence import (
     update_state,
     without_update,
 )
-from .explanation import explain
-from .failure_record import FailureRecord
-from .health_checks import checked_tasks, hidden_test
-from .job_runs import time_of
-from .port_probe import PortProbe
-from .ports import AwaitedPorts
-from .task_records import created_at, is_given_up, last_of_replicas, waits_for_unallocated
-from .verdict import ROLLOUT_POLL_SECONDS, STEADY_AFTER_FAILURE_SECONDS, Goal
-from .volume_data import restore_advice
-from .waiting import (
+from .readiness.explanation import explain
+from .readiness.failure_record import FailureRecord
+from .readiness.health_checks import checked_tasks, hidden_test
+from .readiness.port_probe import PortProbe
+from .readiness.ports import AwaitedPorts
+from .readiness.task_records import created_at, is_given_up, last_of_replicas, waits_for_unallocated
+from .readiness.verdict import ROLLOUT_POLL_SECONDS, STEADY_AFTER_FAILURE_SECONDS, Goal
+from .readiness.waiting import (
     ServiceFailedError,
     Startup,
     listen_timeout,
@@ -36,6 +35,7 @@ from .waiting import (
     progress_of,
     wait_old_version,
 )
+from .volume_data import restore_advice
 
 # A service that changed within this time was changed by this run.
 FRESH_SECONDS = 20.0

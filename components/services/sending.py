@@ -2,17 +2,18 @@
 
 import json
 
+from components.base.retries import attempts
 from components.compose.identifiers import KEPT_LABELS, MARK_LABEL, NOWHERE
 from components.project.hints import hint
-from components.project.retries import attempts
 from components.remote.engine_api import Engine, EngineError, auth_headers
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import CONFLICT_PAUSES, inspect_service
 from components.remote.swarm_objects import ModeSpec, ServiceObject, ServiceSpec
 
-from . import carriers, disks, job_runs, jobs, marks, one_off, privileges, task_history
-from .docker_spec import constraints_of
-from .drift import changed_keys
+from . import carriers, disks, job_runs, jobs, one_off, task_history
+from .specs import marks, privileges
+from .specs.docker_spec import constraints_of
+from .specs.drift import changed_keys
 
 
 def update_service(

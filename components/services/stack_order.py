@@ -4,11 +4,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise
 
+from components.base.errors import CloudletError
 from components.compose import Content, Network, Service, StackSpec
 from components.compose.spelling import misspelt
-from components.project.errors import CloudletError
 
-from .other_stacks import explain_not_found, find_service, without_replacement
+from .specs.other_stacks import explain_not_found, find_service, without_replacement
 
 ObjectKey = tuple[str, str]
 """An object's kind (networks, secrets or configs) and its name in compose files."""

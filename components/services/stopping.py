@@ -3,10 +3,10 @@
 from collections.abc import Callable, Generator, Mapping, Sequence
 from contextlib import contextmanager
 
+from components.base.polling import Deadline, wait_past_stall
 from components.compose.identifiers import NOWHERE
 from components.compose.units import SECOND
 from components.dynamic import echo, echo_once
-from components.project.polling import Deadline, wait_past_stall
 from components.remote.engine_api import (
     REQUEST_TIMEOUT_SECONDS,
     Engine,
@@ -21,8 +21,8 @@ from components.remote.swarm_api import down_node_ids, inspect_service, nodes_by
 from components.remote.swarm_objects import ServiceObject, ServiceSpec, TaskObject, TaskSpec
 
 from . import holds, job_runs, jobs, missed_stops, task_history
-from .convergence import ALIVE
-from .docker_spec import set_constraints
+from .readiness.convergence import ALIVE
+from .specs.docker_spec import set_constraints
 
 # Docker's default stop_grace_period.
 GRACE_SECONDS = 10.0

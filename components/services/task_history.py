@@ -8,13 +8,13 @@ https://github.com/moby/swarmkit/blob/master/manager/orchestrator/restart/restar
 
 from collections.abc import Sequence
 
-from components.project.polling import poll
+from components.base.polling import poll
 from components.remote.engine_api import Engine
 from components.remote.swarm_api import update_spec
 from components.remote.swarm_objects import ServiceSpec, TaskObject
 
 from . import jobs
-from .task_records import COMPLETED, FAILED
+from .readiness.task_records import COMPLETED, FAILED
 
 _CLEAR_TIMEOUT_SECONDS = 30.0
 # A task that was replaced before it got a phone stays new or pending.

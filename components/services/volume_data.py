@@ -6,8 +6,8 @@ from components.compose.identifiers import NAMESPACE_LABEL
 from components.project.hints import hint
 from components.remote.swarm_objects import ServiceObject, ServiceSpec, TaskObject
 
-from .convergence import IN_PROGRESS, update_state
-from .task_records import COMPLETED, UNHEALTHY, container_id, created_at
+from .readiness.convergence import IN_PROGRESS, update_state
+from .readiness.task_records import COMPLETED, UNHEALTHY, container_id, created_at
 
 # Parts of the errors of a task whose program has run. Any other failure is one of its start.
 _ERRORS_OF_A_RUN = ("exit (", UNHEALTHY)

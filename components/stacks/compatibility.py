@@ -11,15 +11,16 @@ import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, Resource
 from pulumi.output import Unknown
 
+from components.base import repeats
+from components.base.errors import CloudletError
 from components.compose import Placement, Service, StackSpec
-from components.compose.phones_needed import SAME_WORD_SIZE
+from components.compose.keys.phones_needed import SAME_WORD_SIZE
 from components.dynamic import Provider, echo_once, recording
 from components.handover import unfinished
 from components.images.architecture import compatibility_warning, incompatibility, mixed_word_sizes
 from components.placement.constraints import Node, candidates
-from components.project import repeats
-from components.project.errors import CloudletError
-from components.services import orphans, privileges
+from components.services import orphans
+from components.services.specs import privileges
 from components.state import identities
 from components.state.records import Records, Saved
 from components.state.stacks import DeployedStack

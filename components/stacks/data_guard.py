@@ -9,9 +9,9 @@ import pulumi
 from components.compose import StackSpec
 from components.compose.identifiers import LEAVES_VOLUME_LABEL
 from components.images import registry_login
-from components.mounted_folders.image_mounts import ImageMounts, Lookup
 from components.placement.pipeline import tie_to_data
 from components.storage import planning
+from components.storage.folders.image_mounts import ImageMounts, Lookup
 from components.swarm import Swarm
 
 from .placeholders import Placeholders

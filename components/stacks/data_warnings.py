@@ -7,10 +7,10 @@ more cases. This module does no I/O.
 from collections.abc import Iterator
 
 from components.remote.swarm_objects import ServiceSpec
-from components.volumes import downgrade_inputs, version_messages
-from components.volumes.image_history import OTHER_DATA
-from components.volumes.version_check import check
-from components.volumes.version_model import (
+from components.storage.downgrades import downgrade_inputs, version_messages
+from components.storage.downgrades.image_history import OTHER_DATA
+from components.storage.downgrades.version_check import check
+from components.storage.downgrades.version_model import (
     Abandoned,
     Downgrade,
     PlannedService,

@@ -16,9 +16,9 @@ from typing import cast
 
 import pulumi
 
+from components.base.hook_threads import in_thread
 from components.compose import StackSpec
 from components.dynamic import program_state
-from components.project.hook_threads import in_thread
 from components.remote.swarm_objects import ServiceSpec
 from components.services import leftovers
 from components.state import identities

@@ -10,11 +10,11 @@ from typing import Any, TypedDict
 import pulumi
 from pulumi.dynamic import CheckResult, CreateResult, Resource, UpdateResult
 
+from components.base.errors import CloudletError
 from components.compose import Content, StackSpec
 from components.dynamic import Provider
 from components.handover.name_plan import new_content
-from components.project.errors import CloudletError
-from components.services.fingerprints import fingerprint
+from components.services.specs.fingerprints import fingerprint
 
 
 class _ContentProps(TypedDict):

@@ -8,6 +8,8 @@ from typing import Any, Required, TypedDict, cast
 
 import pulumi
 
+from components.base.argument_errors import ArgumentTypeError, ArgumentValueError
+from components.base.arguments import check_keywords, check_plain, check_type, is_output
 from components.compose import ComposeError, Origin, Service, StackSpec
 from components.config import fields
 from components.config.keywords import check_setting
@@ -15,16 +17,14 @@ from components.config.paths import portable
 from components.dynamic import program_state
 from components.images import lab_images, registry_login
 from components.images.registry import Registry
-from components.mounted_folders.app_folder import AppFolder
-from components.mounted_folders.stack_paths import StackPaths
-from components.mounted_folders.stack_source import StackSource
 from components.names import name_variables
 from components.project import http_bind
-from components.project.argument_errors import ArgumentTypeError, ArgumentValueError
-from components.project.arguments import check_keywords, check_plain, check_type, is_output
 from components.project.own_program import record_in_code
 from components.project.program_terms import reading_keywords
 from components.state.stacks import DeployedService
+from components.storage.folders.app_folder import AppFolder
+from components.storage.folders.stack_paths import StackPaths
+from components.storage.folders.stack_source import StackSource
 from components.swarm import Swarm
 
 from . import data_guard

@@ -4,20 +4,21 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from components.base import repeats
 from components.compose import ComposeError, StackSpec, secret_places
 from components.compose.model import services_by_name
-from components.images.lock_file import LockFile
+from components.images.versions.lock_file import LockFile
 from components.members.layout import SwarmLayout
-from components.mounted_folders import lab_keys
-from components.mounted_folders.image_mounts import ImageMounts
-from components.mounted_folders.review import Review, review
-from components.mounted_folders.stack_source import StackSource
 from components.names import login, one_machine
 from components.names.hostnames import Hostnames, Routed, Specs, adapted
 from components.names.proxy import Route
 from components.placement import diagnostics, dns_port, host_network, protection
-from components.project import repeats, run_options
+from components.project import run_options
 from components.project.hints import hint
+from components.storage.folders import lab_keys
+from components.storage.folders.image_mounts import ImageMounts
+from components.storage.folders.review import Review, review
+from components.storage.folders.stack_source import StackSource
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -8,9 +8,9 @@ import pulumi
 from pulumi.output import UNKNOWN
 
 from components.compose import StackSpec
-from components.compose.translation.filler import mark_of
+from components.compose.folders.filler import mark_of
 from components.dynamic import program_state
-from components.services.fingerprints import content_name, hashed_fields
+from components.services.specs.fingerprints import content_name, hashed_fields
 from components.state.stacks import DeployedStack
 
 from .placeholders import Placeholders

@@ -7,14 +7,14 @@ from typing import Any
 import pulumi
 import pulumi_docker as docker
 
+from components.base.argument_errors import ArgumentValueError
+from components.base.arguments import check_plain
 from components.compose import StackSpec
-from components.compose.build import users_by_build
-from components.images import image_lock
-from components.images.build_context import Context
-from components.images.image_lock import Lock
+from components.compose.keys.build import users_by_build
+from components.images.builds.build_context import Context
 from components.images.registry import Registry
-from components.project.argument_errors import ArgumentValueError
-from components.project.arguments import check_plain
+from components.images.versions import image_lock
+from components.images.versions.image_lock import Lock
 from components.storage.gates import Gate
 from components.swarm import Swarm
 

@@ -7,23 +7,23 @@ from typing import Any
 import pulumi
 
 from components.compose import Build, Service
-from components.compose.build import users_by_build
-from components.compose.data_folders import RELEASE_LABEL
+from components.compose.folders.data_folders import RELEASE_LABEL
 from components.compose.image_references import registry_of
+from components.compose.keys.build import users_by_build
 from components.compose.secret_marks import marked_values
-from components.images import image_lock
 from components.images.architecture import platforms_to_build
-from components.images.build_context import Context
-from components.images.build_secrets import secrets_in
-from components.images.built_image import BuiltImage, BuiltImageArgs
+from components.images.builds.build_context import Context
+from components.images.builds.build_secrets import secrets_in
+from components.images.builds.built_image import BuiltImage, BuiltImageArgs
 from components.images.cached_image import CachedImage
 from components.images.image import Image
 from components.images.image_cleanup import ImageCleanup, ImageCleanupProvider
-from components.images.image_lock import Lock
-from components.images.locked_images import LockedImages
 from components.images.registry import Registry
 from components.images.registry_login import header_for
 from components.images.registry_place import repository
+from components.images.versions import image_lock
+from components.images.versions.image_lock import Lock
+from components.images.versions.locked_images import LockedImages
 from components.placement.constraints import Node
 
 from .stack_scope import StackScope

@@ -11,11 +11,11 @@ import pulumi_docker as docker
 
 from components.compose import Content, Network, StackSpec
 from components.compose.identifiers import MARK_LABEL
-from components.services import marks
-from components.services.adoption import network_spec
-from components.services.docker_spec import ServiceReferences
 from components.services.early_start import EarlyStarts
-from components.services.fingerprints import content_name, fingerprint, network_suffix
+from components.services.specs import marks
+from components.services.specs.adoption import network_spec
+from components.services.specs.docker_spec import ServiceReferences
+from components.services.specs.fingerprints import content_name, fingerprint, network_suffix
 from components.state import retired
 from components.unrecorded.objects import Wanted
 

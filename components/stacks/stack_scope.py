@@ -9,7 +9,7 @@ import pulumi
 import pulumi_docker as docker
 
 from components.compose import StackSpec
-from components.services.docker_spec import Conceal
+from components.services.specs.docker_spec import Conceal
 from components.swarm import Swarm
 from components.unrecorded.free_name import free_name
 

@@ -12,32 +12,32 @@ from pulumi.output import UNKNOWN
 from components.compose import Service, secret_marks
 from components.dynamic import lab_lock
 from components.handover.claims import Claims
-from components.mounted_folders.last_deployment import image_record, storage_of
 from components.project import run_options
 from components.remote.swarm_objects import ServiceSpec
-from components.services import idle, spec_changes, spec_secrets, updating
-from components.services.adoption import idle_service
-from components.services.docker_spec import (
+from components.services.early_start import EarlyStart, EarlyStarts, may_start_early
+from components.services.readiness.ports import server_ports
+from components.services.readiness.start_order import when_started
+from components.services.readiness.startup_dependencies import later_names
+from components.services.specs import idle, spec_changes, spec_secrets, updating
+from components.services.specs.adoption import idle_service
+from components.services.specs.docker_spec import (
     ServiceReferences,
     scheduler_platforms,
     service_spec,
 )
-from components.services.early_start import EarlyStart, EarlyStarts, may_start_early
-from components.services.fingerprints import spec_digest, spec_parts
-from components.services.ports import server_ports
-from components.services.service_args import IGNORED, REPLACING, service_args
+from components.services.specs.fingerprints import spec_digest, spec_parts
+from components.services.specs.service_args import IGNORED, REPLACING, service_args
 from components.services.stack_order import in_dependency_order
-from components.services.start_order import when_started
-from components.services.startup_dependencies import later_names
+from components.storage.downgrades import downgrade_inputs
+from components.storage.folders.last_deployment import image_record, storage_of
 from components.storage.gates import Gate
+from components.storage.updates.admission import Decision
 from components.unrecorded.objects import Wanted
-from components.updates.admission import Decision
-from components.volumes import downgrade_inputs
 
-from . import rollout_restarts
 from .lost_transforms import watched
-from .rollout import Rollout
-from .rollout_args import RolloutArgs
+from .rollouts import rollout_restarts
+from .rollouts.rollout import Rollout
+from .rollouts.rollout_args import RolloutArgs
 from .stack_images import Images
 from .stack_objects import StackObjects
 from .stack_scope import StackScope

@@ -7,6 +7,7 @@ from typing import Any, TypeVar
 
 import pulumi
 
+from components.base.hook_threads import in_thread
 from components.compose import Network, Service, StackSpec
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.compose.model import services_by_name
@@ -17,7 +18,6 @@ from components.handover.claims import Claims
 from components.handover.held_spec import OldNetworks
 from components.handover.services import HandoverProps
 from components.handover.unfinished import Watch, left_stopped
-from components.project.hook_threads import in_thread
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import manager_of, update_spec
 from components.run import shared

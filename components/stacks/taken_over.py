@@ -13,14 +13,14 @@ import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource
 from pulumi.output import UNKNOWN
 
+from components.base.errors import CloudletError
 from components.compose.identifiers import MARK_LABEL, NAMESPACE_LABEL
 from components.compose.units import whole_numbers
 from components.dynamic import echo
-from components.project.errors import CloudletError
 from components.pulumi_compat import without_source_positions
 from components.remote.swarm_api import Access, manager_of
 from components.services import leftovers
-from components.services.adoption import can_adopt
+from components.services.specs.adoption import can_adopt
 from components.unrecorded import sweep
 from components.unrecorded.objects import Wanted
 

@@ -11,9 +11,9 @@ from components.compose import Logging
 from components.compose.identifiers import IMAGE_LABEL
 from components.compose.model import Healthcheck
 from components.remote.swarm_objects import HealthSpec, ServiceSpec
-from components.services.drift import value_at
-from components.services.fingerprints import is_plain_part
-from components.services.spec_secrets import path_of, texts, texts_of
+from components.services.specs.drift import value_at
+from components.services.specs.fingerprints import is_plain_part
+from components.services.specs.spec_secrets import path_of, texts, texts_of
 
 
 def free_texts(spec: ServiceSpec) -> set[str]:

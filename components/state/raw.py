@@ -4,7 +4,7 @@ import json
 from dataclasses import dataclass
 from typing import Any, Final, Generic, Never, NewType, Protocol, TypeVar, cast
 
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
 
 # Opaque, so that pyright refuses code that indexes a resource instead of asking a record.
 SavedResource = NewType("SavedResource", object)

@@ -7,8 +7,8 @@ from typing import Any
 
 import pulumi
 
+from components.base.retries import attempts
 from components.dynamic import Provider
-from components.project.retries import attempts
 from components.pulumi_compat import recorded_inputs
 from components.remote.engine_api import EngineError
 from components.remote.swarm_api import manager_of, update_spec

@@ -19,9 +19,9 @@ from pathlib import Path
 from threading import Lock
 from typing import Any
 
+from components.base.errors import CloudletError
+from components.base.processes import capture
 from components.project import run_options
-from components.project.errors import CloudletError
-from components.project.processes import capture
 from components.run import shared
 
 from . import migration

@@ -9,8 +9,8 @@ from typing import Any
 
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.project.hints import hint
-from components.services.spec_changes import is_traced, recorded_secrets, texts_by_setting
-from components.services.spec_secrets import texts
+from components.services.specs.spec_changes import is_traced, recorded_secrets, texts_by_setting
+from components.services.specs.spec_secrets import texts
 
 from .records import Props, Saved
 from .stacks import DeployedService

@@ -12,7 +12,7 @@ from typing import Any
 from components.dynamic import revisions
 from components.dynamic.props import REPLACED, UNSETTLED
 from components.images.image import RESTORED
-from components.volumes.scan_model import MOVING
+from components.storage.volumes.scan_model import MOVING
 
 from . import swarms
 from .phones import DeployedPhone, PhoneComponent

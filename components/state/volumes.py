@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from components.compose.model import UNKNOWN_DEFINITION, ImageVolumes, Service
-from components.images import dockerfile_volumes
+from components.images.builds import dockerfile_volumes
 
 DockerfileReader = Callable[[str, str, Mapping[str, str]], tuple[str, list[str]]]
 

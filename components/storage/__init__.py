@@ -1,1 +1,4 @@
-"""Wires the decisions of `volumes` and `mounted_folders` into a Pulumi program, before services."""
+"""The applications' data, with a folder for each feature.
+
+The modules here create the Pulumi resources for that data, and the gates that its services await.
+"""

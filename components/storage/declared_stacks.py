@@ -9,9 +9,9 @@ from collections.abc import Collection
 
 import pulumi
 
+from components.base.argument_errors import ArgumentValueError
+from components.base.polling import Deadline
 from components.compose import StackSpec
-from components.project.argument_errors import ArgumentValueError
-from components.project.polling import Deadline
 from components.pulumi_compat import has_raised, is_in_blocking_call
 
 # A blocking call of the program may itself wait for the swarm, which waits for the volumes.

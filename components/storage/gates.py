@@ -15,33 +15,33 @@ from typing import Any, Protocol
 import pulumi
 
 from components import pulumi_compat
+from components.base.errors import CloudletError
+from components.base.hook_threads import in_thread
 from components.compose import StackSpec
+from components.compose.identifiers import PROXY_STACKS
 from components.history import notes
-from components.images.image_facts import Registries
-from components.images.lock_file import LockFile, unfinished
-from components.mounted_folders.importer import Manager
-from components.names import proxy
+from components.images.versions.image_facts import Registries
+from components.images.versions.lock_file import LockFile, unfinished
 from components.placement import writers
 from components.project import run_limit, run_log, run_options
-from components.project.errors import CloudletError
 from components.project.hints import hint
-from components.project.hook_threads import in_thread
 from components.remote import host_cache
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import manager_of
 from components.services.stack_order import StackOrder, in_dependency_order
-from components.updates.admission import Admission, Decision
-from components.updates.swarm_lab import Site
-from components.volumes import downgrade_inputs
-from components.volumes.downgrade_check import DowngradeCheck, Ruling
-from components.volumes.version_model import PlannedService
-from components.volumes.volume_homes import Volumes
-from components.volumes.volume_labels import VolumeLabels
 
-from . import folder_gate
 from .cluster import Cluster
-from .folder_gate import FolderGate, pinned_volumes
+from .downgrades import downgrade_inputs
+from .downgrades.downgrade_check import DowngradeCheck, Ruling
+from .downgrades.version_model import PlannedService
+from .folders import folder_gate
+from .folders.folder_gate import FolderGate, pinned_volumes
+from .folders.importer import Manager
 from .in_program import logger, resolved
+from .updates.admission import Admission, Decision
+from .updates.swarm_lab import Site
+from .volumes.volume_homes import Volumes
+from .volumes.volume_labels import VolumeLabels
 
 # A stack that has waited for a different one is registered within this time.
 _REGISTRATION_SECONDS = 1.0
@@ -423,4 +423,4 @@ def _write_question(text: str) -> None:
 
 
 def _has_versions(spec: StackSpec) -> bool:
-    return spec.name not in proxy.STACKS and downgrade_inputs.has_data(spec)
+    return spec.name not in PROXY_STACKS and downgrade_inputs.has_data(spec)

@@ -8,10 +8,10 @@ from collections.abc import Collection, Iterable, Iterator
 
 import pulumi
 
+from components.base.hook_threads import in_thread
 from components.compose import StackSpec
 from components.dynamic import program_state
 from components.project import run_options
-from components.project.hook_threads import in_thread
 from components.state import identities
 from components.state.storage import DeployedVolumes
 

@@ -10,11 +10,12 @@ from pulumi.runtime import settings
 from components import pulumi_compat
 from components.dynamic import program_state
 from components.images.declared_volumes import DeclaredVolumes
-from components.mounted_folders import last_deployment, releases
-from components.mounted_folders.image_mounts import ImageMounts
-from components.mounted_folders.receipts import Receipts
 from components.project.folder import lab_folder
 from components.state.records import Record
+
+from .folders import last_deployment, releases
+from .folders.image_mounts import ImageMounts
+from .folders.receipts import Receipts
 
 
 def image_mounts(

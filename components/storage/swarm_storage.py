@@ -15,9 +15,8 @@ from components.compose import StackSpec
 from components.compose.secret_marks import marked_values
 from components.config.resolving import default_backup
 from components.dynamic import aliases
-from components.images.image_facts import Registries
-from components.images.lock_file import LockFile
-from components.phones.copy_places import commands, declared
+from components.images.versions.image_facts import Registries
+from components.images.versions.lock_file import LockFile
 from components.placement.groups import VolumeGroup, folder_groups, volume_groups
 from components.project import run_limit
 from components.pulumi_compat import without_source_positions
@@ -25,15 +24,18 @@ from components.services.stack_order import StackOrder
 from components.state import identities
 from components.state.records import Record, Records, Saved
 from components.state.storage import DeployedFolderLabels, DeployedVolumeLabels, DeployedVolumes
-from components.volumes.copies import CopiesArgs
-from components.volumes.folder_labels import FolderLabels
-from components.volumes.volume_homes import Volumes
-from components.volumes.volume_labels import VolumeLabels
 
-from . import backups, failover, left_volumes
-from .backups import Backups
+from . import left_volumes
+from .backups import swarm_backups
+from .backups.backup_destinations import commands, declared
+from .backups.scheduled_backups import CopiesArgs
+from .backups.swarm_backups import Backups
 from .cluster import Cluster
+from .failover import swarm_failover
 from .gates import Gate, GatedStack, Gates, Homes
+from .volumes.folder_labels import FolderLabels
+from .volumes.volume_homes import Volumes
+from .volumes.volume_labels import VolumeLabels
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -99,7 +101,7 @@ class Storage:
         if not self._swarm.stacks.may_lack_stacks:
             name, swarm_id = f"{self._prefix}volumes", self._swarm.access.swarm_id
             left_volumes.warn(name, self._parent, swarm_id, self._swarm.stacks.specs.values())
-        is_unneeded = self._args.backup_is_default and not await backups.are_needed(
+        is_unneeded = self._args.backup_is_default and not await swarm_backups.are_needed(
             self._swarm, self._specs
         )
         with without_source_positions():
@@ -189,7 +191,7 @@ class Storage:
 
     def _labels(self, groups: Sequence[VolumeGroup], volumes: Volumes) -> VolumeLabels:
         swarm, args = self._swarm, self._args
-        standbys = failover.make(swarm, volumes, groups, args.stores, args.ssh_places)
+        standbys = swarm_failover.make(swarm, volumes, groups, args.stores, args.ssh_places)
         # The record also has the volumes of removed stacks.
         used = {volume for group in groups for volume in group.volumes}
         return VolumeLabels(
@@ -210,7 +212,7 @@ class Storage:
         swarm, args = self._swarm, self._args
         settings, ssh_places = args.backup, args.ssh_places
         if args.backup_is_default and not settings:
-            settings, ssh_places = backups.default_settings(swarm.phones, default_backup())
+            settings, ssh_places = swarm_backups.default_settings(swarm.phones, default_backup())
         if not settings:
             return Backups()
         planned = args.plan.order if args.plan else ()
@@ -223,4 +225,4 @@ class Storage:
             )
             for name, own in settings.items()
         }
-        return backups.make(swarm, settings, ssh_places, self._prefix, self._parent)
+        return swarm_backups.make(swarm, settings, ssh_places, self._prefix, self._parent)

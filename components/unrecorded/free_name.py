@@ -10,9 +10,9 @@ from typing import Any
 
 import pulumi
 
+from components.base.hook_threads import in_thread
 from components.dynamic import program_state
 from components.project.hints import hint
-from components.project.hook_threads import in_thread
 from components.remote.docker_ssh import start_control_master
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of

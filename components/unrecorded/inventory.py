@@ -9,14 +9,14 @@ from typing import Any, TypeVar, cast
 import pulumi
 from pulumi.output import UNKNOWN
 
+from components.base.hook_threads import in_thread
 from components.compose import Content, StackSpec
 from components.dynamic import program_state
 from components.handover import name_plan, network_plan
 from components.project import run_limit
-from components.project.hook_threads import in_thread
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import Access, manager_of
-from components.services import marks
+from components.services.specs import marks
 from components.state import identities
 from components.state.records import Saved
 from components.state.stacks import DeployedService, DockerObject

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Self, TypedDict
 
-from components.services import marks
+from components.services.specs import marks
 from components.state.records import Saved
 from components.state.stacks import DeployedFixedNames, DeployedStack
 

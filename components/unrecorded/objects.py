@@ -7,9 +7,9 @@ from typing import Any, Self
 
 from components.compose import Content, Network, Service, StackSpec
 from components.compose.identifiers import NAMESPACE_LABEL
-from components.services import marks
-from components.services.adoption import is_same_network, network_spec
-from components.services.fingerprints import content_name
+from components.services.specs import marks
+from components.services.specs.adoption import is_same_network, network_spec
+from components.services.specs.fingerprints import content_name
 from components.state.records import Saved
 from components.state.stacks import (
     DeployedDrain,

@@ -5,7 +5,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterable
 
-from components.project.polling import wait_until
+from components.base.polling import wait_until
 
 from .advice import UP, RoundError
 from .desk import switch_failover

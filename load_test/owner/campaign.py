@@ -11,8 +11,8 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.simulator import commands as simulator
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.topology import SimulatedLab
+from components.base.polling import wait_until
 from components.project.hints import DEFAULT_STACK, hint, simulator_hint
-from components.project.polling import wait_until
 
 from ..run import new_folder  # noqa: TID252  pip installs the package under a different name
 from .actions import Actions

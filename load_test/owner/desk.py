@@ -16,11 +16,11 @@ import yaml
 
 from cloudlet.operations.prompts import PASSPHRASE
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
+from cloudlet.pulumi_run.environment import PASSPHRASES, pulumi_environment
 from cloudlet.simulator import configuration
 from cloudlet.simulator.topology import PHONES, SimulatedLab
-from cloudlet.toolchain.environment import PASSPHRASES, pulumi_environment
-from cloudlet.toolchain.layout import current_layout
-from components.project.polling import Deadline, clock
+from components.base.polling import Deadline, clock
+from components.project.layout import current_layout
 from components.project.run_log import CONFIG_FILE
 
 from .advice import CommandReply, RoundError, Words

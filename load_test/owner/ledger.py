@@ -8,7 +8,7 @@ from itertools import combinations, pairwise
 from typing import NamedTuple
 
 NANO = 10**9
-# The timers of components/failover/state.py, in ticks.
+# The timers of components/storage/failover/program/state.py, in ticks.
 PERIOD, LEASE = 6, 8
 # The manual's limit for a transfer does not shrink with the tick.
 TRANSFER_SECONDS = 30

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from components.project.polling import wait_until
+from components.base.polling import wait_until
 
 from . import advice, releases
 from .advice import ANY, PUT_BACK, SWITCH_ON, UP, WAIT, CommandReply, NextStep, RoundError, Words

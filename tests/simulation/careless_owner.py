@@ -3,9 +3,10 @@
 from datetime import UTC, datetime
 from types import SimpleNamespace
 
+from cloudlet.operations.backup import put_back, volume_restore
 from cloudlet.operations.backup.archive import BackupVolume
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.volumes import delete, put_back, volume_restore
+from cloudlet.operations.volumes import delete
 
 from .disk import SERVICE, STACK, VOLUME
 from .owner import Owner

@@ -8,16 +8,16 @@ import re
 from contextlib import nullcontext
 
 from cloudlet.operations.backup.archive import BackupVolume
-from components.failover import requests
-from components.failover.agent import Agent
-from components.failover.interfaces import FailoverError, World
-from components.failover.replication import SEEDED
-from components.failover.state import HardState, StackSettings, Timers
 from components.placement.constraints import Node
 from components.placement.groups import meets
 from components.remote import swarm_api
 from components.remote.ssh import PhoneError, UnreachableError
-from components.volumes import failover
+from components.storage.failover import failover_resources
+from components.storage.failover.program import requests
+from components.storage.failover.program.agent import Agent
+from components.storage.failover.program.interfaces import FailoverError, World
+from components.storage.failover.program.replication import SEEDED
+from components.storage.failover.program.state import HardState, StackSettings, Timers
 
 from .disk import SERVICE, STACK, VOLUME, Files
 from .docker_api import Engine
@@ -120,7 +120,7 @@ class Computer:
 
     def install(self, props, name):
         try:
-            phone = self.reach(failover._hosts(props)[name])
+            phone = self.reach(failover_resources._hosts(props)[name])
         except UnreachableError:
             return False
         names, own = [*props["phones"]], props["stacks"][STACK]

@@ -5,9 +5,9 @@
 
 from dataclasses import dataclass, replace
 
-from components.failover.interfaces import LIVE, FailoverError
-from components.failover.replication import LATEST
-from components.failover.state import HardState, SoftState
+from components.storage.failover.program.interfaces import LIVE, FailoverError
+from components.storage.failover.program.replication import LATEST
+from components.storage.failover.program.state import HardState, SoftState
 
 from .loop import sleep
 

@@ -3,8 +3,8 @@
 from copy import deepcopy
 
 from components.compose.identifiers import NAMESPACE_LABEL, PHONE_LABEL, VOLUME_LABEL
-from components.failover.record import Record
 from components.remote.engine_api import EngineError, NoLeaderError
+from components.storage.failover.program.record import Record
 
 from .disk import STACK, VOLUME, Files
 from .service import service_spec

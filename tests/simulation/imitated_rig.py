@@ -2,7 +2,7 @@
 
 from unittest.mock import Mock
 
-from components.failover.interfaces import FailoverError
+from components.storage.failover.program.interfaces import FailoverError
 
 from . import contract
 from .disk import Files

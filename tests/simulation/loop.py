@@ -4,7 +4,7 @@ from collections import deque
 from heapq import heappop, heappush
 from types import coroutine
 
-from components.failover.interfaces import FailoverError
+from components.storage.failover.program.interfaces import FailoverError
 
 
 @coroutine

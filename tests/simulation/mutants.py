@@ -5,13 +5,15 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 from cloudlet.operations.volumes import in_place, running_images
-from components.failover.live_data import LiveData
-from components.failover.protocol import StateMachine
-from components.failover.state import DRAINED
 from components.remote.ssh import PhoneError
-from components.updates.swarm_lab import SwarmLab
-from components.volumes import abandoned, decision, image_records, switching, version_check
-from components.volumes.scan_model import Kind, VolumeScan
+from components.storage.downgrades import abandoned, image_records, version_check
+from components.storage.failover import switching
+from components.storage.failover.program.live_data import LiveData
+from components.storage.failover.program.protocol import StateMachine
+from components.storage.failover.program.state import DRAINED
+from components.storage.updates.swarm_lab import SwarmLab
+from components.storage.volumes import decision
+from components.storage.volumes.scan_model import Kind, VolumeScan
 
 from . import rules, versions
 from .disk import STACK

@@ -8,20 +8,20 @@ from collections import Counter
 from types import SimpleNamespace
 
 from cloudlet.operations.errors import OperationError
+from cloudlet.operations.failover import switchover as failover_command
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.operations.volumes import failover as failover_command
 from cloudlet.operations.volumes import homes, move
 from components.dynamic import changed_keys
 from components.placement.groups import VolumeGroup
 from components.project import run_options
 from components.remote.ssh import Host, PhoneError
 from components.state import state_edits
-from components.updates.steps import UpdateError
-from components.volumes import image_records
-from components.volumes.failover import FailoverProvider, StandbyProvider
-from components.volumes.scan_model import HomeError
-from components.volumes.volume_homes import VolumesProvider
-from components.volumes.volume_labels import VolumeLabelsProvider
+from components.storage.downgrades import image_records
+from components.storage.failover.failover_resources import FailoverProvider, StandbyProvider
+from components.storage.updates.steps import UpdateError
+from components.storage.volumes.scan_model import HomeError
+from components.storage.volumes.volume_homes import VolumesProvider
+from components.storage.volumes.volume_labels import VolumeLabelsProvider
 
 from .computer import Computer, KilledError
 from .disk import STACK, VOLUME

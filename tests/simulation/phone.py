@@ -3,10 +3,15 @@
 from dataclasses import dataclass
 from types import coroutine
 
-from components.failover import requests
-from components.failover.agent import Agent
-from components.failover.interfaces import STALL_SECONDS, FailoverError, PeerUnreachableError, World
-from components.failover.state import SoftState
+from components.storage.failover.program import requests
+from components.storage.failover.program.agent import Agent
+from components.storage.failover.program.interfaces import (
+    STALL_SECONDS,
+    FailoverError,
+    PeerUnreachableError,
+    World,
+)
+from components.storage.failover.program.state import SoftState
 
 from .disk import Memory, Store, Volumes
 from .loop import Process, Scheduler, sleep

@@ -1,7 +1,7 @@
 """Docker Swarm: Raft's record, the states of the nodes, and the one task of the service."""
 
-from components.failover.interfaces import FailoverError
-from components.failover.record import Record
+from components.storage.failover.program.interfaces import FailoverError
+from components.storage.failover.program.record import Record
 
 from .disk import Files
 from .loop import sleep

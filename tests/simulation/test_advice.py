@@ -9,15 +9,16 @@ from unittest.mock import Mock, patch
 import pytest
 
 from cloudlet import lifecycle
+from cloudlet.errors import SetupError
+from cloudlet.lab_file.lab_location import plain_state_file
+from cloudlet.operations.failover import standbys
 from cloudlet.operations.swarm import recover
-from cloudlet.operations.volumes import delete, standbys
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.layout import Layout
-from cloudlet.toolchain.project import plain_state_file
+from cloudlet.operations.volumes import delete
 from components.compose.identifiers import PHONE_LABEL
-from components.failover.interfaces import FailoverError
+from components.project.layout import Layout
 from components.services import holds
-from components.volumes import standby, switching
+from components.storage.failover import standby, switching
+from components.storage.failover.program.interfaces import FailoverError
 from tests.advised import advised, arguments
 from tests.simulation import search
 from tests.simulation.careless_owner import CarelessOwner
@@ -444,7 +445,7 @@ def test_the_data_outlasts_the_down_that_clean_asks_for(owner, tmp_path, monkeyp
     monkeypatch.setattr(lifecycle, "is_simulated", lambda _: False)
     layout = Layout(root=tmp_path)
     (file := plain_state_file(layout.state, "cloudlet", "school")).parent.mkdir(parents=True)
-    with pytest.raises(ToolchainError) as refusal:
+    with pytest.raises(SetupError) as refusal:
         clean()
     follow(owner, str(refusal.value), "first run ``", lab="school")
     assert (clean(), file.exists()) == (0, False)

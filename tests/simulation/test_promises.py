@@ -2,7 +2,7 @@
 
 import pytest
 
-from components.failover.record import NOBODY, Record
+from components.storage.failover.program.record import NOBODY, Record
 from tests.simulation import faults, mutants
 from tests.simulation.disk import VOLUME
 from tests.simulation.loop import sleep

@@ -2,7 +2,7 @@
 
 import pytest
 
-from components.failover.record import NOBODY
+from components.storage.failover.program.record import NOBODY
 from tests.simulation import faults
 from tests.simulation.steps import homes, strike, until
 

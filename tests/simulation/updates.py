@@ -5,14 +5,14 @@ from dataclasses import replace
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.updates import journals
-from components.failover.interfaces import FailoverError
-from components.images.update_record import Stage
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
+from components.images.versions.update_record import Stage
 from components.remote.ssh import PhoneError
-from components.updates import journal, services, steps
-from components.updates.attempt import Attempt
-from components.updates.journal import Journal
-from components.updates.swarm_lab import Site, SwarmLab
+from components.storage.failover.program.interfaces import FailoverError
+from components.storage.updates import journal, services, steps
+from components.storage.updates.attempt import Attempt
+from components.storage.updates.journal import Journal
+from components.storage.updates.swarm_lab import Site, SwarmLab
 
 from .disk import STACK, VOLUME
 from .rules import RuleError
@@ -55,7 +55,7 @@ class Updates:
     def now(self):
         return int(self._lab.time())
 
-    # The rollout of components/stacks/rollout.py, in its Trial.
+    # The rollout of components/stacks/rollouts/rollout.py, in its Trial.
 
     def try_out(self, plan, roll_out):
         attempt = Attempt(plan=plan, site=self.site)

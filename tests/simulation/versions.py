@@ -13,15 +13,15 @@ from unittest.mock import patch
 
 from cloudlet.operations.errors import OperationError
 from components import compose
-from components.images.update_record import Update
+from components.images.versions.update_record import Update
 from components.placement.pipeline import Ingress, place
 from components.project import run_options
-from components.updates.admission import Admission
-from components.volumes import image_records
-from components.volumes.downgrade_check import DowngradeCheck
-from components.volumes.image_history import ImageOrigin
-from components.volumes.scan_model import HomeError
-from components.volumes.version_model import Downgrade, PlannedService
+from components.storage.downgrades import image_records
+from components.storage.downgrades.downgrade_check import DowngradeCheck
+from components.storage.downgrades.image_history import ImageOrigin
+from components.storage.downgrades.version_model import Downgrade, PlannedService
+from components.storage.updates.admission import Admission
+from components.storage.volumes.scan_model import HomeError
 
 from .disk import SERVICE, STACK, VOLUME
 from .rules import NEVER_EMPTY, RuleError

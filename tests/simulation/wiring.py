@@ -7,17 +7,20 @@ from unittest.mock import patch
 
 from cloudlet.operations.backup import archive
 from cloudlet.operations.volumes import homes, volume_files
-from components.project import hints, polling
+from components.base import polling
+from components.project import hints
 from components.remote import parallel
-from components.updates import services, watching
-from components.updates.swarm_lab import SwarmLab
-from components.volumes import failover, image_records, on_phones, replacing
+from components.storage.downgrades import image_records
+from components.storage.failover import failover_resources
+from components.storage.updates import services, watching
+from components.storage.updates.swarm_lab import SwarmLab
+from components.storage.volumes import on_phones, replacing
 
 # The modules whose clock, threads, connections and output are imitated.
 PACKAGES = (
-    "components.volumes.",
+    "components.storage.volumes.",
     "cloudlet.operations.volumes.",
-    "components.updates.data",
+    "components.storage.updates.data",
 )
 
 
@@ -77,7 +80,7 @@ class Wiring:
             (parallel, "Thread", _same_thread),
             # The "file" of a backup is its volume's files.
             (archive, "contents", lambda file, _, wanted: [(it, [[file.copy()]]) for it in wanted]),
-            (failover, "_install", self._method("install")),
+            (failover_resources, "_install", self._method("install")),
             *((volume_files, name, self._method(name)) for name in transfers),
             (replacing, "stage_from", self._method("stage_from")),
             (watching, "watch", self._method("watch")),

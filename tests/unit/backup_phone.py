@@ -14,13 +14,13 @@ from fake_phone import FakePhone
 from needed_programs import needed
 from pydantic import SecretStr
 
-from cloudlet.operations.volumes import backup_status, copy_restore
+from cloudlet.operations.backup import backup_status, scheduled_restore
 from cloudlet.program.inputs import backup_args
 from components.config import BackupConfig
-from components.phones import copy_places
 from components.remote.ssh import Host, PhoneError
-from components.volumes import backup_lineage, on_phones
-from components.volumes import copies as installer
+from components.storage.backups import backup_destinations, backup_lineage
+from components.storage.backups import scheduled_backups as installer
+from components.storage.volumes import on_phones
 from tests.unit.operations_samples import phone as configured
 
 EVERY = 3600
@@ -215,7 +215,9 @@ class BackupPhone:
             backup_lineage.accept(self.host, volume)
 
     def report(self):
-        return backup_status.parse(self.name, self.fake.succeeds(copy_places.READ_SCRIPT, "report"))
+        return backup_status.parse(
+            self.name, self.fake.succeeds(backup_destinations.READ_SCRIPT, "report")
+        )
 
     def problems(self):
         report = self.report()
@@ -225,13 +227,13 @@ class BackupPhone:
         ]
 
     def backups(self, volume):
-        printed = self.fake.succeeds(copy_places.READ_SCRIPT, "list", volume)
-        return copy_restore.parse(volume, printed)
+        printed = self.fake.succeeds(backup_destinations.READ_SCRIPT, "list", volume)
+        return scheduled_restore.parse(volume, printed)
 
     def files(self, volume, at=""):
         """The files of the backup that `restore` would take."""
-        chosen = self.backups(volume).last(copy_places.parse_time(at) if at else None)
-        name = f"*/{volume}/{copy_places.parse_time(chosen.time).timestamp():.0f}.tar"
+        chosen = self.backups(volume).last(backup_destinations.parse_time(at) if at else None)
+        name = f"*/{volume}/{backup_destinations.parse_time(chosen.time).timestamp():.0f}.tar"
         with tarfile.open(next(self.servers.glob(name))) as tar:
             return {
                 it.name[2:]: tar.extractfile(it).read()

@@ -8,13 +8,13 @@ from pathlib import Path
 
 import yaml
 
+from cloudlet.lab_file import lab_drafts
 from cloudlet.operations.catalogue.install import install
 from cloudlet.operations.configuration.add import add
 from cloudlet.operations.configuration.lab_edit import LabEdit
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.program import stack_files
-from cloudlet.toolchain import lab_drafts
-from components.project.user_files import read_yaml
+from components.base.user_files import read_yaml
 
 LAB = {
     "phones": {"phone-1": {"address": "10.0.0.1", "role": "manager"}},

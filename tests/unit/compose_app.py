@@ -8,8 +8,8 @@ import yaml
 from file_trees import write
 
 from components.compose import load_compose
-from components.mounted_folders import last_deployment
-from components.mounted_folders.app_folder import AppFolder
+from components.storage.folders import last_deployment
+from components.storage.folders.app_folder import AppFolder
 
 LARGE = os.urandom(1_100_000)
 SQLITE = b"SQLite format 3\0"

@@ -22,10 +22,10 @@ from pathlib import Path
 from typing import Any
 
 from components.compose import ComposeError, Origin, Service, StackSpec, load_compose
-from components.compose.data_folders import RELEASE_LABEL, RELEASE_SUFFIX, key_of
+from components.compose.folders.data_folders import RELEASE_LABEL, RELEASE_SUFFIX, key_of
 from components.compose.templates import ESCAPED
 from components.config.fields import compose_files
-from components.mounted_folders.app_folder import AppFolder
+from components.storage.folders.app_folder import AppFolder
 from tests.unit import compose_projects, compose_settings
 
 GOLDEN = Path(__file__).parents[1] / "golden" / "applications"

@@ -8,7 +8,7 @@ from typing import Any
 
 from hypothesis import strategies as st
 
-from components.compose import published
+from components.compose.checks import published
 from tests.unit.compose_goldens import cases
 
 # The same characters as Hypothesis' default, for which a new clone needs seconds.

@@ -13,7 +13,8 @@ from fake_phone import SHELLS, FakePhone
 from pulumi.runtime.settings import SETTINGS
 
 from cloudlet.operations.configuration import use
-from components.project import polling, run_log
+from components.base import polling
+from components.project import run_log
 from components.project.folder import SOURCE
 from components.project.hints import LAB
 from components.project.selection import SELECTION_FILE

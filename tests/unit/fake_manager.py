@@ -11,7 +11,8 @@ import pytest
 
 from components.images import image
 from components.remote.engine_api import EngineError
-from components.stacks import external, rollout
+from components.stacks import external
+from components.stacks.rollouts import rollout
 
 ACCESS = {"managers": [], "swarm_id": "s"}
 

@@ -25,7 +25,8 @@ _MOUNTS = (
 
 
 def shrink_limits(set_attribute=setattr):
-    from components.compose import files, load_compose  # noqa: F401, PLC0415
+    from components.compose import load_compose  # noqa: F401, PLC0415
+    from components.compose.keys import files  # noqa: F401, PLC0415
 
     for name, module in [*sys.modules.items()]:
         if name.startswith("components.compose.translation"):
@@ -92,8 +93,8 @@ def add_repository(app, seed):
 def _plan(app, deployed, *, is_inferred):
     """Plans the application after the plan ``deployed``, and describes the result."""
     from components.compose import ComposeError, load_compose  # noqa: PLC0415
-    from components.mounted_folders import last_deployment  # noqa: PLC0415
-    from components.mounted_folders.app_folder import AppFolder  # noqa: PLC0415
+    from components.storage.folders import last_deployment  # noqa: PLC0415
+    from components.storage.folders.app_folder import AppFolder  # noqa: PLC0415
 
     known = dict(last_deployment.parse(deployed.get("state", ())).folders)
     for volume, folder in known.items():

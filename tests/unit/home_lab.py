@@ -8,7 +8,7 @@ from recorder import run
 
 from cloudlet.program import inputs, resources
 from components.phone import Phone
-from components.services.docker_spec import ServiceReferences, service_spec
+from components.services.specs.docker_spec import ServiceReferences, service_spec
 from components.services.stack_order import arrange
 
 PHONES = {

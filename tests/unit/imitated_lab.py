@@ -25,42 +25,43 @@ from cloudlet.operations.updates import pages
 from cloudlet.operations.updates.running_lab import RunningLab, RunningStack
 from cloudlet.operations.updates.versions import locked
 from cloudlet.operations.volumes import homes
+from components.base.errors import CloudletError
 from components.compose import load_compose
-from components.compose.data_folders import FolderRole
+from components.compose.folders.data_folders import FolderRole
 from components.compose.identifiers import (
     NAMESPACE_LABEL,
     OWNER_STOPPED_LABEL,
     PHONE_LABEL,
     VOLUME_LABEL,
 )
-from components.images import image_lock, lock_file
-from components.images.image_facts import Registries
 from components.images.upstream import NotFoundError, Upstream
-from components.mounted_folders import first_copy, last_deployment, source
-from components.mounted_folders.app_folder import AppFolder
-from components.mounted_folders.importer import Importer
-from components.mounted_folders.mirroring import Mirror
-from components.mounted_folders.receipts import Receipts
+from components.images.versions import image_lock, lock_file
+from components.images.versions.image_facts import Registries
 from components.placement.groups import volume_groups
 from components.placement.pipeline import Ingress, place
 from components.project import run_options
-from components.project.errors import CloudletError
 from components.project.own_program import record_in_code
 from components.project.run_options import RunOptions
 from components.remote import engine_api, scripts, ssh, swarm_api
 from components.remote.engine_api import EngineError
 from components.remote.ssh import Host, PhoneError, UnreachableError
 from components.run import begin_run
-from components.services import holds, stack_order, stopping, waiting
+from components.services import holds, stack_order, stopping
+from components.services.readiness import waiting
+from components.storage.downgrades import downgrade_check, downgrade_inputs
+from components.storage.downgrades.downgrade_check import DowngradeCheck
+from components.storage.folders import first_copy, last_deployment, source
+from components.storage.folders.app_folder import AppFolder
+from components.storage.folders.folder_record import FolderRecord
+from components.storage.folders.importer import Importer
+from components.storage.folders.mirroring import Mirror
+from components.storage.folders.receipts import Receipts
 from components.storage.gates import with_dependents
-from components.updates import attempt, journal, pulling, services, watching
-from components.updates.admission import Admission, Decision
-from components.updates.swarm_lab import Site
-from components.updates.trial import taking_part
-from components.volumes import downgrade_check, downgrade_inputs
-from components.volumes.downgrade_check import DowngradeCheck
-from components.volumes.folder_record import FolderRecord
-from components.volumes.volume_homes import VolumesProvider
+from components.storage.updates import attempt, journal, pulling, services, watching
+from components.storage.updates.admission import Admission, Decision
+from components.storage.updates.swarm_lab import Site
+from components.storage.updates.trial import taking_part
+from components.storage.volumes.volume_homes import VolumesProvider
 from tests.unit.compose_app import ROLLOUT
 
 SERVICE_LABEL = "com.docker.swarm.service.name"

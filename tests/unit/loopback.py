@@ -5,7 +5,7 @@ import subprocess
 import threading
 from contextlib import contextmanager
 
-from components.project.polling import wait_until
+from components.base.polling import wait_until
 
 
 def free_port():

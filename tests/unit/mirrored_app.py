@@ -16,12 +16,12 @@ from volume_phone import with_volumes
 from wired_phone import WiredPhone
 
 from cloudlet.operations.files import arguments, copying, unpacking
-from components.compose.translation import filler
-from components.mounted_folders import first_copy, importer, staging
-from components.mounted_folders.mirroring import Consent
-from components.mounted_folders.receipts import Receipts
+from components.compose.folders import filler
 from components.remote.ssh import connect
-from components.volumes.scan_model import Copy
+from components.storage.folders import first_copy, importer, staging
+from components.storage.folders.mirroring import Consent
+from components.storage.folders.receipts import Receipts
+from components.storage.volumes.scan_model import Copy
 from tests.unit.needed_programs import needed
 
 

@@ -1,4 +1,4 @@
-"""Finds the programs that toolchain/test-programs.sh gets for the tests."""
+"""Finds the programs that tools/test-programs.sh gets for the tests."""
 
 from __future__ import annotations
 

@@ -34,10 +34,10 @@ from components.project.own_program import record_in_code
 from components.remote import logins, streams
 from components.remote.ssh import Host, PhoneError
 from components.run import begin_run
-from components.services import waiting
-from components.services.docker_spec import ServiceReferences, service_spec
-from components.volumes import volume_labels
-from components.volumes.volume_homes import VolumesProvider
+from components.services.readiness import waiting
+from components.services.specs.docker_spec import ServiceReferences, service_spec
+from components.storage.volumes import volume_labels
+from components.storage.volumes.volume_homes import VolumesProvider
 from tests.advised import advised, arguments
 from tests.unit.compose_app import ROLLOUT
 from tests.unit.imitated_lab import SERVICE_LABEL, ImitatedLab, Machine

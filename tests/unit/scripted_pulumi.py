@@ -1,7 +1,7 @@
 """A project whose `pulumi` is a script of the test."""
 
 from cloudlet import project
-from cloudlet.toolchain.project import plain_state_file
+from cloudlet.lab_file.lab_location import plain_state_file
 from components.project.folder import SOURCE
 from components.project.hints import LAB
 

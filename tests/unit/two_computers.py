@@ -16,7 +16,7 @@ from file_trees import write
 from mirrored_app import App, files_in, on_phone
 
 from components.remote.ssh import PhoneError
-from components.volumes import on_phones
+from components.storage.volumes import on_phones
 
 STEPS = 10
 VOLUMES = {"d": "app_dir-d", "data": "app_dir-data"}

@@ -5,9 +5,9 @@ from dataclasses import dataclass, field
 
 from fake_manager import ACCESS, Manager
 
-from components.services import port_probe
-from components.services.listening import parse_reports
-from components.stacks import rollout
+from components.services.readiness import port_probe
+from components.services.readiness.listening import parse_reports
+from components.stacks.rollouts import rollout
 
 NEVER = float("inf")
 RESTART_DELAY = MONITOR = 5

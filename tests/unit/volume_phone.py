@@ -5,7 +5,8 @@ from contextlib import nullcontext
 from fake_phone import FakePhone
 
 from components.remote.ssh import Host, PhoneError
-from components.volumes import image_records, inventory, on_phones
+from components.storage.downgrades import image_records
+from components.storage.volumes import inventory, on_phones
 
 VOLUMES = "var/lib/docker/volumes"
 HOST = Host(name="phone-1", host="127.0.0.1", port=1, user="u", key_file="none")

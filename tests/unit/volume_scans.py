@@ -2,10 +2,10 @@
 
 from functools import partial
 
-from components.failover.record import Record
 from components.placement.constraints import Node
 from components.placement.groups import VolumeGroup
-from components.volumes.scan_model import Copy, Inventory, Kind, StoredHomes, VolumeScan
+from components.storage.failover.program.record import Record
+from components.storage.volumes.scan_model import Copy, Inventory, Kind, StoredHomes, VolumeScan
 
 VOLUME = "s_one"
 GROUP = VolumeGroup(stack="s", volumes={VOLUME: {}}, services={"s_db": []}, failover=True)

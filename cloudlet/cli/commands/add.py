@@ -4,7 +4,7 @@ import click
 
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command, echo
-from cloudlet.toolchain.layout import current_layout
+from components.project.layout import current_layout
 
 _APP = options.not_empty("an application or a folder", app="miniflux")
 

@@ -29,7 +29,7 @@ def run(
     from cloudlet.operations.backup.archive import refuse_existing
     from cloudlet.operations.backup.backup import back_up
     from cloudlet.operations.services import foreign_lookup
-    from components.project.sizes import format_size
+    from components.base.sizes import format_size
 
     volumes = app_argument.volumes(app, volumes)
     if keys:
@@ -48,7 +48,7 @@ def run(
 
 def _public_keys(stack: str) -> str:
     from cloudlet.operations.labs import configured
-    from components.volumes.copies import public_keys
+    from components.storage.backups.scheduled_backups import public_keys
 
     lab = configured(prepare.stack(stack))
     if lab.backup is None or lab.backup.password is None:

@@ -9,6 +9,6 @@ def run(stack: str) -> None:
 
     These are the backups of the setting `cloudlet:backup`, not a file of the command `backup`.
     """
-    from cloudlet.operations.volumes import backup_status
+    from cloudlet.operations.backup import backup_status
 
     backup_status.check(prepare.lab(stack), echo)

@@ -1,8 +1,8 @@
 from cloudlet import lifecycle
 from cloudlet.cli import prepare
 from cloudlet.cli.root import Section, command
-from cloudlet.toolchain.layout import current_layout
 from components.project.hints import DEFAULT_STACK
+from components.project.layout import current_layout
 
 
 @command(Section.TOOLS)

@@ -2,8 +2,8 @@ from cloudlet import lifecycle
 from cloudlet.cli import options, prepare, questions
 from cloudlet.cli.root import Section, command
 from cloudlet.operations.lifecycle import real_phones
-from cloudlet.toolchain.layout import current_layout
-from cloudlet.toolchain.terminal import say
+from cloudlet.terminal.printing import say
+from components.project.layout import current_layout
 
 
 @command(Section.LAB)
@@ -17,7 +17,7 @@ def run(yes: bool, verbose: bool, stack: str) -> int:
     prepared = prepare.stack(stack, install=has_state, secrets=has_state)
     warnings: list[str] = []
     if has_state:
-        from cloudlet.operations.configuration import backup_passwords
+        from cloudlet.operations.backup import backup_passwords
         from cloudlet.operations.lifecycle import outdated_cleanup, protection, unfinished_down
 
         protection.refuse_removal(prepared)

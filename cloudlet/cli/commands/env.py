@@ -3,14 +3,14 @@ import shlex
 
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command
+from cloudlet.errors import SetupError
+from cloudlet.lab_file.lab_location import missing_file
 from cloudlet.operations import passphrase
 from cloudlet.operations.pulumi_cli import PulumiStack
+from cloudlet.pulumi_run.environment import difference
 from cloudlet.pulumi_run.launch import select_stack
-from cloudlet.toolchain.environment import difference
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.layout import current_layout
-from cloudlet.toolchain.project import missing_file
 from components.project import selection
+from components.project.layout import current_layout
 from components.project.own_program import is_own_program
 
 
@@ -46,4 +46,4 @@ def run(stack: str) -> None:
     if not is_known:
         # The lines above take the shell off its earlier lab. `eval` sees only this exit code.
         print("false")
-        raise ToolchainError(missing_file(lab.file, stack))
+        raise SetupError(missing_file(lab.file, stack))

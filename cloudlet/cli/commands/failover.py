@@ -10,6 +10,6 @@ from cloudlet.cli.root import Section, command, echo
 @options.stack
 def run(app: str, yes: bool, stack: str) -> None:
     """Switch a stack with failover to its standby phone."""
-    from cloudlet.operations.volumes.failover import fail_over
+    from cloudlet.operations.failover.switchover import fail_over
 
     fail_over(prepare.lab(stack, app=app), app, echo, yes=yes)

@@ -8,9 +8,9 @@ import click
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.toolchain.layout import current_layout
-from cloudlet.toolchain.terminal import say
-from components.project.errors import CloudletError
+from cloudlet.terminal.printing import say
+from components.base.errors import CloudletError
+from components.project.layout import current_layout
 
 
 def _log(message: object, file: TextIO | None = None) -> None:

@@ -5,7 +5,7 @@ import click
 from cloudlet.cli import completers, daily_options, options, prepare
 from cloudlet.cli.root import Section, command, echo
 from cloudlet.operations.errors import OperationError
-from cloudlet.toolchain.terminal import plain, say
+from cloudlet.terminal.printing import plain, say
 from components.project.hints import hint, option_hint
 
 

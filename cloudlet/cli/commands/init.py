@@ -5,9 +5,9 @@ import click
 
 from cloudlet import project, requirement, shipped_files
 from cloudlet.cli.root import Section, command
-from cloudlet.toolchain import lab_files
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.terminal import say
+from cloudlet.errors import SetupError
+from cloudlet.lab_file import lab_files
+from cloudlet.terminal.printing import say
 from components.project import stack_settings
 from components.project.folder import project_folder
 from components.project.hints import hint
@@ -26,7 +26,7 @@ def run(ci: bool, upgrade: bool) -> None:
         if not (ci or upgrade):
             _create()
     except PermissionError as error:
-        raise ToolchainError(f"cannot write {error.filename}; check its permissions") from None
+        raise SetupError(f"cannot write {error.filename}; check its permissions") from None
 
 
 def _upgrade() -> None:

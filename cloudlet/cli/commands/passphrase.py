@@ -4,7 +4,7 @@ from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command
 from cloudlet.operations import passphrase
 from cloudlet.operations.errors import OperationError
-from cloudlet.toolchain.terminal import say
+from cloudlet.terminal.printing import say
 from components.project.hints import option_hint
 
 

@@ -13,7 +13,7 @@ from cloudlet.operations.plan.model import Plan
 from cloudlet.pulumi_run import process
 from cloudlet.pulumi_run.launch import Launch
 from cloudlet.pulumi_run.output_filter import OutputFilter
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
 from components.project.hints import DEFAULT_STACK, option_hint
 from components.project.run_options import RunOptions
 

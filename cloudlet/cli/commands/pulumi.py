@@ -5,16 +5,16 @@ import click
 
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command
+from cloudlet.lab_file import lab_location
 from cloudlet.operations import passphrase
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.pulumi_run import process
 from cloudlet.pulumi_run.launch import Launch
 from cloudlet.pulumi_run.output_filter import OutputFilter
-from cloudlet.toolchain import project
-from cloudlet.toolchain.layout import current_layout
 from components.project import selection
 from components.project.hints import LAB, hint
+from components.project.layout import current_layout
 
 
 @command(Section.TOOLS, context_settings=options.PASS_ON, add_help_option=False)
@@ -27,7 +27,7 @@ def run(arguments: tuple[str, ...]) -> int:
         prepare.pulumi()
     launch = Launch(arguments, None, _in_place_of_selection(arguments))
     about = launch.about
-    if about.stack is None or about.command not in (*project.CHANGING, "preview"):
+    if about.stack is None or about.command not in (*lab_location.CHANGING, "preview"):
         os.execve(launch.cli.program, ["pulumi", *launch.arguments], launch.cli.environment)  # noqa: S606  no shell is wanted
     PulumiStack(name=about.stack, config_file=about.config_file).start_log()
     return process.run(launch, OutputFilter(about.command))
@@ -36,7 +36,7 @@ def run(arguments: tuple[str, ...]) -> int:
 def _in_place_of_selection(arguments: tuple[str, ...]) -> dict[str, str]:
     """Returns the variable that replaces Pulumi's selected stack for a command that gets no
     `--stack`. Some of those fall back on the selected stack, as `cancel` and `stack rm` do."""
-    about = project.parse_invocation(arguments, Path.cwd())
+    about = lab_location.parse_invocation(arguments, Path.cwd())
     if about.stack is not None:
         return {}
     is_known = about.directory == current_layout().root and not selection.undecided()
@@ -47,7 +47,7 @@ def _in_place_of_selection(arguments: tuple[str, ...]) -> dict[str, str]:
 def _for_lab(arguments: tuple[str, ...]) -> tuple[str, ...]:
     """Returns Pulumi's arguments, with `--stack` added if they need a lab and name none. Also puts
     the lab's passphrase into the environment."""
-    about = project.parse_invocation(arguments, Path.cwd())
+    about = lab_location.parse_invocation(arguments, Path.cwd())
     is_here = about.directory == current_layout().root
     if about.words[:2] == ("stack", "select"):
         lab = [*about.words[2:], "<lab>"][0]
@@ -59,15 +59,15 @@ def _for_lab(arguments: tuple[str, ...]) -> tuple[str, ...]:
     if about.stack is None:
         return arguments
     name = about.stack
-    if not project.names_a_stack(arguments):
+    if not lab_location.names_a_stack(arguments):
         if not is_here:
             raise OperationError(f"{about.directory} is a different project; add --stack")
         options.refuse_guess()
         name = selection.default_lab()
         options.announce(name)
-        arguments = project.with_stack(arguments, name)
+        arguments = lab_location.with_stack(arguments, name)
     # A parent cloudlet command has already got the passphrase of the lab in LAB.
     if is_here and os.environ.get(LAB) != name:
-        lab = PulumiStack.named(name, project.value_of(arguments, "--config-file"))
+        lab = PulumiStack.named(name, lab_location.value_of(arguments, "--config-file"))
         passphrase.provide(lab, optional=True)
     return arguments

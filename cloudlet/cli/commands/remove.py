@@ -2,7 +2,7 @@ import click
 
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command, echo
-from cloudlet.toolchain.layout import current_layout
+from components.project.layout import current_layout
 
 
 @command(Section.APPLICATIONS)

@@ -4,9 +4,9 @@ import click
 
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command, echo
+from cloudlet.lab_file.lab_location import missing_file
 from cloudlet.operations import passphrase
 from cloudlet.operations.errors import OperationError
-from cloudlet.toolchain.project import missing_file
 
 
 @command(Section.LAB)

@@ -102,7 +102,7 @@ def _names_stack(word: str) -> bool:
 
 
 def _keep_present_data(request: _Request) -> None:
-    from cloudlet.operations.volumes import copy_restore
+    from cloudlet.operations.backup import scheduled_restore
 
     volumes, phone = request.volumes, request.phone
     if not volumes or any((request.file, request.at, request.show, request.images)):
@@ -111,20 +111,20 @@ def _keep_present_data(request: _Request) -> None:
             f"`{hint('restore', volumes=volumes or '…', phone=phone, keep=True)}`"
         )
     lab = prepare.lab(request.stack, phone=phone)
-    copy_restore.keep(lab, volumes, phone, echo, yes=request.yes)
+    scheduled_restore.keep(lab, volumes, phone, echo, yes=request.yes)
 
 
 def _names_set_aside_copy(text: str) -> bool:
     from cloudlet.operations.volumes import set_aside_files
-    from components.volumes.scan_model import MOVED
+    from components.storage.volumes.scan_model import MOVED
 
     return MOVED in text or set_aside_files.is_name(text)
 
 
 def _from_set_aside_copy(request: _Request) -> None:
+    from cloudlet.operations.backup import put_back
     from cloudlet.operations.files import unpacking
-    from cloudlet.operations.volumes import put_back
-    from components.volumes.scan_model import MOVED
+    from components.storage.volumes.scan_model import MOVED
 
     if any((request.file, request.at, request.show, request.images)):
         raise OperationError(
@@ -140,7 +140,7 @@ def _from_set_aside_copy(request: _Request) -> None:
 
 
 def _from_scheduled_backups(request: _Request) -> None:
-    from cloudlet.operations.volumes import copy_restore
+    from cloudlet.operations.backup import scheduled_restore
 
     volumes, phone = request.volumes, request.phone
     if request.images:
@@ -150,7 +150,7 @@ def _from_scheduled_backups(request: _Request) -> None:
         )
     if request.at:
         # Validates --at first, so that an unreachable lab does not hide the mistake.
-        copy_restore.parse_at(request.at, datetime.now(UTC))
+        scheduled_restore.parse_at(request.at, datetime.now(UTC))
     if not volumes and not request.show:
         raise OperationError(
             f"name the file of a backup, as in `{hint('restore', file='backups/<file>')}`; or name "
@@ -158,9 +158,9 @@ def _from_scheduled_backups(request: _Request) -> None:
         )
     lab = prepare.lab(request.stack, phone=phone)
     if request.show:
-        copy_restore.show(lab, volumes, phone, echo)
+        scheduled_restore.show(lab, volumes, phone, echo)
     else:
-        copy_restore.restore(lab, volumes, phone, echo, yes=request.yes, at=request.at)
+        scheduled_restore.restore(lab, volumes, phone, echo, yes=request.yes, at=request.at)
 
 
 def _refuse_options_of_scheduled_backups(request: _Request) -> None:

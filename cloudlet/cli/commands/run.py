@@ -6,7 +6,7 @@ import click
 
 from cloudlet.cli import daily_options, options, prepare
 from cloudlet.cli.root import Section, command, echo
-from cloudlet.toolchain.terminal import say
+from cloudlet.terminal.printing import say
 
 
 def _words(line: str) -> list[str]:

@@ -2,9 +2,9 @@ import click
 
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command
-from cloudlet.toolchain.layout import current_layout
-from cloudlet.toolchain.terminal import say
+from cloudlet.terminal.printing import say
 from components.project.hints import DEFAULT_STACK
+from components.project.layout import current_layout
 
 
 @command(Section.APPLICATIONS)

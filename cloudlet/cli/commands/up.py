@@ -3,12 +3,12 @@ import click
 from cloudlet import lifecycle
 from cloudlet.cli import app_argument, daily_options, options, prepare, questions
 from cloudlet.cli.root import Section, command
+from cloudlet.lab_file import lab_files
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.simulator.topology import SimulatedLab
-from cloudlet.toolchain import lab_files
-from cloudlet.toolchain.layout import current_layout
 from components.project.hints import DEFAULT_STACK
+from components.project.layout import current_layout
 from components.project.selection import is_simulated
 
 

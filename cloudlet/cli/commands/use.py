@@ -5,7 +5,7 @@ import click
 from cloudlet.cli import completers, prepare
 from cloudlet.cli.root import Section, command
 from cloudlet.operations.configuration import use
-from cloudlet.toolchain.terminal import say
+from cloudlet.terminal.printing import say
 
 
 @command(Section.LAB)

@@ -1,6 +1,6 @@
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command
-from cloudlet.toolchain.terminal import say
+from cloudlet.terminal.printing import say
 
 
 @command(Section.DATA)

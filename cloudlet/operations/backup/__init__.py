@@ -1,1 +1,1 @@
-"""Saves a whole lab in one encrypted file, and restores the lab from it."""
+"""Saves a lab in one encrypted file, reports on scheduled backups, and restores from both."""

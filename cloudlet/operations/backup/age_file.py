@@ -19,8 +19,8 @@ from cryptography.hazmat.primitives.hmac import HMAC
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
 
-from components.project.chunk_reader import ChunkReader
-from components.project.errors import CloudletError
+from components.base.chunk_reader import ChunkReader
+from components.base.errors import CloudletError
 
 if TYPE_CHECKING:
     from _typeshed import ReadableBuffer

@@ -25,7 +25,8 @@ from pathlib import Path
 from typing import Any
 
 from cloudlet.operations.errors import OperationError
-from components.project import atomic_file, ignored_folders
+from components.base import atomic_file
+from components.project import ignored_folders
 from components.project.folder import lab_folder
 
 from . import age_file

@@ -12,21 +12,21 @@ from cloudlet.operations.nodes import SwarmNode, list_nodes
 from cloudlet.operations.prompts import confirm, passphrase
 from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.operations.swarm import swarm_folder
-from cloudlet.operations.volumes import homes, mounted, unsaved, volume_files
+from cloudlet.operations.volumes import homes, mounted, volume_files
 from cloudlet.operations.volumes.mounted import PhoneVolume
-from components.mounted_folders import last_deployment
-from components.mounted_folders.stack_paths import StackPaths
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
+from components.base.sizes import format_size
 from components.project.hints import hint
-from components.project.sizes import format_size
 from components.remote.engine_api import engine
 from components.remote.ssh import Host
 from components.remote.swarm_api import cluster_id, swarm_state
 from components.state import ssh_keys
 from components.state.saved_state import resources_in
-from components.volumes import image_records
+from components.storage.downgrades import image_records
+from components.storage.folders import last_deployment
+from components.storage.folders.stack_paths import StackPaths
 
-from . import archive, left_out, project_files
+from . import archive, left_out, project_files, unsaved
 from .archive import Backup, BackupVolume
 
 FOLDER = ROOT / "backups"

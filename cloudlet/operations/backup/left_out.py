@@ -5,16 +5,16 @@ from collections.abc import Collection, Iterable, Iterator
 
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.volumes import mounted
-from components.compose.data_folders import is_release
+from components.compose.folders.data_folders import is_release
 from components.compose.identifiers import LEAVES_VOLUME_LABEL
 from components.compose.storage import leaves_volume
 from components.compose.system_paths import is_system
 from components.remote.engine_api import Engine
 from components.remote.swarm_objects import MountSpec, ServiceObject, ServiceSpec
-from components.services.disk_marks import is_mark
-from components.services.docker_spec import is_remote_mount
-from components.volumes import inventory
-from components.volumes.scan_model import Copy
+from components.services.specs.disk_marks import is_mark
+from components.services.specs.docker_spec import is_remote_mount
+from components.storage.volumes import inventory
+from components.storage.volumes.scan_model import Copy
 
 from .archive import BackupVolume
 

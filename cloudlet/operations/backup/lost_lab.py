@@ -7,7 +7,6 @@ from collections.abc import Callable, Collection
 from itertools import chain
 from pathlib import Path
 
-from cloudlet.operations.configuration import backup_passwords
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import (
     DeployedLab,
@@ -19,10 +18,8 @@ from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.operations.swarm import sole_manager, swarm_folder
 from cloudlet.operations.updates import from_backup
-from cloudlet.operations.volumes import restore_plan, volume_restore
 from components.history import store
 from components.history.record import Result, Source
-from components.mounted_folders.receipts import Receipts
 from components.phones.admission import apply_passwords
 from components.phones.contact import first_contact
 from components.project.hints import hint
@@ -37,8 +34,9 @@ from components.remote.ssh import (
 )
 from components.remote.swarm_api import delete_node, nodes_by_id, swarm_state
 from components.state import ssh_keys, state_edits
+from components.storage.folders.receipts import Receipts
 
-from . import newer_data
+from . import backup_passwords, newer_data, restore_plan, volume_restore
 from .archive import Backup, OpenedBackup
 from .inspection import LabBeforeRestore, with_host_keys
 

@@ -8,16 +8,17 @@ from pathlib import Path
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.updates import from_backup
-from cloudlet.operations.volumes.restore_plan import RestorePlan, pinned_volumes
 from components.project.hints import hint
 from components.remote.engine_api import engine
 from components.remote.ssh import Host
-from components.volumes import downgrade_holds, image_records, in_swarm
-from components.volumes.image_history import contrast
-from components.volumes.scan_model import VolumeScan
-from components.volumes.version_model import DeployedService, Downgrade
+from components.storage.downgrades import downgrade_holds, image_records
+from components.storage.downgrades.image_history import contrast
+from components.storage.downgrades.version_model import DeployedService, Downgrade
+from components.storage.volumes import in_swarm
+from components.storage.volumes.scan_model import VolumeScan
 
 from .archive import Backup
+from .restore_plan import RestorePlan, pinned_volumes
 
 
 def check(

@@ -5,8 +5,8 @@ import os
 from collections.abc import Iterator
 from pathlib import Path
 
+from components.base import user_files
 from components.config.fields import compose_files
-from components.project import user_files
 from components.project.folder import PROJECT_FILE, SOURCE, is_checkout
 
 # In cloudlet's checkout, these are beside the program.

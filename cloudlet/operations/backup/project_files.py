@@ -8,23 +8,23 @@ from pathlib import Path
 
 from cloudlet.program import stack_files
 from components import config
+from components.base.errors import CloudletError
+from components.base.relative_paths import parents
+from components.base.sizes import format_size
 from components.compose import Build
-from components.compose.data_folders import KEEP_FILE, RELEASE_SUFFIX, FolderRole, key_of
+from components.compose.folders import listing
+from components.compose.folders.data_folders import KEEP_FILE, RELEASE_SUFFIX, FolderRole, key_of
 from components.compose.report import one_line
-from components.compose.translation import listing
 from components.config.fields import from_root
 from components.config.paths import portable
-from components.images import build_context
-from components.mounted_folders import lab_keys
-from components.mounted_folders.app_folder import AppFolder
-from components.mounted_folders.last_deployment import LastDeployment
-from components.mounted_folders.stack_paths import BuildPaths, MountedPath, StackPaths
-from components.mounted_folders.stack_source import StackSource
-from components.project.errors import CloudletError
+from components.images.builds import build_context
 from components.project.folder import PROJECT_FILE, is_checkout
 from components.project.hints import hint
-from components.project.relative_paths import parents
-from components.project.sizes import format_size
+from components.storage.folders import lab_keys
+from components.storage.folders.app_folder import AppFolder
+from components.storage.folders.last_deployment import LastDeployment
+from components.storage.folders.stack_paths import BuildPaths, MountedPath, StackPaths
+from components.storage.folders.stack_source import StackSource
 
 from .archive import ProjectFile, ProjectFiles
 from .program_files import named_by_program, python_files

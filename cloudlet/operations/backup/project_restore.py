@@ -11,12 +11,13 @@ from pathlib import Path, PurePosixPath
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.plural import count_of
 from cloudlet.operations.prompts import agrees, confirm
-from components.compose.data_folders import KEEP_FILE
+from components.base import atomic_file
+from components.compose.folders.data_folders import KEEP_FILE
 from components.compose.translation.disk import GitError
-from components.mounted_folders import git_files
-from components.project import atomic_file, ignored_folders
+from components.project import ignored_folders
 from components.project.hints import hint
-from components.transfer.entries import listed, shown
+from components.storage.files.entries import listed, shown
+from components.storage.folders import git_files
 
 from .archive import Backup, ProjectFile
 from .project_files import NEVER_SAVED

@@ -15,11 +15,11 @@ from cloudlet.operations.labs import (
 from cloudlet.operations.prompts import passphrase
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.operations.updates import from_backup, running_lab
-from cloudlet.operations.volumes import mounted, restore_plan, volume_restore
+from cloudlet.operations.volumes import mounted
 from components.project.hints import hint
 from components.state import state_edits
 
-from . import archive, lost_lab, project_restore
+from . import archive, lost_lab, project_restore, restore_plan, volume_restore
 from .archive import OpenedBackup
 from .inspection import inspect_lab, with_host_keys
 

@@ -8,8 +8,8 @@ from contextlib import suppress
 from pathlib import Path
 
 from cloudlet.program import sandbox
+from components.base import user_files
 from components.compose.report import one_line
-from components.project import user_files
 
 from . import source
 from .corrections import OVERRIDE_FILE, with_safe_images

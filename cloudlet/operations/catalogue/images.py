@@ -8,13 +8,14 @@ from pathlib import Path
 from cloudlet.operations import prompts
 from cloudlet.operations.configuration import image_tags
 from cloudlet.operations.errors import OperationError
-from cloudlet.toolchain.layout import current_layout
 from components import config
 from components.compose import StackSpec
 from components.compose.image_references import familiar, untagged
 from components.compose.report import one_line
-from components.images import architecture, lab_images, released_together, tag_versions
+from components.images import architecture, lab_images
+from components.images.versions import released_together, tag_versions
 from components.project.hints import DEFAULT_STACK, hint, option_hint
+from components.project.layout import current_layout
 
 _USUAL_PHONE = "aarch64"
 

@@ -7,7 +7,7 @@ from collections.abc import Collection
 
 from components import config
 from components.compose import StackSpec
-from components.compose.received import received
+from components.compose.checks.received import received
 from components.names import hostnames
 
 from . import ports, trusted_proxies

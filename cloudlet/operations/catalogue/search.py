@@ -8,7 +8,7 @@ from textwrap import shorten
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.toolchain.tables import table
+from cloudlet.terminal.tables import table
 from components.compose.report import one_line
 from components.project.hints import hint
 

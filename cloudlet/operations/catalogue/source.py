@@ -16,10 +16,10 @@ from cloudlet.operations import plain_file
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import own_values
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.toolchain import web
-from cloudlet.toolchain.layout import Layout
+from components.base import atomic_file
 from components.config.fields import from_root
-from components.project import atomic_file, ignored_folders
+from components.project import downloads, ignored_folders
+from components.project.layout import Layout
 from components.remote.reasons import logged_download_reason
 
 COMMIT = "285e667c68668c7774cb0dc9d11216563210f254"
@@ -127,7 +127,7 @@ def _files(place: str, root: Path) -> Iterator[tuple[str, bytes]]:
     """Yields the path and content of each file of the catalogue at a URL, folder or archive. Skips
     symbolic links, because they may lead to the user's own files."""
     if place.startswith(("http://", "https://")):
-        with web.get(place, _TIMEOUT_SECONDS) as answer:
+        with downloads.get(place, _TIMEOUT_SECONDS) as answer:
             yield from _unpacked(answer)
     elif (path := from_root(root, place).resolve()).is_dir():
         for file in (path / LICENSE, *path.glob("blueprints/*/*")):

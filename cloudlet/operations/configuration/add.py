@@ -20,9 +20,9 @@ from components.compose.report import one_line
 from components.config.fields import compose_files
 from components.config.paths import portable
 from components.images import lab_images
-from components.mounted_folders.image_mounts import ImageMounts
 from components.project.hints import hint, option_hint
 from components.services import stack_order
+from components.storage.folders.image_mounts import ImageMounts
 
 from . import libraries, name_logins, proxied_ports, removed_stacks, secret_files, stack_secrets
 from .lab_edit import LabEdit

@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 
 from cloudlet.operations.labs import configured
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.toolchain.terminal import say
+from cloudlet.terminal.printing import say
 from components.names import certificates
 from components.project.hints import DEFAULT_STACK
 

@@ -13,12 +13,9 @@ from typing import Any, TypeVar
 from cloudlet.operations.errors import OperationError, RegistryOutageError
 from components.compose.image_references import familiar, registry_of, untagged
 from components.config.lab import LabConfig
-from components.images import image_facts, version_choice
 from components.images.architecture import is_described, platform_name
-from components.images.image_lock import Locked
 from components.images.media_types import INDEXES
 from components.images.registry_login import login_for
-from components.images.tag_versions import tag_of
 from components.images.upstream import (
     HUB,
     DeniedError,
@@ -28,6 +25,9 @@ from components.images.upstream import (
     endpoints,
     parsed,
 )
+from components.images.versions import image_facts, version_choice
+from components.images.versions.image_lock import Locked
+from components.images.versions.tag_versions import tag_of
 from components.remote.parallel import REGISTRY_LIMIT, map_all
 
 T = TypeVar("T")

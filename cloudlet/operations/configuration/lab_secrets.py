@@ -7,6 +7,7 @@ from functools import partial
 from typing import Any
 
 from cloudlet.operations import plain_file, prompts
+from cloudlet.operations.backup import backup_passwords
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.plain_file import NAMESPACE
 from cloudlet.operations.pulumi_cli import PulumiStack
@@ -15,7 +16,7 @@ from components.project import http_bind
 from components.project.hints import SECRET_SETTINGS as SETTINGS
 from components.project.hints import hint
 
-from . import backup_passwords, public_lab
+from . import public_lab
 
 _VARIABLE = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _OF_STACK = re.compile(

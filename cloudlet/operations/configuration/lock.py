@@ -5,19 +5,20 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from cloudlet.lab_file import lab_files
 from cloudlet.operations import last_deployed, recorded
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.program import stack_files
-from cloudlet.toolchain import lab_files
 from components import compose
+from components.base import atomic_file, line_ends, user_files
 from components.compose.image_references import familiar
 from components.config.lab import LabConfig
 from components.config.paths import portable
-from components.images import image_lock, lab_images, lock_file, released_together, tag_versions
-from components.images.image_lock import Lock, Locked, LockError
-from components.images.lock_file import LockFile
-from components.project import atomic_file, line_ends, user_files
+from components.images import lab_images
+from components.images.versions import image_lock, lock_file, released_together, tag_versions
+from components.images.versions.image_lock import Lock, Locked, LockError
+from components.images.versions.lock_file import LockFile
 from components.project.hints import hint
 
 from .image_tags import LabReleases, query_all, resolve

@@ -8,7 +8,7 @@ from cloudlet.operations import last_deployed
 from cloudlet.operations.catalogue import review
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.program import stack_files
-from cloudlet.toolchain.terminal import say
+from cloudlet.terminal.printing import say
 from components import config
 from components.compose import Service, StackSpec
 from components.config.names import FRONT_PAGE, Names, Target

@@ -25,17 +25,18 @@ from cloudlet.operations.labs import NAMESPACE
 from cloudlet.operations.phones import stock_image
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.program import key_in_git
-from cloudlet.toolchain.environment import PASSPHRASES
+from cloudlet.pulumi_run.environment import PASSPHRASES
 from components import config
+from components.base import user_files
 from components.compose.translation.disk import GitError
 from components.config.addresses import DEFAULT_PREFIX
 from components.config.fields import from_root
 from components.config.names import LOCAL
-from components.mounted_folders import secret_rules
 from components.names import certificates
 from components.phones import stock_pin
-from components.project import public_passphrase, user_files
+from components.project import public_passphrase
 from components.project.hints import hint, option_hint
+from components.storage.folders import secret_rules
 
 from . import lab_file, use, wifi_password
 from .lab_file import NO_SHOP, QUESTIONS, Answers

@@ -6,9 +6,9 @@ from pathlib import Path
 from cloudlet.operations import last_deployed
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.program import stack_files
+from components.base.errors import CloudletError
 from components.compose.image_volumes import volume_for
 from components.names.hostnames import owner
-from components.project.errors import CloudletError
 from components.project.hints import hint
 
 from . import removed_stacks

@@ -12,15 +12,15 @@ from cloudlet.operations import last_deployed
 from cloudlet.operations.catalogue import origin
 from cloudlet.operations.errors import OperationError
 from cloudlet.program import stack_files
+from components.base import private_keys
+from components.base.errors import CloudletError
+from components.base.secret_names import editor_copies, is_editor_copy, is_secret_file
 from components.compose import DataFolder
 from components.compose.report import one_line
 from components.compose.translation.disk import GitError
 from components.config.fields import compose_files
 from components.config.paths import portable
-from components.mounted_folders import git_files, secret_rules
-from components.project import private_keys
-from components.project.errors import CloudletError
-from components.project.secret_names import editor_copies, is_editor_copy, is_secret_file
+from components.storage.folders import git_files, secret_rules
 
 from .lab_edit import LabEdit
 

@@ -7,8 +7,8 @@ from cloudlet.operations import last_deployed
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.program import stack_files
+from components.base.errors import CloudletError
 from components.compose.spelling import misspelt
-from components.project.errors import CloudletError
 from components.project.hints import hint
 
 from .lab_edit import LabEdit

@@ -3,13 +3,13 @@
 import os
 from pathlib import Path
 
+from cloudlet.lab_file import lab_files
 from cloudlet.operations.errors import OperationError
-from cloudlet.toolchain import lab_files
-from cloudlet.toolchain.environment import PASSPHRASES
-from cloudlet.toolchain.layout import current_layout
+from cloudlet.pulumi_run.environment import PASSPHRASES
 from components.project import ignored_folders
 from components.project.folder import lab_folder
 from components.project.hints import hint
+from components.project.layout import current_layout
 from components.project.own_program import is_own_program
 from components.project.selection import DEFAULT_STACK, lab_variable, selected_lab, selection_file
 

@@ -13,22 +13,22 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.plural import count_of
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.volumes import in_place, volume_files
-from cloudlet.toolchain.progress import ByteCounter, reporting
-from components.compose.data_folders import KEEP_FILE, is_release
-from components.mounted_folders import kept_files
-from components.mounted_folders.receipts import Receipts
-from components.project.batching import batches
-from components.project.errors import CloudletError
+from cloudlet.terminal.progress import ByteCounter, reporting
+from components.base.batching import batches
+from components.base.errors import CloudletError
+from components.base.relative_paths import parents
+from components.base.sizes import format_size
+from components.compose.folders.data_folders import KEEP_FILE, is_release
 from components.project.folder import lab_folder
 from components.project.hints import hint
-from components.project.relative_paths import parents
-from components.project.sizes import format_size
 from components.remote.ssh import Session, connect
-from components.transfer import databases, on_phone
-from components.transfer.entries import FileEntry, Tree, listed, shown
-from components.volumes import on_phones, replacing
-from components.volumes.replacing import SPARE_MB, STORE_SPARE_MB, VolumeReplacement
-from components.volumes.scan_model import Copy
+from components.storage.files import databases, on_phone
+from components.storage.files.entries import FileEntry, Tree, listed, shown
+from components.storage.folders import kept_files
+from components.storage.folders.receipts import Receipts
+from components.storage.volumes import on_phones, replacing
+from components.storage.volumes.replacing import SPARE_MB, STORE_SPARE_MB, VolumeReplacement
+from components.storage.volumes.scan_model import Copy
 
 from . import on_computer, place
 from .arguments import CopyRequest

@@ -9,8 +9,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from cloudlet.operations.errors import OperationError
-from components.transfer.databases import JOURNALS, SQLITE_HEADER
-from components.transfer.entries import PIECE, FileEntry, shown
+from components.storage.files.databases import JOURNALS, SQLITE_HEADER
+from components.storage.files.entries import PIECE, FileEntry, shown
 
 
 @contextmanager

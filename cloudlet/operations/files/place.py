@@ -9,17 +9,17 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.volumes import conflicts, homes
 from cloudlet.operations.volumes.delete import named_copies
-from components.compose.data_folders import is_release
+from components.compose.folders.data_folders import is_release
 from components.placement.groups import VolumeGroup
 from components.project.hints import hint, option_hint
 from components.remote.ssh import Host
 from components.remote.swarm_api import NoManagerError
 from components.remote.swarm_objects import ServiceSpec
 from components.services.holds import Hold
-from components.transfer.entries import ROOT_USER
-from components.volumes import advice, choosing, in_swarm, inventory
-from components.volumes.decision import DataState, decide
-from components.volumes.scan_model import MOVED, Copy, VolumeScan
+from components.storage.files.entries import ROOT_USER
+from components.storage.volumes import advice, choosing, in_swarm, inventory
+from components.storage.volumes.decision import DataState, decide
+from components.storage.volumes.scan_model import MOVED, Copy, VolumeScan
 
 from .arguments import CopyRequest
 

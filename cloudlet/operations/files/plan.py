@@ -5,8 +5,8 @@ from dataclasses import dataclass
 from itertools import dropwhile
 
 from cloudlet.operations.errors import OperationError
-from components.project.relative_paths import parents
-from components.transfer.entries import ROOT_USER, FileEntry, Tree, listed, shown
+from components.base.relative_paths import parents
+from components.storage.files.entries import ROOT_USER, FileEntry, Tree, listed, shown
 
 
 @dataclass(frozen=True, kw_only=True)

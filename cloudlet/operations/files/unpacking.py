@@ -15,13 +15,13 @@ from pathlib import Path, PurePosixPath
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.volumes import homes, set_aside_files
-from components.project.chunk_reader import ChunkReader
+from components.base.chunk_reader import ChunkReader
+from components.base.sizes import format_size
 from components.project.folder import lab_folder
 from components.project.hints import hint, option_hint
-from components.project.sizes import format_size
 from components.remote.ssh import connect
-from components.transfer import set_aside
-from components.transfer.entries import shown
+from components.storage.files import set_aside
+from components.storage.files.entries import shown
 
 from .arguments import CopyRequest
 from .copying import copy_files

@@ -21,12 +21,12 @@ from cloudlet import requirement
 from cloudlet.operations import plain_file
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.pulumi_run.process import SIGNALLED
-from cloudlet.toolchain.file_lock import LockTimeoutError, exclusive
-from cloudlet.toolchain.layout import Layout
+from components.base import atomic_file
 from components.history import origin
-from components.project import atomic_file
 from components.project.dial_file import DIAL
+from components.project.file_lock import LockTimeoutError, exclusive
 from components.project.folder import is_checkout
+from components.project.layout import Layout
 from components.project.own_program import SCHEMA
 
 from . import outcome

@@ -8,12 +8,12 @@ from cloudlet.operations.configuration import lock
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.lifecycle import stored_keys
 from cloudlet.operations.pulumi_cli import PulumiStack
+from components.base.errors import CloudletError
 from components.dynamic import recording
 from components.history import store
 from components.history.record import Result
 from components.names import proxy
 from components.project import run_log
-from components.project.errors import CloudletError
 from components.remote.ssh import Host
 from components.state.swarms import DeployedRollCall
 

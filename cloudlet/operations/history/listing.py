@@ -6,12 +6,12 @@ from dataclasses import asdict, replace
 from typing import Final
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.toolchain.tables import table
+from cloudlet.terminal.tables import table
 from components.history.origin import FOLLOWER_SUBJECT
 from components.history.record import Deployment, History, Result, ServiceChange
 from components.history.store import RecordReading
 from components.project.hints import hint
-from components.volumes.image_history import contrast
+from components.storage.downgrades.image_history import contrast
 
 from . import verdict
 

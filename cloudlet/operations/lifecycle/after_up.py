@@ -11,9 +11,9 @@ from functools import partial
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.recorded import RecordedState
-from cloudlet.toolchain import terminal
-from cloudlet.toolchain.layout import current_layout
+from cloudlet.terminal import printing
 from components.history.origin import FOLLOWING
+from components.project.layout import current_layout
 from components.remote import logins
 from components.remote.parallel import query_all
 from components.remote.ssh import Host, HostKeyError
@@ -41,7 +41,7 @@ def show(stack: PulumiStack, state: RecordedState, only: Collection[str] = ()) -
     replaced = stand_ins.summary(current_layout(), stack.name)
     facts = last_screen.facts(whole, replaced)
     known = _remember(stack, str(outputs.get("swarmId")), facts)
-    if terminal.is_live(sys.stdout):
+    if printing.is_live(sys.stdout):
         screen = shutil.get_terminal_size()
         result = check()
         lines = last_screen.lines(whole, replaced, result.lines, known, screen)
@@ -53,7 +53,7 @@ def show(stack: PulumiStack, state: RecordedState, only: Collection[str] = ()) -
         result = check()
         lines = [*replaced, *result.lines]
     for line in lines:
-        terminal.say(line)
+        printing.say(line)
     return 1 if result.errors else 0
 
 

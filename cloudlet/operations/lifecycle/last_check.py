@@ -13,8 +13,8 @@ from cloudlet.operations.problems import Problem
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import failed_tasks, running
 from cloudlet.operations.services.running import SwarmService, SwarmSnapshot
+from components.base.polling import poll
 from components.project.hints import hint
-from components.project.polling import poll
 
 from .checked_lab import CheckedLab
 

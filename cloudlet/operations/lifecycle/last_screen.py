@@ -5,7 +5,7 @@ import os
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
-from cloudlet.toolchain.terminal import wrapped
+from cloudlet.terminal.printing import wrapped
 from components.project.hints import hint
 
 from . import summary

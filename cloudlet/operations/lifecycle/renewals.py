@@ -6,7 +6,7 @@ from components.compose.identifiers import NAMESPACE_LABEL
 from components.project.hints import option_hint
 from components.state.records import Saved
 from components.state.stacks import DeployedService
-from components.volumes.renewal import anonymous_volumes
+from components.storage.volumes.renewal import anonymous_volumes
 
 
 def describe(stacks: Sequence[str], decrypted: Saved) -> str:

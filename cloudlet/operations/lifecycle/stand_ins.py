@@ -4,9 +4,9 @@ from collections.abc import Iterable
 from textwrap import wrap
 
 from cloudlet.toolchain import ensure
-from cloudlet.toolchain.layout import Layout
 from components.project import offline
 from components.project.hints import hint
+from components.project.layout import Layout
 from components.project.selection import is_simulated
 
 _WIDTH = 80

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from cloudlet.toolchain.tables import table, whole
+from cloudlet.terminal.tables import table, whole
 from components.project.hints import hint
 
 COLUMNS = ("phone", "address", "model", "architecture", "Docker", "memory", "battery")

@@ -6,16 +6,17 @@ from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from typing import Any
 
-from cloudlet.operations.configuration import backup_passwords
+from cloudlet.operations.backup import backup_passwords
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.swarm import carry_over, moved
-from cloudlet.toolchain.environment import pulumi_environment
-from cloudlet.toolchain.layout import current_layout
+from cloudlet.pulumi_run.environment import pulumi_environment
+from components.base import atomic_file
 from components.dynamic import outdated_state
 from components.phones.roll_call import if_a_phone_is_off
-from components.project import atomic_file, ownership
+from components.project import ownership
+from components.project.layout import current_layout
 from components.remote.parallel import query_all
 from components.remote.ssh import AuthenticationError, Host, OtherLabError, connect
 from components.state import state_edits

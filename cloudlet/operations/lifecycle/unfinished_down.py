@@ -11,9 +11,9 @@ from pathlib import Path
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.toolchain.layout import current_layout
-from components.project import atomic_file
+from components.base import atomic_file
 from components.project.hints import hint
+from components.project.layout import current_layout
 from components.state.records import Record
 from components.state.swarms import DeployedRollCall, DeployedSwarm
 

@@ -5,17 +5,17 @@ from contextlib import suppress
 from pathlib import Path
 
 from cloudlet.operations.recorded import RecordedState
+from components.base.errors import CloudletError
 from components.compose import StackSpec, secret_places
-from components.compose.data_folders import DataFolder, is_release
+from components.compose.folders import role_advice
+from components.compose.folders.data_folders import DataFolder, is_release
+from components.compose.folders.folder_kinds import is_cache
 from components.compose.report import one_line
-from components.compose.translation import role_advice
 from components.compose.translation.disk import GitError
-from components.compose.translation.folder_kinds import is_cache
 from components.config import LabConfig
-from components.mounted_folders import git_files, last_deployment
-from components.mounted_folders.last_deployment import LastDeployment
-from components.mounted_folders.receipts import Receipts
-from components.project.errors import CloudletError
+from components.storage.folders import git_files, last_deployment
+from components.storage.folders.last_deployment import LastDeployment
+from components.storage.folders.receipts import Receipts
 
 
 def collect(lab: LabConfig, recorded: RecordedState, root: Path) -> list[str]:

@@ -7,7 +7,9 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property, partial
 
+from cloudlet.operations.backup import backup_status, unsaved
 from cloudlet.operations.errors import OperationError
+from cloudlet.operations.failover import standbys
 from cloudlet.operations.history import verdict
 from cloudlet.operations.labs import DeployedLab, RecordedLab
 from cloudlet.operations.lifecycle.summary import forward_hint
@@ -17,15 +19,15 @@ from cloudlet.operations.recorded import RecordedState, not_up
 from cloudlet.operations.services import failed_tasks, foreign, one_off_place, running
 from cloudlet.operations.services.running import SwarmSnapshot
 from cloudlet.operations.updates.problems import failed, unfinished
-from cloudlet.operations.volumes import backup_status, conflicts, standbys, unsaved
+from cloudlet.operations.volumes import conflicts
 from components.history import store
 from components.history.record import History
 from components.project.hints import hint
 from components.remote.parallel import in_background
 from components.remote.ssh import PhoneError
 from components.state.phones import DeployedPhone
-from components.volumes.backup_lineage import Comparison
-from components.volumes.standby import Protected
+from components.storage.backups.backup_lineage import Comparison
+from components.storage.failover.standby import Protected
 
 from . import (
     folder_notes,

@@ -8,13 +8,14 @@ from collections.abc import Sequence
 from dataclasses import asdict
 from typing import Any
 
+from cloudlet.operations.backup import backup_status
+from cloudlet.operations.failover import standbys
 from cloudlet.operations.history import verdict
 from cloudlet.operations.plural import count_of
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.services import ps
-from cloudlet.operations.volumes import backup_status, standbys
-from cloudlet.toolchain.tables import table
-from cloudlet.toolchain.terminal import plain
+from cloudlet.terminal.printing import plain
+from cloudlet.terminal.tables import table
 from components.project.hints import hint
 from components.project.selection import is_simulated
 from components.remote.ssh import PhoneError

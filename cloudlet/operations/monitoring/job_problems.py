@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.services import failed_tasks
 from cloudlet.operations.services.running import SwarmSnapshot
-from components.project.durations import format_duration
+from components.base.durations import format_duration
 from components.project.hints import hint
 from components.services.jobs import JobState, obstacle
 

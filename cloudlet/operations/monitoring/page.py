@@ -7,9 +7,9 @@ from pathlib import Path
 
 from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.services.running import NOTHING, SwarmService, SwarmSnapshot, Task
+from components.base.html_page import render
 from components.config.lab import PhoneConfig
 from components.phones.survey import Survey
-from components.project.html_page import render
 from components.remote.ssh import PhoneError
 
 from .phone_problems import EMPTY_PERCENT, HOT_CELSIUS

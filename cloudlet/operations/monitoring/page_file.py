@@ -7,7 +7,7 @@ from pathlib import Path
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.services.running import NOTHING
-from components.project import atomic_file
+from components.base import atomic_file
 
 from . import health, health_report, last_day, page
 

@@ -4,10 +4,11 @@ from collections.abc import Collection, Iterator, Mapping
 
 from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.problems import Problem
+from components.base import quorum
 from components.config.lab import PhoneConfig
 from components.dial import MAJORITY_LOST, QUORUM_NEXT_STEPS
 from components.images.registry_place import unreachable_hint
-from components.members import addresses, quorum
+from components.members import addresses
 from components.phones import battery
 from components.phones.survey import Survey
 from components.project.hints import hint

@@ -15,8 +15,8 @@ from components.placement.constraints import Node, candidates
 from components.project.hints import hint
 from components.project.own_program import is_in_code
 from components.project.program_terms import lab_source
-from components.services.listening import LISTEN_TIMEOUT_SECONDS
-from components.volumes.image_history import contrast, is_same_image
+from components.services.readiness.listening import LISTEN_TIMEOUT_SECONDS
+from components.storage.downgrades.image_history import contrast, is_same_image
 
 EARLY_EXIT = "exit code 0, although the service should keep running"
 _ELSEWHERE = "where you made it, because cloudlet did not deploy it"

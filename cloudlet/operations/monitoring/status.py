@@ -5,8 +5,8 @@ from dataclasses import dataclass, field
 from functools import partial
 
 from cloudlet.operations.nodes import WHAT, SwarmNode, first_list, list_nodes_from, no_answer
+from components.base.polling import wait_until
 from components.phones.survey import Survey, survey
-from components.project.polling import wait_until
 from components.remote.parallel import Answers, gather, query_reachable
 from components.remote.ssh import Host, PhoneError, UnreachableError
 

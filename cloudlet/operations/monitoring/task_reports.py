@@ -19,7 +19,7 @@ from components.remote.parallel import gather
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
 from components.services import unnamed_data
-from components.services.task_records import UNHEALTHY_EXIT
+from components.services.readiness.task_records import UNHEALTHY_EXIT
 
 from .service_problems import EARLY_EXIT, TaskFailure
 

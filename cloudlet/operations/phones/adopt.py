@@ -16,11 +16,11 @@ from cloudlet.operations.labs import open_lab, own_values
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.operations.volumes.homes import stored_outputs, warnings
+from components.base.errors import CloudletError
 from components.compose.spelling import misspelt
 from components.config.fields import from_root
 from components.phones import wifi
 from components.phones.contact import first_contact
-from components.project.errors import CloudletError
 from components.project.hints import hint, option_hint
 from components.remote import key_mode
 from components.remote.scripts import run_script

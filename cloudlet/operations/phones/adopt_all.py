@@ -15,11 +15,11 @@ from cloudlet.operations.labs import own_values
 from cloudlet.operations.plural import count_of
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.toolchain.tables import table
+from cloudlet.terminal.tables import table
+from components.base.errors import CloudletError
+from components.base.polling import Deadline, clock
 from components.phones import stock_pin
-from components.project.errors import CloudletError
 from components.project.hints import hint
-from components.project.polling import Deadline, clock
 from components.remote.parallel import gather
 from components.remote.ssh import Host, UnreachableError, load_key
 from components.state import state_edits

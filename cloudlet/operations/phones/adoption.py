@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from concurrent.futures import Future
 from dataclasses import dataclass, field
 
-from components.project.polling import Deadline
+from components.base.polling import Deadline
 
 from .cabled_phone import Adopted, CabledPhone
 from .cables import Cable

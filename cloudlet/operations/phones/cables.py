@@ -9,7 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from components.project.polling import poll
+from components.base.polling import poll
 from components.remote.ssh import Host, UnreachableError, read_host_key
 
 # postmarketOS has this address on USB, and gives the other one to the computer.

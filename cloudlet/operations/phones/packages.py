@@ -1,6 +1,6 @@
 """Lists and installs the package upgrades of a phone."""
 
-from components.project.polling import Deadline, clock
+from components.base.polling import Deadline, clock
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, UnreachableError, connect
 

@@ -5,7 +5,7 @@ import sys
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager
 
-from cloudlet.toolchain import terminal
+from cloudlet.terminal import printing
 
 
 @contextmanager
@@ -25,13 +25,13 @@ def progress_lines(
         shown[:] = lines
 
     # The cursor cannot go back to a line that has left the window.
-    if not terminal.is_live(sys.stdout) or not 0 < count < shutil.get_terminal_size().lines:
+    if not printing.is_live(sys.stdout) or not 0 < count < shutil.get_terminal_size().lines:
         yield echo_changes
         return
     from rich.live import Live  # noqa: PLC0415  Rich loads slowly
     from rich.text import Text  # noqa: PLC0415
 
-    with Live(console=terminal.console(sys.stdout), auto_refresh=False) as live:
+    with Live(console=printing.console(sys.stdout), auto_refresh=False) as live:
         yield lambda lines: live.update(
-            Text(terminal.plain("\n".join(lines)), no_wrap=True, overflow="ellipsis"), refresh=True
+            Text(printing.plain("\n".join(lines)), no_wrap=True, overflow="ellipsis"), refresh=True
         )

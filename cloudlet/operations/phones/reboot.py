@@ -5,10 +5,10 @@ from collections.abc import Callable
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import HEARTBEAT_TIMEOUT_SECONDS, SwarmNode, are_known, list_nodes
-from components.members import quorum
-from components.project.errors import CloudletError
+from components.base import quorum
+from components.base.errors import CloudletError
+from components.base.polling import Deadline, clock, wait_until
 from components.project.hints import hint
-from components.project.polling import Deadline, clock, wait_until
 from components.remote.engine_api import Engine
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, UnreachableError, connect

@@ -5,6 +5,7 @@ from contextlib import suppress
 from typing import Any
 
 from cloudlet.operations.errors import OperationError
+from cloudlet.operations.failover import standbys, switchover
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import (
     HEARTBEAT_TIMEOUT_SECONDS,
@@ -14,21 +15,21 @@ from cloudlet.operations.nodes import (
 )
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.services.running import ask_manager
-from cloudlet.operations.volumes import failover, mounted, standbys
+from cloudlet.operations.volumes import mounted
+from components.base.errors import CloudletError
+from components.base.polling import poll
 from components.compose import Placement
 from components.members.leaving import wait_drained
 from components.phones import settings_text
 from components.phones.survey import survey
 from components.placement import constraints
-from components.project.errors import CloudletError
 from components.project.hints import hint
-from components.project.polling import poll
 from components.project.program_terms import lab_source
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, connect
 from components.remote.swarm_api import any_manager, update_node
 from components.remote.swarm_objects import NodeSpec
-from components.services.settling import await_tasks
+from components.services.readiness.settling import await_tasks
 
 from . import packages, reboot
 
@@ -175,7 +176,7 @@ def _upgrade_phone(lab: DeployedLab, node: SwarmNode, echo: Echo, seconds: float
     # A drained phone fails over automatically, but perhaps not before the reboot.
     for protected in standbys.collect(lab).values():
         if protected.record.home == node.phone and protected.record.has_standby:
-            failover.hand_over(lab, protected, protected.record.standby, echo)
+            switchover.hand_over(lab, protected, protected.record.standby, echo)
     _drain(lab, node, echo)
     try:
         _install(host)

@@ -7,13 +7,13 @@ from itertools import product
 from typing import Any, Final, cast
 
 from cloudlet.pulumi_run.events import Diagnostic, EngineStep, Event, Props, name_of
+from components.base.redaction import SECRET
 from components.handover.services import HandoverProps
 from components.project.plan_data import SERVICE_PLAN
-from components.project.redaction import SECRET
-from components.services.drift import moved_proxy
-from components.services.spec_changes import KNOWN_SECRETS, NEW_SECRET, NOT_KNOWN_YET
-from components.stacks import rollout_plan, rollout_restarts
-from components.stacks.rollout_props import HANDOVER, has_spec, image_of, with_stand_ins
+from components.services.specs.drift import moved_proxy
+from components.services.specs.spec_changes import KNOWN_SECRETS, NEW_SECRET, NOT_KNOWN_YET
+from components.stacks.rollouts import rollout_plan, rollout_restarts
+from components.stacks.rollouts.rollout_props import HANDOVER, has_spec, image_of, with_stand_ins
 
 from . import handovers, preview, refusals, renames
 from .events import SIGNATURE, UNKNOWN, begun, messages

@@ -14,10 +14,10 @@ from cloudlet.pulumi_run.events import (
     name_of,
     without_colours,
 )
+from components.base.redaction import SECRET
 from components.compose.identifiers import NAMESPACE_LABEL
-from components.project.redaction import SECRET
 from components.remote.shell import AS_ROOT
-from components.services.spec_changes import NOT_KNOWN_YET
+from components.services.specs.spec_changes import NOT_KNOWN_YET
 
 from .model import PlanAction
 

@@ -6,7 +6,7 @@ from typing import Any
 from cloudlet.pulumi_run.events import section
 from components.compose import Placement
 from components.placement.constraints import Node, candidates
-from components.services.spec_changes import NOT_KNOWN_YET
+from components.services.specs.spec_changes import NOT_KNOWN_YET
 
 from .events import PreviewStep, Props, natural
 

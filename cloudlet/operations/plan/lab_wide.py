@@ -5,16 +5,16 @@ from dataclasses import replace
 from typing import Any, Final
 
 from cloudlet.pulumi_run.events import section
+from components.base import typed_passwords
+from components.base.redaction import SECRET
 from components.compose.units import SECOND, format_exact_duration
-from components.project import typed_passwords
 from components.project.plan_data import EXPIRY_CHECK, task_history
-from components.project.redaction import SECRET
 
 from . import resource_changes
 from .events import PreviewStep, Props, as_text, natural
 from .model import Effect, Item, ItemKind, PlanAction, ValueChange, compare
 
-# Duplicated from phones/copy_places.py, which is slow to import.
+# Duplicated from storage/backups/backup_destinations.py, which is slow to import.
 _PHONE: Final = " sftp://cloudlet-copies@"
 _NEW_BACKUPS: Final = (
     "the phones get restic; a service without a backup command pauses while its volume is read",

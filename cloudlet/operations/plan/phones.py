@@ -4,10 +4,10 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 from cloudlet.pulumi_run.events import section
+from components.base.redaction import SECRET
 from components.compose.identifiers import ARCHITECTURE_LABEL, PHONE_LABEL
 from components.phones import daemon_json
-from components.project.redaction import SECRET
-from components.services.spec_changes import NEW_SECRET, NOT_KNOWN_YET
+from components.services.specs.spec_changes import NEW_SECRET, NOT_KNOWN_YET
 
 from .events import PreviewStep, Props, as_text
 from .model import Effect, Item, ItemKind, PlanAction, ValueChange, compare

@@ -12,9 +12,9 @@ from typing import Any, Final, cast
 import yaml
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
+from cloudlet.lab_file import lab_writes
 from cloudlet.operations.passphrase import key_of
-from cloudlet.toolchain import lab_writes
-from components.project import user_files
+from components.base import user_files
 from components.project.plan_data import PLACEHOLDER
 
 # It protects nothing but placeholders.

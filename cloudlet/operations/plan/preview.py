@@ -4,11 +4,11 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from cloudlet.errors import SetupError
 from cloudlet.operations.pulumi_cli import passphrase_advice
 from cloudlet.pulumi_run import process
 from cloudlet.pulumi_run.events import Event, Props, parse
 from cloudlet.pulumi_run.launch import Launch
-from cloudlet.toolchain.errors import ToolchainError
 from components.phones import cleanup
 from components.project.run_options import RunOptions
 
@@ -41,7 +41,7 @@ def events_of(
     words = ("preview", "--stack", lab, "--json", "--non-interactive", *options)
     try:
         launch = Launch(words, variables={**VARIABLES, **variables})
-    except ToolchainError as error:
+    except SetupError as error:
         return [], str(error), 1
     run_options = RunOptions(for_plan=True, previews_command=True, copy_root=copy_root, limit=limit)
     done = process.capture(launch, run_options)

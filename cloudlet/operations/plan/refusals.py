@@ -4,7 +4,8 @@ from collections.abc import Iterator
 
 from cloudlet.pulumi_run.events import EngineStep, Props
 from components.members.swarm_init import immutable_changes
-from components.stacks import fixed_names, rollout_plan
+from components.stacks import fixed_names
+from components.stacks.rollouts import rollout_plan
 from components.state import identities
 from components.state.phones import endpoint
 

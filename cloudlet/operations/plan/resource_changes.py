@@ -5,9 +5,9 @@ from itertools import pairwise
 from typing import cast
 
 from cloudlet.pulumi_run.events import section
-from components.project import typed_passwords
-from components.project.redaction import SECRET
-from components.services.spec_changes import NEW_SECRET
+from components.base import typed_passwords
+from components.base.redaction import SECRET
+from components.services.specs.spec_changes import NEW_SECRET
 
 from .events import Props, as_text
 from .model import ValueChange

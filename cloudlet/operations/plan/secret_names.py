@@ -3,9 +3,9 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
+from components.base.redaction import SECRET
 from components.compose.identifiers import PROXY_STACKS
-from components.project.redaction import SECRET
-from components.services.spec_changes import secret_names, without_names
+from components.services.specs.spec_changes import secret_names, without_names
 
 from .events import PreviewStep
 from .model import Item, ItemKind, Plan, ValueChange

@@ -7,7 +7,7 @@ from typing import Final
 from cloudlet.operations.errors import OperationError
 from components.compose.identifiers import PROXY_STACKS
 from components.project.run_limit import Limit
-from components.services.spec_changes import NOT_KNOWN_YET
+from components.services.specs.spec_changes import NOT_KNOWN_YET
 from components.state.records import Record, Saved
 
 from . import shared_parts

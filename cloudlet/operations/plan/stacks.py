@@ -5,12 +5,12 @@ from dataclasses import replace
 from typing import Any, Final, cast
 
 from cloudlet.pulumi_run.events import section
-from components.compose.data_folders import RELEASE_LABEL
+from components.base.redaction import SECRET
+from components.compose.folders.data_folders import RELEASE_LABEL
 from components.compose.identifiers import OWNER_STOPPED_LABEL
 from components.project.plan_data import FIRST_SPEC, SERVICE_PLAN, ServicePlan
-from components.project.redaction import SECRET
-from components.services.drift import touches
-from components.services.spec_changes import NEW_SECRET, hides_replicas
+from components.services.specs.drift import touches
+from components.services.specs.spec_changes import NEW_SECRET, hides_replicas
 
 from . import evictions
 from .events import PreviewStep, Props, as_text, natural

@@ -10,16 +10,16 @@ import tempfile
 from dataclasses import replace
 from pathlib import Path
 
+from cloudlet.lab_file import lab_writes, lab_yaml
+from cloudlet.lab_file.lab_location import file_backend, parse_invocation, state_file
 from cloudlet.operations import passphrase
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
+from cloudlet.pulumi_run.environment import PASSPHRASES, pulumi_environment
 from cloudlet.pulumi_run.events import Diagnostic
-from cloudlet.toolchain import lab_writes, lab_yaml
-from cloudlet.toolchain.environment import PASSPHRASES, pulumi_environment
-from cloudlet.toolchain.layout import current_layout
-from cloudlet.toolchain.project import file_backend, parse_invocation, state_file
+from components.base import user_files
 from components.config.fields import from_root
-from components.project import user_files
+from components.project.layout import current_layout
 
 from . import comparison, placeholders, preview
 from .comparison import Creation

@@ -14,19 +14,19 @@ from importlib import metadata
 from pathlib import Path
 
 from cloudlet import version
+from cloudlet.lab_file import lab_files
 from cloudlet.operations.labs import open_without_secrets
 from cloudlet.operations.monitoring import health, health_report
 from cloudlet.operations.plain_file import NAMESPACE
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.program import stack_files
-from cloudlet.toolchain import lab_files
-from cloudlet.toolchain.environment import pulumi_environment
-from cloudlet.toolchain.layout import current_layout
+from cloudlet.pulumi_run.environment import pulumi_environment
 from components import config
+from components.base.errors import CloudletError
+from components.base.redaction import WIFI
 from components.compose import secret_marks
 from components.project import run_log
-from components.project.errors import CloudletError
-from components.project.redaction import WIFI
+from components.project.layout import current_layout
 from components.remote import shell
 from components.remote.logins import connect
 from components.remote.parallel import gather

@@ -6,7 +6,7 @@ from dataclasses import replace
 from components.remote.engine_api import engine
 from components.remote.parallel import query_reachable
 from components.remote.ssh import Host
-from components.services import out_of_memory
+from components.services.readiness import out_of_memory
 
 from .running import PHONE_TIMEOUT_SECONDS, SwarmSnapshot, Task
 

@@ -10,7 +10,7 @@ from typing import NoReturn
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import RecordedLab
 from cloudlet.operations.monitoring.task_reports import SCRIPT
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
 from components.remote import logins, shell
 from components.remote.ssh import ENDS_LAST, Host
 from components.remote.tunnel import copy

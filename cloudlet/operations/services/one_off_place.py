@@ -10,8 +10,8 @@ from components.placement.constraints import Node, candidates
 from components.project.hints import hint, option_hint
 from components.remote.swarm_objects import ServiceSpec
 from components.services import holds, one_off
-from components.services.disk_marks import mounts_of
 from components.services.one_off import OneOff
+from components.services.specs.disk_marks import mounts_of
 
 from .running import SwarmService, SwarmSnapshot
 

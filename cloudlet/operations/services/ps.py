@@ -8,9 +8,9 @@ from zoneinfo import ZoneInfo
 
 from cloudlet.operations.monitoring.service_problems import missing
 from cloudlet.operations.recorded import RecordedState
-from cloudlet.toolchain.tables import table
+from cloudlet.terminal.tables import table
+from components.base.durations import format_duration
 from components.compose.image_references import untagged
-from components.project.durations import format_duration
 from components.services.jobs import JobState
 
 from . import failed_tasks

@@ -6,8 +6,8 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import RecordedLab
 from components.remote.engine_api import engine
 from components.remote.swarm_api import force_update, update_spec
-from components.services.waiting import wait_restarted
-from components.volumes import anonymous_volumes
+from components.services.readiness.waiting import wait_restarted
+from components.storage.volumes import anonymous_volumes
 
 from . import run_job, running, service_lookup
 

@@ -5,8 +5,8 @@ from contextlib import suppress
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import RecordedLab
+from components.base.polling import Deadline, clock
 from components.compose.identifiers import NOWHERE
-from components.project.polling import Deadline, clock
 from components.remote.engine_api import Engine, engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import force_update, inspect_service, update_spec
@@ -14,7 +14,7 @@ from components.remote.swarm_objects import ServiceSpec
 from components.services import job_runs, jobs
 from components.services.jobs import JobRun, obstacle
 from components.services.log_stream import read_log
-from components.services.verdict import SCHEDULING_TIMEOUT_SECONDS
+from components.services.readiness.verdict import SCHEDULING_TIMEOUT_SECONDS
 
 from . import running, service_lookup
 from .logs import LINES

@@ -15,9 +15,9 @@ from cloudlet.operations import prompts
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import RecordedLab
 from cloudlet.operations.phones import ssh_command
+from components.base.polling import poll, wait_until
 from components.compose.identifiers import ONE_OFF_LABEL
 from components.project.hints import hint, option_hint
-from components.project.polling import poll, wait_until
 from components.remote import shell
 from components.remote.engine_api import Engine, engine
 from components.remote.scripts import run_script
@@ -25,11 +25,11 @@ from components.remote.ssh import Host, PhoneError, Session, connect, connection
 from components.remote.swarm_api import force_update, update_spec
 from components.remote.swarm_objects import ServiceSpec
 from components.services import carriers, job_runs, one_off, stopping
-from components.services.convergence import ALIVE
 from components.services.one_off import LEASE_SECONDS, OneOff
-from components.services.task_records import UNASSIGNED, container_id, is_wanted
-from components.services.verdict import SCHEDULING_TIMEOUT_SECONDS
-from components.volumes import anonymous_volumes
+from components.services.readiness.convergence import ALIVE
+from components.services.readiness.task_records import UNASSIGNED, container_id, is_wanted
+from components.services.readiness.verdict import SCHEDULING_TIMEOUT_SECONDS
+from components.storage.volumes import anonymous_volumes
 
 from . import one_off_place, running, service_lookup
 from .one_off_place import Place

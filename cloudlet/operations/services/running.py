@@ -6,7 +6,7 @@ from datetime import datetime
 
 from cloudlet.operations import nodes
 from cloudlet.operations.nodes import LIST_TIMEOUT_SECONDS, SwarmNode, first_answer
-from components.compose.data_folders import RELEASE_LABEL
+from components.compose.folders.data_folders import RELEASE_LABEL
 from components.compose.identifiers import (
     GUARD_PORTS,
     NAMESPACE_LABEL,
@@ -24,8 +24,11 @@ from components.remote.swarm_objects import (
     ServiceSpec,
     TaskObject,
 )
-from components.services import out_of_memory, unhealthy_exits, unnamed_data
-from components.services.convergence import (
+from components.services import unnamed_data
+from components.services.holds import Hold
+from components.services.jobs import JobState, state_of
+from components.services.readiness import out_of_memory, unhealthy_exits
+from components.services.readiness.convergence import (
     ENDS,
     Progress,
     assess,
@@ -34,10 +37,7 @@ from components.services.convergence import (
     update_state,
     without_stopped_update,
 )
-from components.services.docker_spec import constraints_of, is_remote_mount
-from components.services.holds import Hold
-from components.services.jobs import JobState, state_of
-from components.services.task_records import (
+from components.services.readiness.task_records import (
     FAILED,
     has_ended,
     is_given_up,
@@ -46,7 +46,8 @@ from components.services.task_records import (
     tasks_by_service,
     unrecovered,
 )
-from components.updates import journal
+from components.services.specs.docker_spec import constraints_of, is_remote_mount
+from components.storage.updates import journal
 
 # For the details of a stopped task. Without an answer, it keeps Swarm's state and error.
 PHONE_TIMEOUT_SECONDS = 5.0

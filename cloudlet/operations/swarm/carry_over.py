@@ -11,25 +11,18 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.updates import versions
 from cloudlet.operations.volumes import homes
 from components.compose.identifiers import VOLUME_LABEL
-from components.images.lock_file import LockFile
-from components.images.tag_versions import is_lower
+from components.images.versions.lock_file import LockFile
+from components.images.versions.tag_versions import is_lower
 from components.remote.engine_api import engine
 from components.remote.parallel import query_reachable
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id, update_spec
 from components.remote.swarm_objects import ServiceSpec
 from components.services.jobs import schedule_of
-from components.volumes import (
-    choosing,
-    downgrade_holds,
-    image_records,
-    in_swarm,
-    inventory,
-    offline_locations,
-    on_phones,
-)
-from components.volumes.image_history import is_same_image
-from components.volumes.scan_model import Awaited
+from components.storage.downgrades import downgrade_holds, image_records
+from components.storage.downgrades.image_history import is_same_image
+from components.storage.volumes import choosing, in_swarm, inventory, offline_locations, on_phones
+from components.storage.volumes.scan_model import Awaited
 
 from .moved import QUERY_TIMEOUT_SECONDS, MovedSwarm
 

@@ -16,7 +16,7 @@ from components.remote.engine_api import engine
 from components.remote.parallel import query_all
 from components.remote.ssh import AuthenticationError, Host
 from components.services.stopping import stop_all, stop_containers
-from components.volumes import image_records
+from components.storage.downgrades import image_records
 
 QUERY_TIMEOUT_SECONDS = 8.0
 # A manager without a leader needs 20 s to leave, and a phone's storage is slow.

@@ -7,7 +7,8 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import LIST_TIMEOUT_SECONDS, list_nodes_from
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.volumes import homes
-from components.members import addresses, quorum
+from components.base import quorum
+from components.members import addresses
 from components.phones.survey import survey
 from components.project.hints import hint
 from components.remote.engine_api import engine

@@ -4,7 +4,7 @@ from typing import Any
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from components.project.polling import poll
+from components.base.polling import poll
 from components.remote.engine_api import EngineError, engine
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import LISTEN, cluster_id, nodes_by_id, swarm_state

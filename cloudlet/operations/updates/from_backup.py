@@ -14,15 +14,15 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.volumes import volume_files
-from components.images import image_lock, lock_file
-from components.images.update_record import Stage, Update, Versions
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
+from components.images.versions import image_lock, lock_file
+from components.images.versions.update_record import Stage, Update, Versions
 from components.project.hints import hint
 from components.project.own_program import is_in_code
 from components.remote.ssh import connect
 from components.state.saved_state import resources_in
-from components.updates import data, steps
-from components.volumes import replacing
+from components.storage.updates import data, steps
+from components.storage.volumes import replacing
 
 from . import journals, renames, rollback, undo
 from .running_lab import RunningLab

@@ -5,13 +5,13 @@ from dataclasses import replace
 
 from cloudlet.operations import recorded
 from cloudlet.operations.configuration import lock
-from components.images import image_lock
-from components.images.image_lock import Locked
-from components.images.update_record import Stage, Update, Versions
-from components.updates import data, steps
-from components.volumes import downgrade_inputs, image_records
-from components.volumes.image_history import ImageRecord, is_same_image
-from components.volumes.version_model import VersionVerdict
+from components.images.versions import image_lock
+from components.images.versions.image_lock import Locked
+from components.images.versions.update_record import Stage, Update, Versions
+from components.storage.downgrades import downgrade_inputs, image_records
+from components.storage.downgrades.image_history import ImageRecord, is_same_image
+from components.storage.downgrades.version_model import VersionVerdict
+from components.storage.updates import data, steps
 
 from . import renames, versions
 from .running_lab import RunningLab, RunningStack

@@ -10,16 +10,16 @@ from functools import partial
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lifecycle import obstacles
-from cloudlet.toolchain.progress import ProgressCounter, bar
-from components.images.lock_file import StackLock
-from components.images.update_record import Update
+from cloudlet.terminal.progress import ProgressCounter, bar
+from components.images.versions.lock_file import StackLock
+from components.images.versions.update_record import Update
 from components.names import proxy
 from components.project.hints import hint
-from components.services.verdict import JOB_TIMEOUT_SECONDS
-from components.updates import data, journal, plan, steps, watching
-from components.updates.health import Rules
-from components.volumes import stores
-from components.volumes.image_history import contrast, is_same_image
+from components.services.readiness.verdict import JOB_TIMEOUT_SECONDS
+from components.storage.downgrades.image_history import contrast, is_same_image
+from components.storage.failover import stores
+from components.storage.updates import data, journal, plan, steps, watching
+from components.storage.updates.health import Rules
 
 from . import installed, pages, undo
 from .running_lab import RunningLab

@@ -3,13 +3,13 @@
 from copy import deepcopy
 from dataclasses import replace
 
-from components.images.update_record import Stage, Update
+from components.images.versions.update_record import Stage, Update
 from components.services import jobs
 from components.services.sending import wants_tasks
-from components.updates import journal, plan, services, steps
-from components.updates.journal import Journal, OldService
-from components.updates.swarm_lab import SwarmLab
-from components.volumes import in_swarm
+from components.storage.updates import journal, plan, services, steps
+from components.storage.updates.journal import Journal, OldService
+from components.storage.updates.swarm_lab import SwarmLab
+from components.storage.volumes import in_swarm
 
 from . import renames
 from .running_lab import RunningLab, RunningStack

@@ -5,13 +5,13 @@ from dataclasses import replace
 from cloudlet.operations import recorded
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
-from components.images.update_record import Stage, Versions
+from components.images.versions.update_record import Stage, Versions
 from components.project.hints import hint
-from components.updates import data, services, steps
-from components.updates.swarm_lab import SwarmLab
-from components.volumes import image_records
-from components.volumes.image_history import is_same_image
-from components.volumes.version_model import Downgrade
+from components.storage.downgrades import image_records
+from components.storage.downgrades.image_history import is_same_image
+from components.storage.downgrades.version_model import Downgrade
+from components.storage.updates import data, services, steps
+from components.storage.updates.swarm_lab import SwarmLab
 
 from . import installed, journals, renames, undo, versions
 from .running_lab import RunningLab

@@ -6,9 +6,9 @@ from cloudlet.operations import recorded
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.toolchain.tables import table
-from components.images import lock_file
-from components.images.update_record import Versions
+from cloudlet.terminal.tables import table
+from components.images.versions import lock_file
+from components.images.versions.update_record import Versions
 from components.names import proxy
 from components.project.hints import hint
 from components.remote.swarm_api import any_manager

@@ -4,13 +4,13 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 
 from cloudlet.operations.problems import Problem
+from components.base import user_files
 from components.compose.identifiers import NAMESPACE_LABEL, ROLLED_BACK_LABEL
 from components.config.lab import LabConfig
-from components.images import lock_file
-from components.images.image_lock import LockError
-from components.images.lock_file import LockFile, StackLock
+from components.images.versions import lock_file
+from components.images.versions.image_lock import LockError
+from components.images.versions.lock_file import LockFile, StackLock
 from components.names import proxy
-from components.project import user_files
 from components.project.hints import hint
 from components.remote.swarm_objects import ServiceObject
 

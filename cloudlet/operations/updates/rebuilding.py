@@ -8,10 +8,11 @@ from typing import Any
 
 from cloudlet.operations.pulumi_cli import ROOT
 from components.compose import Build, Service
-from components.compose.build import users_by_build
+from components.compose.keys.build import users_by_build
 from components.compose.secret_marks import marked_values
-from components.images import built_image, lab_images, registry_login
-from components.images.image_lock import Locked
+from components.images import lab_images, registry_login
+from components.images.builds import built_image
+from components.images.versions.image_lock import Locked
 from components.project.hints import hint
 from components.state.stacks import DeployedBuild
 

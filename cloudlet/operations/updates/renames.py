@@ -3,9 +3,9 @@
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 
-from components.images.release_order import is_same_application
-from components.images.update_record import Update, Versions
-from components.volumes.image_history import is_same_image
+from components.images.versions.release_order import is_same_application
+from components.images.versions.update_record import Update, Versions
+from components.storage.downgrades.image_history import is_same_image
 
 
 def origins(update: Update, images: Mapping[str, str]) -> dict[str, str]:

@@ -7,16 +7,17 @@ from itertools import product
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.volumes import homes
+from components.base.durations import format_duration
 from components.compose import StackSpec, storage
-from components.images import image_facts, image_lock
-from components.images.release_order import NO_FACTS, Order, compare, is_same_application
-from components.images.update_record import Update
-from components.project.durations import format_duration
+from components.images.versions import image_facts, image_lock
+from components.images.versions.release_order import NO_FACTS, Order, compare, is_same_application
+from components.images.versions.update_record import Update
 from components.project.hints import hint
-from components.updates import data, services
-from components.volumes import advice, image_records
-from components.volumes.decision import decide
-from components.volumes.image_history import contrast, is_same_image
+from components.storage.downgrades import image_records
+from components.storage.downgrades.image_history import contrast, is_same_image
+from components.storage.updates import data, services
+from components.storage.volumes import advice
+from components.storage.volumes.decision import decide
 
 from . import installed, renames
 from .running_lab import RunningLab, RunningStack

@@ -16,20 +16,20 @@ from cloudlet.operations.prompts import confirm
 from cloudlet.operations.recorded import not_up
 from cloudlet.pulumi_run import exports
 from cloudlet.pulumi_run.process import SIGNALLED
-from cloudlet.toolchain.file_lock import exclusive
-from cloudlet.toolchain.layout import current_layout
 from components.compose import StackSpec
 from components.images import registry_login
-from components.images.image_facts import Registries
-from components.images.lock_file import StackLock
-from components.images.update_record import Versions
+from components.images.versions.image_facts import Registries
+from components.images.versions.lock_file import StackLock
+from components.images.versions.update_record import Versions
+from components.project.file_lock import exclusive
 from components.project.hints import hint
+from components.project.layout import current_layout
 from components.project.run_options import RunOptions
 from components.remote import host_cache
 from components.remote.engine_api import Engine
 from components.remote.swarm_api import any_manager
-from components.updates import pulling
-from components.updates.swarm_lab import Site
+from components.storage.updates import pulling
+from components.storage.updates.swarm_lab import Site
 
 from . import services
 from .services import RunningService

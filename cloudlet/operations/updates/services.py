@@ -4,16 +4,17 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
 from components.compose import StackSpec
-from components.compose.data_folders import RELEASE_LABEL
+from components.compose.folders.data_folders import RELEASE_LABEL
 from components.compose.identifiers import NAMESPACE_LABEL, ROLLED_BACK_LABEL
-from components.images.image_lock import Lock, find
-from components.images.update_record import Versions
+from components.images.versions.image_lock import Lock, find
+from components.images.versions.update_record import Versions
 from components.remote.engine_api import Engine
-from components.services.convergence import assess
-from components.services.health_checks import checked_tasks
 from components.services.holds import Hold
-from components.services.task_records import tasks_by_service
-from components.volumes import downgrade_inputs, in_swarm
+from components.services.readiness.convergence import assess
+from components.services.readiness.health_checks import checked_tasks
+from components.services.readiness.task_records import tasks_by_service
+from components.storage.downgrades import downgrade_inputs
+from components.storage.volumes import in_swarm
 
 
 @dataclass(frozen=True, kw_only=True)

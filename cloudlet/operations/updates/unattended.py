@@ -7,16 +7,16 @@ from dataclasses import replace
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
+from components.base.errors import CloudletError
 from components.compose import StackSpec
-from components.images import lock_file
-from components.images.lock_file import StackLock
-from components.project.errors import CloudletError
+from components.images.versions import lock_file
+from components.images.versions.lock_file import StackLock
 from components.project.hints import hint
 from components.remote.swarm_api import any_manager
 from components.services import stack_order
 from components.stacks.loading import variables_without_value
-from components.updates import journal
-from components.volumes import downgrade_inputs
+from components.storage.downgrades import downgrade_inputs
+from components.storage.updates import journal
 
 from . import services, update, versions
 from .running_lab import RunningLab

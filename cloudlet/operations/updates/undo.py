@@ -6,13 +6,13 @@ from cloudlet.operations import recorded
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.prompts import confirm
-from components.images.update_record import Stage, Update
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
+from components.images.versions.update_record import Stage, Update
 from components.project.hints import hint
 from components.project.own_program import is_in_code
-from components.updates import data, steps
-from components.updates.steps import Rollback
-from components.updates.swarm_lab import SwarmLab, describe
+from components.storage.updates import data, steps
+from components.storage.updates.steps import Rollback
+from components.storage.updates.swarm_lab import SwarmLab, describe
 
 from . import installed, journals, rollback, versions
 from .running_lab import RunningLab, RunningStack

@@ -6,13 +6,14 @@ from dataclasses import replace
 from cloudlet.operations import recorded
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError, RegistryOutageError
-from components.images import architecture, lock_file
-from components.images.update_record import Stage, Update, Versions
+from components.images import architecture
+from components.images.versions import lock_file
+from components.images.versions.update_record import Stage, Update, Versions
 from components.placement.constraints import Node
 from components.project.hints import hint
-from components.services import updating
-from components.updates import data
-from components.volumes import downgrade_inputs
+from components.services.specs import updating
+from components.storage.downgrades import downgrade_inputs
+from components.storage.updates import data
 
 from . import installed, journals, outages, pages, rebuilding, rollback, undo, versions
 from .installing import how_to_hold, install

@@ -13,14 +13,15 @@ from cloudlet.program.stack_files import nodes_of, unknown_holds
 from components.compose import Placement, StackSpec
 from components.compose.image_references import familiar, untagged
 from components.config.lab import LabConfig
-from components.images import architecture, image_lock, released_together, tag_versions
-from components.images.image_lock import Lock, Locked
-from components.images.lock_file import StackLock
+from components.images import architecture
 from components.images.registry_login import login_for
-from components.images.tag_versions import tag_of
+from components.images.versions import image_lock, released_together, tag_versions
+from components.images.versions.image_lock import Lock, Locked
+from components.images.versions.lock_file import StackLock
+from components.images.versions.tag_versions import tag_of
 from components.placement.constraints import Node
 from components.remote.parallel import REGISTRY_LIMIT, map_all
-from components.volumes.image_history import contrast
+from components.storage.downgrades.image_history import contrast
 
 from .services import RunningService
 

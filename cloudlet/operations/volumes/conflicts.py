@@ -8,9 +8,9 @@ from cloudlet.operations.problems import Problem
 from components.placement.groups import VolumeGroup
 from components.remote.parallel import gather
 from components.remote.ssh import Host, PhoneError
-from components.volumes import choosing, inventory
-from components.volumes.decision import DataState, VolumeVerdict
-from components.volumes.scan_model import VolumeScan
+from components.storage.volumes import choosing, inventory
+from components.storage.volumes.decision import DataState, VolumeVerdict
+from components.storage.volumes.scan_model import VolumeScan
 
 if TYPE_CHECKING:
     from components.dynamic.props import HostProps

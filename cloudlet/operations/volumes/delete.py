@@ -6,14 +6,15 @@ from contextlib import suppress
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
+from components.base.sizes import format_size
 from components.compose.spelling import nearest
 from components.project.hints import hint
-from components.project.sizes import format_size
 from components.remote.swarm_api import NoManagerError
 from components.state import state_edits
-from components.volumes import advice, in_swarm, inventory, on_phones, stores
-from components.volumes.decision import DataState, VolumeVerdict, decide
-from components.volumes.scan_model import MOVED, Copy, Kind, VolumeScan
+from components.storage.failover import stores
+from components.storage.volumes import advice, in_swarm, inventory, on_phones
+from components.storage.volumes.decision import DataState, VolumeVerdict, decide
+from components.storage.volumes.scan_model import MOVED, Copy, Kind, VolumeScan
 
 from . import conflicts, homes, incomplete, set_aside_files
 from .mounted import mounted_volumes

@@ -4,17 +4,22 @@ from collections.abc import Callable, Collection, Mapping
 from functools import partial
 
 from cloudlet.operations.errors import OperationError
+from components.base.polling import wait_until
 from components.compose.units import SECOND
 from components.project.hints import hint
-from components.project.polling import wait_until
 from components.remote.engine_api import Engine
 from components.remote.swarm_api import update_spec
 from components.services import holds, job_runs, jobs, missed_stops, stopping
-from components.services.health_checks import checked_tasks
 from components.services.holds import Hold
-from components.services.task_records import is_given_up, is_wanted, last_of_replicas, may_restart
-from components.volumes import anonymous_volumes, in_swarm, on_phones
-from components.volumes.in_swarm import services_of
+from components.services.readiness.health_checks import checked_tasks
+from components.services.readiness.task_records import (
+    is_given_up,
+    is_wanted,
+    last_of_replicas,
+    may_restart,
+)
+from components.storage.volumes import anonymous_volumes, in_swarm, on_phones
+from components.storage.volumes.in_swarm import services_of
 
 from .homes import Homes
 

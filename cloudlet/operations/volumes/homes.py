@@ -11,21 +11,21 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.program.stack_files import stacks
 from cloudlet.pulumi_run import exports
-from cloudlet.toolchain.file_lock import exclusive
-from cloudlet.toolchain.layout import current_layout
 from components.compose import ComposeError
-from components.phones.copy_places import volumes_of
 from components.placement.groups import VolumeGroup, volume_groups
+from components.project.file_lock import exclusive
 from components.project.hints import hint
+from components.project.layout import current_layout
 from components.remote.engine_api import Engine
 from components.remote.ssh import Host
 from components.remote.swarm_api import any_manager
 from components.state import state_edits
 from components.state.saved_state import resources_in
 from components.state.storage import stored_volumes
-from components.volumes import choosing, inventory
-from components.volumes.decision import DataState
-from components.volumes.scan_model import VolumeScan
+from components.storage.backups.backup_destinations import volumes_of
+from components.storage.volumes import choosing, inventory
+from components.storage.volumes.decision import DataState
+from components.storage.volumes.scan_model import VolumeScan
 
 from . import conflicts
 

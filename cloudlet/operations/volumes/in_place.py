@@ -5,14 +5,15 @@ from dataclasses import dataclass, field, replace
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
 from components.project.hints import hint
 from components.project.program_terms import lab_source
-from components.services.waiting import ServiceFailedError, wait_restarted
+from components.services.readiness.waiting import ServiceFailedError, wait_restarted
 from components.state import state_edits
-from components.volumes import image_records, in_swarm, inventory, on_phones, replacing
-from components.volumes.decision import DataState, decide
-from components.volumes.replacing import NoRoomError, VolumeReplacement
+from components.storage.downgrades import image_records
+from components.storage.volumes import in_swarm, inventory, on_phones, replacing
+from components.storage.volumes.decision import DataState, decide
+from components.storage.volumes.replacing import NoRoomError, VolumeReplacement
 
 from . import conflicts, downtime, homes, running_images
 

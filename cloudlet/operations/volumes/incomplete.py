@@ -4,10 +4,10 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 from cloudlet.operations.prompts import confirm
-from components.project.sizes import format_size
+from components.base.sizes import format_size
 from components.remote.ssh import Host
-from components.volumes import advice, on_phones, replacing
-from components.volumes.scan_model import MOVED
+from components.storage.volumes import advice, on_phones, replacing
+from components.storage.volumes.scan_model import MOVED
 
 KIND = "incomplete copy"
 SUFFIX = ".incomplete"

@@ -5,13 +5,16 @@ import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from cloudlet.operations.backup import backup_status
+from cloudlet.operations.failover import standbys
 from cloudlet.operations.labs import DeployedLab
-from cloudlet.toolchain.tables import table
-from components.project.sizes import format_size
-from components.volumes import advice, choosing, inventory, standby, stores
-from components.volumes.scan_model import Copy, HomeError, Kind, VolumeScan
+from cloudlet.terminal.tables import table
+from components.base.sizes import format_size
+from components.storage.failover import standby, stores
+from components.storage.volumes import advice, choosing, inventory
+from components.storage.volumes.scan_model import Copy, HomeError, Kind, VolumeScan
 
-from . import backup_status, incomplete, set_aside_files, standbys, update_copies
+from . import incomplete, set_aside_files, update_copies
 from .homes import Homes, find_homes
 
 COLUMNS = ("volume", "phone", "size", "services", "copies", "kept as", "last write")

@@ -9,15 +9,15 @@ from typing import Any
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import first_answer
-from components.compose.data_folders import is_release
+from components.compose.folders.data_folders import is_release
 from components.compose.identifiers import BACKUP_LABEL, NAMESPACE_LABEL
 from components.compose.storage import home_constraint
 from components.remote.engine_api import engine
 from components.remote.parallel import query_all
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_objects import ServiceObject
-from components.services.docker_spec import constraints_of, is_remote_mount
-from components.volumes import in_swarm
+from components.services.specs.docker_spec import constraints_of, is_remote_mount
+from components.storage.volumes import in_swarm
 
 NONE = "none"
 TIMEOUT_SECONDS = 30.0

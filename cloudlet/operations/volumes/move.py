@@ -4,18 +4,18 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 
 from cloudlet.operations.errors import OperationError
+from cloudlet.operations.failover.switchover import move_home
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
 from components.compose.spelling import nearest
 from components.placement.groups import VolumeGroup
 from components.project.hints import hint
 from components.project.program_terms import lab_source, phone_setting
-from components.volumes import advice, choosing, folder_choice, inventory
-from components.volumes.decision import DataState, VolumeVerdict, successor
-from components.volumes.scan_model import MOVED, Copy, VolumeScan
+from components.storage.volumes import advice, choosing, folder_choice, inventory
+from components.storage.volumes.decision import DataState, VolumeVerdict, successor
+from components.storage.volumes.scan_model import MOVED, Copy, VolumeScan
 
 from . import downtime, homes, running_images
-from .failover import move_home
 from .transfer import Move
 
 Print = Callable[[str], None]

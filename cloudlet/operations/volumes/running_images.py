@@ -7,13 +7,14 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.prompts import confirm
 from components.project.hints import hint, option_hint
 from components.project.own_program import is_in_code
-from components.volumes import image_history, image_records, replacing
-from components.volumes.image_history import History, ImageOrigin, ImageRecord, ImageRun
-from components.volumes.replacing import VolumeReplacement
-from components.volumes.scan_model import Copy
-from components.volumes.version_check import users
-from components.volumes.version_messages import describe_held_service
-from components.volumes.version_model import DeployedService
+from components.storage.downgrades import image_history, image_records
+from components.storage.downgrades.image_history import History, ImageOrigin, ImageRecord, ImageRun
+from components.storage.downgrades.version_check import users
+from components.storage.downgrades.version_messages import describe_held_service
+from components.storage.downgrades.version_model import DeployedService
+from components.storage.volumes import replacing
+from components.storage.volumes.replacing import VolumeReplacement
+from components.storage.volumes.scan_model import Copy
 
 from .homes import Homes
 

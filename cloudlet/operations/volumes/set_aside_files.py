@@ -6,12 +6,12 @@ from dataclasses import dataclass
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.prompts import confirm
+from components.base.sizes import format_size
 from components.project.hints import hint
-from components.project.sizes import format_size
 from components.remote.ssh import Host
-from components.transfer.set_aside import INFIX, SCRIPT
-from components.volumes import advice, on_phones
-from components.volumes.scan_model import MOVED
+from components.storage.files.set_aside import INFIX, SCRIPT
+from components.storage.volumes import advice, on_phones
+from components.storage.volumes.scan_model import MOVED
 
 FOLDER = ".cloudlet-set-aside"
 _TIME = "[0-9]{8}-[0-9]{6}"

@@ -10,18 +10,20 @@ from dataclasses import dataclass, replace
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
-from components.failover.record import OFF, Record
+from components.base.errors import CloudletError
 from components.placement.groups import VolumeGroup, meets
-from components.project.errors import CloudletError
 from components.project.hints import hint
 from components.remote.engine_api import Engine
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import inspect_service, name_of, nodes_by_id
-from components.services.waiting import ServiceFailedError, wait_restarted
+from components.services.readiness.waiting import ServiceFailedError, wait_restarted
 from components.state import state_edits
-from components.volumes import backup_lineage, choosing, in_swarm, on_phones, replacing, stores
-from components.volumes.replacing import NoRoomError, VolumeReplacement
-from components.volumes.scan_model import Copy, Kind
+from components.storage.backups import backup_lineage
+from components.storage.failover import stores
+from components.storage.failover.program.record import OFF, Record
+from components.storage.volumes import choosing, in_swarm, on_phones, replacing
+from components.storage.volumes.replacing import NoRoomError, VolumeReplacement
+from components.storage.volumes.scan_model import Copy, Kind
 
 from . import downtime, homes, volume_files
 from .mounted import MountedVolume, PhoneVolume

@@ -6,10 +6,11 @@ from dataclasses import dataclass
 from components.project.hints import hint
 from components.remote.parallel import query_reachable
 from components.remote.ssh import Host
-from components.updates import data
-from components.updates.steps import Purpose
-from components.volumes import advice, image_records
-from components.volumes.version_model import VolumeState
+from components.storage.downgrades import image_records
+from components.storage.downgrades.version_model import VolumeState
+from components.storage.updates import data
+from components.storage.updates.steps import Purpose
+from components.storage.volumes import advice
 
 _REASONS: Mapping[str, str] = {
     Purpose.BEFORE_UPDATE: "the data before an update",

@@ -6,13 +6,13 @@ from dataclasses import replace
 from itertools import chain
 
 from cloudlet.operations.backup.archive import BackupVolume
-from cloudlet.toolchain.progress import ByteCounter, reporting
-from components.project.sizes import format_size
+from cloudlet.terminal.progress import ByteCounter, reporting
+from components.base.sizes import format_size
 from components.remote import shell, streams
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, Session, connect
-from components.volumes.on_phones import FILES, checksum
-from components.volumes.replacing import VolumeReplacement
+from components.storage.volumes.on_phones import FILES, checksum
+from components.storage.volumes.replacing import VolumeReplacement
 
 from .mounted import MountedVolume, PhoneVolume
 

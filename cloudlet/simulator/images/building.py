@@ -27,7 +27,7 @@ from cloudlet.simulator.images.naming import stand_in_tag
 from cloudlet.simulator.images.source import shipped_source
 from cloudlet.simulator.pulling import pull_all, pulled_tag
 from cloudlet.simulator.system import STATE, Log
-from cloudlet.toolchain.file_lock import exclusive
+from components.project.file_lock import exclusive
 
 
 def build(

@@ -10,11 +10,11 @@ from collections.abc import Generator
 from contextlib import contextmanager
 from pathlib import Path
 
+from cloudlet.errors import SetupError
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.system import FOLDER, STATE, System
-from cloudlet.toolchain.errors import ToolchainError
 from cloudlet.toolchain.golang import compiler, telemetry_settings
-from cloudlet.toolchain.layout import Layout
+from components.project.layout import Layout
 
 _CERTIFICATES = "etc/ssl/certs/ca-certificates.crt"
 _FLAGS = ("-trimpath", "-buildvcs=false", "-gcflags=all=-dwarf=false", "-ldflags=-s -w -buildid=")
@@ -24,7 +24,7 @@ def go_command() -> str:
     """Go as the toolchain finds it: on PATH if it is new enough, else fetched into .cloudlet."""
     try:
         return str(compiler(Layout(root=FOLDER), os.environ))
-    except ToolchainError as error:
+    except SetupError as error:
         raise LabError(f"the lab's images need Go, which cannot be installed: {error}") from None
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from cloudlet.simulator.images.catalogue import GOLANG, HERE, IMAGES, DebianImage, Image
-from components.project import user_files
+from components.base import user_files
 
 # Only for a lab with names. It is not in the catalogue, because each change of that file builds all
 # Go images again, and so restarts their services.

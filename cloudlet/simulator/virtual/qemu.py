@@ -18,7 +18,7 @@ from typing import Any
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.system import Completed, System
 from cloudlet.simulator.virtual.architectures import AMD64, Architecture
-from components.project.polling import wait_until
+from components.base.polling import wait_until
 
 # Under emulation, console output and security hardening are slow, so both are off. Without
 # tsc=reliable, the kernel switches to a slow clock source when this computer is busy.

@@ -3,9 +3,9 @@
 import re
 
 from components.compose.identifiers import RESTART_UNHEALTHY_LABEL
-from components.compose.labels import is_on
+from components.compose.keys.labels import is_on
+from components.compose.keys.schedules import SCHEDULE
 from components.compose.model import Service, StackSpec
-from components.compose.schedules import SCHEDULE
 
 from .draft import Draft
 from .project_name import mentions

@@ -5,8 +5,8 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Literal, Protocol
 
-from components.compose.data_folders import FileContent
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
+from components.compose.folders.data_folders import FileContent
 
 
 class GitError(CloudletError):

@@ -7,7 +7,7 @@ would change a password.
 import re
 from collections.abc import Mapping
 
-from components.compose import empty_credentials
+from components.compose.checks import empty_credentials
 from components.compose.interpolate import TemplateError
 from components.compose.report import Report
 from components.project.hints import set_secret

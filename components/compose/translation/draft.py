@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
-from components.compose.data_folders import DataFolder, KnownFolder
+from components.compose.folders.data_folders import DataFolder, KnownFolder
 from components.compose.model import Port
 from components.compose.node import YamlNode
 from components.compose.report import one_line

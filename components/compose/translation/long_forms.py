@@ -3,13 +3,13 @@
 import posixpath
 import re
 
-from components.compose.build import REMOTE
-from components.compose.data_folders import ROLE, FolderRole
-from components.compose.mounts import PROPAGATIONS
+from components.compose.checks.stand_ins import explanation, stand_in_of
+from components.compose.folders.data_folders import ROLE, FolderRole
+from components.compose.keys.build import REMOTE
+from components.compose.keys.mounts import PROPAGATIONS
+from components.compose.keys.protections import refuses_mount_option
 from components.compose.node import YamlNode
-from components.compose.protections import refuses_mount_option
 from components.compose.sections import IMPORT
-from components.compose.stand_ins import explanation, stand_in_of
 from components.compose.yaml_text import go_text
 
 from .disk import normalize_path

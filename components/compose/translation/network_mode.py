@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from components.compose.networks import HOST_MODE
+from components.compose.keys.networks import HOST_MODE
 
 from .draft import Draft
 from .nodes import Keys, mapping, node_like

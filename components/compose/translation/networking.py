@@ -2,10 +2,10 @@
 
 import re
 
+from components.compose.keys.ports import is_open, placed
+from components.compose.keys.protections import check_network
 from components.compose.model import Port
 from components.compose.node import YamlNode, no_such
-from components.compose.ports import is_open, placed
-from components.compose.protections import check_network
 
 from .draft import Draft
 from .network_mode import translate_network_mode

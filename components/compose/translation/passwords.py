@@ -6,9 +6,9 @@ must leave no doubt about a password, where any other value only gets a warning.
 
 from collections.abc import Callable, Mapping
 
+from components.base.typed_passwords import is_credential_name, masked
 from components.compose.node import YamlNode
 from components.compose.report import Report
-from components.project.typed_passwords import is_credential_name, masked
 
 from .dotenv import parse_file
 from .nodes import Keys, entries, items, text

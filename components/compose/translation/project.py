@@ -5,12 +5,13 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
-from components.compose.build import REMOTE
-from components.compose.keys import TOP_KEYS, TOP_REFUSED
+from components.base import missing_content, user_files
+from components.compose.keys.build import REMOTE
+from components.compose.keys.replacement import replacements, without_replaced
+from components.compose.keys.supported_keys import TOP_KEYS, TOP_REFUSED
 from components.compose.model import Replacement
 from components.compose.node import YamlNode, no_such
 from components.compose.origin import Origin
-from components.compose.replacement import replacements, without_replaced
 from components.compose.report import Report
 from components.compose.sections import (
     Part,
@@ -19,7 +20,6 @@ from components.compose.sections import (
 )
 from components.compose.substitution import fill
 from components.compose.yaml_text import Document, parse_documents
-from components.project import missing_content, user_files
 
 from . import passwords
 from .disk import Disk, normalize_path

@@ -9,7 +9,8 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from components.compose.identifiers import EARLY_NAME_LABEL, RESTART_UNHEALTHY_LABEL
-from components.compose.labels import is_on
+from components.compose.keys.labels import is_on
+from components.compose.keys.networks import is_cut_off
 from components.compose.model import (
     ENDLESS,
     IMAGE_CHECK,
@@ -18,7 +19,6 @@ from components.compose.model import (
     StackSpec,
     with_defaults,
 )
-from components.compose.networks import is_cut_off
 from components.compose.units import SECOND
 
 from .draft import Draft
@@ -72,7 +72,7 @@ def _with_compose_check(
     if is_awaited or service.healthcheck is None:
         return with_defaults(service, healthcheck=check)
     if _needs_name_early(service, stack, texts, draft):
-        # Docker reads only the first word; `services/health_checks.py` runs the rest.
+        # Docker reads only the first word; `services/readiness/health_checks.py` runs the rest.
         return replace(service, healthcheck=replace(check, test=("NONE", *check.test)))
     return replace(service, healthcheck=check)
 

@@ -1,8 +1,8 @@
 """Translates the Compose service options that have a different name in a Swarm stack file."""
 
-from components.compose.devices import warn_of_device_access
-from components.compose.protections import forbids_pull
-from components.compose.schedules import SCHEDULE
+from components.compose.keys.devices import warn_of_device_access
+from components.compose.keys.protections import forbids_pull
+from components.compose.keys.schedules import SCHEDULE
 
 from .draft import SWARMS_SETTINGS, Draft
 from .in_memory import translate_memory

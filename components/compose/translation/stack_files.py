@@ -3,9 +3,9 @@ as in a file for ``docker compose``."""
 
 from collections.abc import Sequence
 
+from components.compose.keys.ports import closed_ports
 from components.compose.model import StackSpec
 from components.compose.node import YamlNode
-from components.compose.ports import closed_ports
 from components.compose.sections import Part, appearances
 
 from .draft import Draft

@@ -3,17 +3,17 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from components.compose.data_folders import KnownFolder
+from components.compose.checks.stand_ins import warn_of_stand_ins
+from components.compose.folders.bind_mounts import translate_folders
+from components.compose.folders.data_folders import KnownFolder
 from components.compose.node import YamlNode
 from components.compose.report import Report
 from components.compose.sections import Part, refuse_empty_credentials
-from components.compose.stand_ins import warn_of_stand_ins
 from components.project.program_terms import stack_setting
 
 from .commands import split_commands
 from .disk import Disk
 from .draft import Draft
-from .folders import translate_folders
 from .networking import translate_networking
 from .nodes import Keys, entries, flag, items, node_like, text
 from .overriding import remove_repeats

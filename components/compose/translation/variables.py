@@ -2,9 +2,9 @@
 
 from collections.abc import Container, Mapping
 
+from components.compose.checks.stand_ins import explanation
 from components.compose.node import YamlNode
 from components.compose.report import Report
-from components.compose.stand_ins import explanation
 from components.compose.templates import literal
 
 from .dotenv import parse_file, warn_of_overridden

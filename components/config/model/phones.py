@@ -6,9 +6,9 @@ from typing import Annotated, Literal, cast
 
 from pydantic import BeforeValidator, Field, WithJsonSchema
 
+from components.base import ranges
 from components.config import addresses, fields
 from components.config.admins import AdminName, PublicKey
-from components.project import ranges
 
 from .base import Written
 

@@ -6,8 +6,8 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
+from components.base import ranges
 from components.config import addresses, fields
-from components.project import ranges
 
 from .base import Written
 

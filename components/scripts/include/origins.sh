@@ -1,4 +1,4 @@
-# Compares a volume with its scheduled backups. components/volumes/backup_lineage.py explains origins.
+# Compares a volume with its scheduled backups. components/storage/backups/backup_lineage.py explains origins.
 # Needs include/restic.sh and include/volumes.sh.
 # shellcheck shell=sh
 

@@ -1,5 +1,5 @@
 # Finds and mounts the store of a protected stack, without the phone's failover program, which may be missing or from
-# an older release. components/failover/linux/btrfs.py describes a store.
+# an older release. components/storage/failover/program/linux/btrfs.py describes a store.
 # shellcheck shell=sh
 . include/volumes.sh
 

@@ -14,7 +14,7 @@ WAITS=cloudlet.waits
 # This file has a number that grows when the volume gets a new home.
 # shellcheck disable=SC2034 # for volume_home.sh and inventory.sh
 GENERATION=cloudlet.generation
-# This file says which scheduled backups the files contain; see components/volumes/backup_lineage.py.
+# This file says which scheduled backups the files contain; see components/storage/backups/backup_lineage.py.
 ORIGIN=cloudlet.origin
 # This file says which images have run on the files, and so goes wherever they go. Staged files have theirs in
 # NEW_IMAGES, which is empty if nothing is known.

@@ -3,8 +3,8 @@
 import shutil
 import subprocess
 
-from cloudlet.toolchain.environment import pulumi_environment
-from cloudlet.toolchain.layout import current_layout
+from cloudlet.pulumi_run.environment import pulumi_environment
+from components.project.layout import current_layout
 from tests.lab.support.harness import ROOT
 
 

@@ -7,8 +7,8 @@ import sys
 
 import yaml
 
-from cloudlet.toolchain.environment import pulumi_environment
-from cloudlet.toolchain.layout import current_layout
+from cloudlet.pulumi_run.environment import pulumi_environment
+from components.project.layout import current_layout
 from tests.lab.support import admins, built_images, small_swarm
 from tests.lab.support.harness import ROOT, SECONDS, Run
 

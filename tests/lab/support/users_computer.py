@@ -12,14 +12,14 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from cloudlet.operations.catalogue import source
+from cloudlet.pulumi_run.environment import pulumi_environment
 from cloudlet.simulator import arguments, preflight, registry
 from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.images import build
 from cloudlet.simulator.images.catalogue import DebianImage
 from cloudlet.simulator.images.needed import needed_by
 from cloudlet.toolchain import download, launchers, plugins, versions
-from cloudlet.toolchain.environment import pulumi_environment
-from cloudlet.toolchain.layout import current_layout
+from components.project.layout import current_layout
 from tests.lab.support.harness import BUILD_SECONDS, LAB_TESTS, NAME, ROOT, Run
 from tests.lab.support.https import CATALOGUE
 

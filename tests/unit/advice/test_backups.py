@@ -8,14 +8,14 @@ from backup_phone import NAS, PLACE
 from compose_app import LARGE, chosen
 from file_trees import write
 
+from cloudlet.operations.backup import backup_status
 from cloudlet.operations.monitoring.service_problems import TaskFailure, of_services
 from cloudlet.operations.recorded import RecordedState
-from cloudlet.operations.volumes import backup_status
-from components.mounted_folders import deployed_folders
-from components.mounted_folders.receipts import Receipts
 from components.project import run_options
 from components.services import volume_data
-from components.volumes import backup_lineage
+from components.storage.backups import backup_lineage
+from components.storage.folders import deployed_folders
+from components.storage.folders.receipts import Receipts
 from tests.advised import advised, arguments
 from tests.unit.scripted_lab import IMAGE, rows_in
 from tests.unit.swarm_answers import service, swarm, task

@@ -11,8 +11,8 @@ from cloudlet.operations.configuration.remove import remove
 from components.placement import diagnostics, writers
 from components.placement.constraints import Node
 from components.placement.pipeline import Ingress
-from components.volumes import anonymous_volumes
-from components.volumes.replacing import VolumeReplacement
+from components.storage.volumes import anonymous_volumes
+from components.storage.volumes.replacing import VolumeReplacement
 from tests.advised import advised
 from tests.unit.scripted_lab import IMAGE, rows_in
 

@@ -5,7 +5,7 @@ from fake_phone import calling
 
 from components.remote import shell
 from components.remote.ssh import PhoneError
-from components.volumes import failover_package
+from components.storage.failover import failover_package
 from tests.unit.scripted_lab import IMAGE
 
 pytestmark = pytest.mark.integration

@@ -5,13 +5,13 @@ import yaml
 
 from cloudlet import cli, lifecycle
 from cloudlet.cli import prepare
+from cloudlet.errors import SetupError
 from cloudlet.operations import new_passphrase
 from cloudlet.operations.plan import preview
 from cloudlet.operations.plan.model import Plan
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.toolchain.environment import PASSPHRASES
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.layout import Layout
+from cloudlet.pulumi_run.environment import PASSPHRASES
+from components.project.layout import Layout
 from tests.advised import advised, arguments
 
 
@@ -35,7 +35,7 @@ def test_a_preview_ends_a_change_of_the_passphrase_before_clean(tmp_path, monkey
     (waiting := new_passphrase._waiting(stack)).parent.mkdir(parents=True)
     waiting.write_text(yaml.safe_dump(with_key("new")))
     new_passphrase._backend_record(stack).write_bytes(new_passphrase._backend_hash(stack))
-    with pytest.raises(ToolchainError) as refusal:
+    with pytest.raises(SetupError) as refusal:
         lifecycle.clean(layout)
     assert cli.main(arguments(*advised(str(refusal.value), "first run ``"))) == 0
     assert lifecycle.clean(layout) == 0

@@ -10,10 +10,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from cloudlet.operations.backup import inspection, lost_lab, restore
+from cloudlet.operations.backup import inspection, lost_lab, restore, restore_plan
 from cloudlet.operations.backup.inspection import inspect_lab
 from cloudlet.operations.swarm import recover
-from cloudlet.operations.volumes import restore_plan
 from tests.advised import advised, arguments
 from tests.unit.scripted_lab import IMAGE
 

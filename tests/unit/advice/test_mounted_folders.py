@@ -22,12 +22,12 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.files import copying
 from cloudlet.operations.phones import packages
 from cloudlet.operations.volumes import homes, set_aside_files
-from components.compose.data_folders import KEEP_FILE
-from components.compose.translation.filler import read_script
-from components.mounted_folders import deployed_folders, last_deployment, mirror_undo, releases
-from components.mounted_folders.review import review
+from components.compose.folders.data_folders import KEEP_FILE
+from components.compose.folders.filler import read_script
 from components.project import run_options
 from components.remote.ssh import PhoneError
+from components.storage.folders import deployed_folders, last_deployment, mirror_undo, releases
+from components.storage.folders.review import review
 from tests.advised import advised, arguments
 from tests.unit import operations_samples
 from tests.unit.mounted_folders.test_releases import ReleasedApp

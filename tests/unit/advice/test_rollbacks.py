@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from components.volumes import backup_lineage
+from components.storage.backups import backup_lineage
 from tests.unit.advice.test_backups import back_up
 from tests.unit.scripted_lab import IMAGE
 

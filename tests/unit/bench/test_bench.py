@@ -18,8 +18,8 @@ from bench.results import BenchResult
 from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.system import Completed
 from cloudlet.simulator.topology import SimulatedLab
-from cloudlet.toolchain.layout import Layout
 from components import compose, config
+from components.project.layout import Layout
 from tests.unit.lab_machine import Machine
 
 PRINTED = (

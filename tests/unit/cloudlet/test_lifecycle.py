@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 
 from cloudlet import lifecycle
+from cloudlet.errors import SetupError
 from cloudlet.operations.lifecycle import after_up
 from cloudlet.simulator import commands as simulator
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.layout import Layout
+from components.project.layout import Layout
 
 OUTPUTS = '{"pages": {"The shop": "http://h:8888"}}'
 
@@ -136,7 +136,7 @@ def test_clean_keeps_the_state_of_other_labs(
     (layout.generated / "labs/dev").mkdir(parents=True)
     state = stacks / f"school{end}"
     state.touch()
-    with pytest.raises(ToolchainError, match=f"school{end}"):
+    with pytest.raises(SetupError, match=f"school{end}"):
         lifecycle.clean(layout)
     assert state.exists()
     state.unlink()
@@ -178,7 +178,7 @@ def with_state(root, name, resources):
 
 @pytest.mark.parametrize("name", ["cloudlet/school.json", "school.json"])
 def test_down_is_enough_to_let_clean_remove_a_labs_state(commands, tmp_path, name):
-    with pytest.raises(ToolchainError, match="down") as refusal:
+    with pytest.raises(SetupError, match="down") as refusal:
         lifecycle.clean(with_state(tmp_path, name, [{"urn": "phone"}]))
     assert "stack rm" not in str(refusal.value)
     assert lifecycle.clean(with_state(tmp_path, name, [])) == 0
@@ -191,7 +191,7 @@ def test_clean_destroys_no_dev_that_the_simulator_did_not_make(
     monkeypatch.setattr("components.project.selection.is_own_program", lambda: is_own)
     monkeypatch.setenv("PULUMI_BACKEND_URL", (tmp_path / "shared").as_uri())
     assert (lifecycle.clean(Layout(root=tmp_path)), commands.run) == (0, [])
-    with pytest.raises(ToolchainError, match=r"dev\.json"):
+    with pytest.raises(SetupError, match=r"dev\.json"):
         lifecycle.clean(with_state(tmp_path, "own/dev.json", [{"urn": "phone"}]))
 
 
@@ -199,6 +199,6 @@ def test_clean_keeps_the_file_of_an_interrupted_passphrase_change(commands, tmp_
     waiting = tmp_path / ".cloudlet/drafts/Pulumi.school.yaml.new-passphrase"
     waiting.parent.mkdir(parents=True)
     waiting.touch()
-    with pytest.raises(ToolchainError, match=r"preview.*school"):
+    with pytest.raises(SetupError, match=r"preview.*school"):
         lifecycle.clean(Layout(root=tmp_path))
     assert waiting.exists()

@@ -12,12 +12,12 @@ import pytest
 
 from cloudlet import cli
 from cloudlet.cli import make_form, prepare
+from cloudlet.lab_file.lab_location import parse_invocation
 from cloudlet.make.targets import TARGETS, UsageError
 from cloudlet.operations import passphrase, pulumi_cli
 from cloudlet.operations.backup import restore
 from cloudlet.pulumi_run.launch import Launch
 from cloudlet.pulumi_run.short_commands import PulumiCli
-from cloudlet.toolchain.project import parse_invocation
 from components.project import dial_file
 from components.project.hints import LAB
 from components.project.own_program import forget_form

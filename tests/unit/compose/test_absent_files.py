@@ -4,8 +4,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from components.compose.data_folders import KnownFolder, MirroredFile, link_checksum
-from components.compose.translation.absent_files import MAX_UNASKED_FILES, of_release
+from components.compose.folders.absent_files import MAX_UNASKED_FILES, of_release
+from components.compose.folders.data_folders import KnownFolder, MirroredFile, link_checksum
 from components.compose.translation.disk import DiskEntry
 
 FILE, LINK = DiskEntry(path="", kind="file", data=b"a"), DiskEntry(path="", kind="link", link="a")

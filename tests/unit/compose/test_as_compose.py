@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from components.compose import ComposeError
-from components.compose.published import schema, service_keys
+from components.compose.checks.published import schema, service_keys
 from tests.unit import compose_projects
 from tests.unit.compose_comparison import (
     APPLICATIONS,

@@ -13,13 +13,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from components.compose import (
-    ComposeError,
-    ComposeFile,
-    StackSpec,
-    keys,
-    load_files,
-)
+from components.compose import ComposeError, ComposeFile, StackSpec, load_files
+from components.compose.keys import supported_keys
 from tests.unit.compose_goldens import as_json
 from tests.unit.compose_strategies import (
     HALF,
@@ -92,7 +87,7 @@ def test_no_problem_or_warning_ever_shows_what_a_variable_holds(files: list[str]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("key", sorted(keys.SERVICE_KEYS | {"build"}))
+@pytest.mark.parametrize("key", sorted(supported_keys.SERVICE_KEYS | {"build"}))
 def test_no_word_fails_in_any_place_below_a_key(key: str) -> None:
     for path in places(SERVICE_PARTS[key]):
         services = {

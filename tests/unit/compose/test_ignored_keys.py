@@ -11,10 +11,11 @@ from functools import cache, partial
 
 import pytest
 
-from components.compose import ComposeError, load, load_compose, loader, published, specification
+from components.compose import ComposeError, load, load_compose, loader
+from components.compose.checks import published, specification
 from components.compose.translation import project
 from components.compose.yaml_text import Document, parse
-from components.mounted_folders.app_folder import AppFolder
+from components.storage.folders.app_folder import AppFolder
 from tests.unit.compose_strategies import SERVICE_PARTS, places
 
 WIDENS = "it only gives a container more than Docker's default"

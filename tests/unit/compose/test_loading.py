@@ -6,6 +6,7 @@ from collections.abc import Mapping
 
 import pytest
 
+from components.base.user_files import decoded
 from components.compose import (
     ComposeError,
     ComposeFile,
@@ -14,7 +15,6 @@ from components.compose import (
     load,
     load_files,
 )
-from components.project.user_files import decoded
 from tests.unit.compose_goldens import MISTAKES, lines, mistakes
 
 SECRET = "x:9/%$ hunter2"

@@ -9,8 +9,8 @@ from catalogue_samples import FileLab
 from file_trees import write
 
 from components import compose
+from components.base.repeats import merged
 from components.dynamic import program_state
-from components.project.repeats import merged
 from components.stacks import notes
 from components.stacks.placeholders import Placeholders
 

@@ -7,8 +7,8 @@ from compose_app import LARGE, ComposeApp, chosen
 
 from components.compose import ComposeError, load
 from components.images import lab_images
-from components.mounted_folders.app_folder import AppFolder
 from components.project import run_options
+from components.storage.folders.app_folder import AppFolder
 
 POINTER = b"version https://git-lfs.github.com/spec/v1\noid sha256:" + b"4d" * 32 + b"\nsize 9\n"
 LOCKED = b"\0GITCRYPT\0" + b"\xfe" * 30

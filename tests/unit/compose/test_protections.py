@@ -3,7 +3,7 @@
 import pytest
 
 from components.compose import ComposeError, ComposeFile, Port, load_files
-from components.services.fingerprints import spec_digest
+from components.services.specs.fingerprints import spec_digest
 from tests.unit.compose_comparison import ours
 
 

@@ -15,9 +15,9 @@ from components.compose.model import ENDLESS, IMAGE_CHECK
 from components.compose.units import SECOND
 from components.names import one_machine
 from components.names.proxy import Route, behind_proxy
-from components.services.docker_spec import ServiceReferences, service_spec
-from components.services.drift import changed_keys
-from components.services.fingerprints import spec_digest
+from components.services.specs.docker_spec import ServiceReferences, service_spec
+from components.services.specs.drift import changed_keys
+from components.services.specs.fingerprints import spec_digest
 from tests.unit.compose.test_translation import app, mounts
 from tests.unit.compose_comparison import ours
 

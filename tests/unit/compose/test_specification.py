@@ -9,7 +9,9 @@ from typing import Any
 
 import pytest
 
-from components.compose import ComposeError, keys, load, published
+from components.compose import ComposeError, load
+from components.compose.checks import published
+from components.compose.keys import supported_keys as keys
 from tests.unit.compose_strategies import SERVICE_PARTS, holding, places
 
 SCHEMA = published.schema()

@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 
 from components.compose import ComposeError, StackSpec
-from components.compose.data_folders import key_of
+from components.compose.folders.data_folders import key_of
 from components.compose.storage import volumes_to_pin
-from components.services.fingerprints import content_name, spec_digest
+from components.services.specs.fingerprints import content_name, spec_digest
 from tests.unit.compose_comparison import GOLDEN, ours
 
 

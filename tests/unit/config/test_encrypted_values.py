@@ -19,7 +19,7 @@ from cloudlet.operations import labs
 from cloudlet.operations.phones import contact_settings
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.program import inputs
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
 from components.project.run_log import CONFIG_FILE
 from tests.unit.needed_programs import NO_PROGRAMS
 from tools import schema

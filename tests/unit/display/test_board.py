@@ -18,7 +18,7 @@ from cloudlet.display.running import closing_messages
 from cloudlet.display.screen import Screen
 from cloudlet.pulumi_run.events import parse
 from cloudlet.simulator.step_rows import StepRows
-from cloudlet.toolchain import terminal
+from cloudlet.terminal import printing
 from components.compose.identifiers import OWNER_STOPPED_LABEL
 
 ROOT = Path(__file__).parents[3]
@@ -193,7 +193,7 @@ def test_no_color_switches_the_colours_off(monkeypatch, no_color, has_colours):
     for name, value in {"NO_COLOR": no_color, "FORCE_COLOR": "1", "TERM": "xterm"}.items():
         monkeypatch.setenv(name, value)
     board, _, _ = replay("up")
-    Screen(board, "up dev", terminal.console(file := io.StringIO())).finish(Ending.SUCCEEDED, [])
+    Screen(board, "up dev", printing.console(file := io.StringIO())).finish(Ending.SUCCEEDED, [])
     assert ("\x1b[32m" in file.getvalue()) == has_colours
 
 
@@ -219,7 +219,7 @@ def test_a_stacks_row_shows_its_import_until_its_services_begin():
 
 
 def test_the_simulators_row_lines_up_with_short_names(tmp_path, monkeypatch, capsys):
-    monkeypatch.setattr("cloudlet.toolchain.progress.has_bars", lambda: True)
+    monkeypatch.setattr("cloudlet.terminal.progress.has_bars", lambda: True)
     rows = StepRows(tmp_path / "log")
     with rows.step("simulator", "removing", "removed"):
         rows.log("phone-1")

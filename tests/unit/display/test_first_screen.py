@@ -41,7 +41,7 @@ from cloudlet import first_up
 from cloudlet.simulator.step_rows import StepRows
 from cloudlet.simulator.system import System
 from cloudlet.toolchain import progress
-from cloudlet.toolchain.layout import Layout
+from components.project.layout import Layout
 
 def simulator():
     rows, system, as_root = StepRows(Path("log")), System(), ["sudo", "sleep", "0.6"]

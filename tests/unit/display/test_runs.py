@@ -8,8 +8,8 @@ import scripted_pulumi
 
 from cloudlet import lifecycle
 from cloudlet.display import running
+from cloudlet.lab_file.lab_location import plain_state_file
 from cloudlet.operations.lifecycle import after_up
-from cloudlet.toolchain.project import plain_state_file
 
 pytestmark = pytest.mark.integration
 

@@ -8,7 +8,7 @@ from pulumi.runtime import rpc
 
 from components.compose import Service
 from components.dynamic import plan_words
-from components.services.fingerprints import spec_parts
+from components.services.specs.fingerprints import spec_parts
 
 WEB = Service(
     name="shop_web",

@@ -3,8 +3,8 @@
 import pulumi
 import pytest
 
-from cloudlet.toolchain.layout import current_layout
 from components.dynamic import public_secrets
+from components.project.layout import current_layout
 
 PUBLIC = current_layout().passphrase_file.read_text().strip()
 SECRETS = """

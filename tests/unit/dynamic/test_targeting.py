@@ -7,13 +7,13 @@ from pulumi.dynamic import CreateResult
 from pulumi.output import UNKNOWN
 
 from components import pulumi_compat
+from components.base.errors import CloudletError
 from components.dynamic import Provider, lab_lock, targeting
 from components.dynamic.revisions import Revision, Stamp
 from components.members.known_managers import KnownManagersProvider
 from components.members.swarm_end import SwarmEndProvider
 from components.names.acme import AcmeProvider
 from components.phones.graphical_interface import GraphicalInterfaceProvider
-from components.project.errors import CloudletError
 from components.remote.ssh import PhoneError
 
 URN = "urn:pulumi:prod::cloudlet::type::thing"

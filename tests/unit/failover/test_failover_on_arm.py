@@ -16,7 +16,7 @@ from arm_emulation import ArmPhone, command
 from fake_phone import wait_for
 
 from components.remote.shell import parse_facts
-from components.volumes import failover_package
+from components.storage.failover import failover_package
 
 pytestmark = [pytest.mark.slow, pytest.mark.integration]
 

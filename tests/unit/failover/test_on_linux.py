@@ -16,12 +16,18 @@ from pathlib import Path
 
 import pytest
 
-from components.failover.interfaces import FailoverError
-from components.failover.linux import btrfs, docker, files, nftables, volumes
-from components.failover.linux.blocking import Commands, ProcessError
-from components.failover.record import Record
-from components.failover.state import NEVER, HardState, SoftState, StackSettings, Timers
-from components.volumes import failover_package
+from components.storage.failover import failover_package
+from components.storage.failover.program.interfaces import FailoverError
+from components.storage.failover.program.linux import btrfs, docker, files, nftables, volumes
+from components.storage.failover.program.linux.blocking import Commands, ProcessError
+from components.storage.failover.program.record import Record
+from components.storage.failover.program.state import (
+    NEVER,
+    HardState,
+    SoftState,
+    StackSettings,
+    Timers,
+)
 
 MB = 2**20
 

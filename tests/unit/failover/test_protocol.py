@@ -2,9 +2,9 @@
 
 import pytest
 
-from components.failover.protocol import Action, Role, StateMachine
-from components.failover.record import Record
-from components.failover.state import (
+from components.storage.failover.program.protocol import Action, Role, StateMachine
+from components.storage.failover.program.record import Record
+from components.storage.failover.program.state import (
     ACTIVE,
     DRAINED,
     NEVER,

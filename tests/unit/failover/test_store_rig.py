@@ -9,7 +9,7 @@ import pytest
 
 ROOT = Path(__file__).parents[3]
 ON_THE_PHONE = (
-    "components/failover",
+    "components/storage/failover/program",
     "tests/simulation/contract.py",
     "tests/lab/failover/standby_store/real_rig.py",
 )

@@ -15,12 +15,12 @@ from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import update_spec
 from components.services import holds, stopping
-from components.services.convergence import is_kept_ended
+from components.services.readiness.convergence import is_kept_ended
+from components.services.readiness.waiting import ServiceFailedError
 from components.services.sending import wants_tasks
 from components.services.stopping import await_no_tasks
-from components.services.waiting import ServiceFailedError
 from components.stacks.compatibility import CompatibilityProvider
-from components.updates.services import _withdrawn
+from components.storage.updates.services import _withdrawn
 
 
 def spec(name, *ports, network="back-id", mode=None):

@@ -5,7 +5,7 @@ import pytest
 from components.compose import load
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.handover import name_plan, unfinished
-from components.services import marks
+from components.services.specs import marks
 
 CHECK = {
     "type": "pulumi-python:dynamic/cloudlet:Compatibility",

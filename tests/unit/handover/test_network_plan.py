@@ -7,7 +7,7 @@ import pytest
 from components.compose import Attachment, Network, Service, StackSpec
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.handover import network_plan
-from components.services.fingerprints import network_suffix
+from components.services.specs.fingerprints import network_suffix
 
 
 def network(name, *subnets, stack="s", **settings):

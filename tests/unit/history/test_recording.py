@@ -5,15 +5,15 @@ from types import SimpleNamespace
 
 import pytest
 
+from components.base.polling import wait_until
 from components.dynamic import recording
 from components.history import notes, store
 from components.history.notes import NoteKind
 from components.history.record import History, Source
-from components.project.polling import wait_until
 from components.remote.parallel import in_background
 from components.remote.ssh import Host, PhoneError
 from components.stacks.compatibility import CompatibilityProvider
-from components.stacks.rollout_props import deployed_service
+from components.stacks.rollouts.rollout_props import deployed_service
 
 ENGINE = "127.0.0.1:1"
 DIGEST = f"sha256:{'1' * 64}"

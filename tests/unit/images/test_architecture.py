@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from pulumi.output import Unknown
 
+from components.base.errors import CloudletError
 from components.compose import Build, Placement
 from components.images.architecture import (
     choose_platforms,
@@ -16,7 +17,6 @@ from components.images.architecture import (
     runs,
 )
 from components.placement.constraints import Node
-from components.project.errors import CloudletError
 from components.stacks.compatibility import CompatibilityProvider
 
 OLD = Node(name="old", role="worker", architecture="armv7l")

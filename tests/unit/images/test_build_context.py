@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from components.compose import Build, Content
-from components.images import build_context
-from components.images.build_context import ContextError, PrivateFiles, find
+from components.images.builds import build_context
+from components.images.builds.build_context import ContextError, PrivateFiles, find
 
 PAGE = Build(context="page")
 

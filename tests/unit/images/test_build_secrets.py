@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from components.compose import Build, Service, StackSpec
-from components.images.build_secrets import problems
+from components.images.builds.build_secrets import problems
 
 SECRETS = ("secret-token", "")
 

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from components.images import builder, builder_run
-from components.images.builder import Buildah, BuildRequest, Buildx, TunnelPorts
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
+from components.images.builds import builder, builder_run
+from components.images.builds.builder import Buildah, BuildRequest, Buildx, TunnelPorts
 
 pytestmark = pytest.mark.integration
 

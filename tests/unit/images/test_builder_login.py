@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from components.images import builder_login, registry_login
+from components.images import registry_login
+from components.images.builds import builder_login
 
 LOGINS = {"ghcr.io": registry_login.header("ghcr.io", "me", "s3cret")}
 OURS = {"auth": base64.b64encode(b"me:s3cret").decode()}

@@ -12,10 +12,10 @@ import pytest
 from fake_registry import HOST, Registry
 from pulumi.output import Unknown
 
-from components.images import built_image, pushing
-from components.images.builder import BuildRequest, TunnelPorts
-from components.images.built_image import BuiltImageProvider
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
+from components.images.builds import built_image, pushing
+from components.images.builds.builder import BuildRequest, TunnelPorts
+from components.images.builds.built_image import BuiltImageProvider
 from components.remote import tunnel
 from components.remote.ssh import CommandResult, Host, PhoneError, UnreachableError
 

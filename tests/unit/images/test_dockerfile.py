@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from components.images.dockerfile import mistake
+from components.images.builds.dockerfile import mistake
 
 TWO = "FROM busybox AS Tools\nRUN make\nfrom busybox as page\nCOPY --from=Tools /x /x\n"
 

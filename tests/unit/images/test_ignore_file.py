@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from components.images.ignore_file import IgnoreError, parse
+from components.images.builds.ignore_file import IgnoreError, parse
 
 
 def leaves_out(ignored, path: str) -> bool:

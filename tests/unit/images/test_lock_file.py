@@ -4,10 +4,10 @@ import pytest
 
 from cloudlet.operations.configuration.lock import keep_running
 from components import compose
-from components.images import image_lock, lock_file
-from components.images.image_lock import Locked, LockError
-from components.images.lock_file import LockFile, StackLock
-from components.images.update_record import Stage, Update
+from components.images.versions import image_lock, lock_file
+from components.images.versions.image_lock import Locked, LockError
+from components.images.versions.lock_file import LockFile, StackLock
+from components.images.versions.update_record import Stage, Update
 
 
 def version(image, letter="a"):

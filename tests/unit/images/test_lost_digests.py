@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 from fake_manager import ACCESS, Manager, talking
 
-from components.images import locked_images
+from components.base.errors import CloudletError
 from components.images.image import ImageProvider
-from components.project.errors import CloudletError
+from components.images.versions import locked_images
 from components.remote.engine_api import EngineError
 from components.state.state_edits import with_images_to_check
 

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from components.images import builder
+from components.images.builds import builder
 from tests.unit.home_lab import read, warned
 
 

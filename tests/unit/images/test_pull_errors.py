@@ -12,8 +12,8 @@ from fake_registry import HOST
 from components.images import image, pull_errors
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
-from components.services.waiting import ServiceFailedError
-from components.stacks import rollout, rollout_wait
+from components.services.readiness.waiting import ServiceFailedError
+from components.stacks.rollouts import rollout, rollout_wait
 
 LIMIT = "toomanyrequests: You have reached your unauthenticated pull rate limit"
 NO_NAME_SERVER = (

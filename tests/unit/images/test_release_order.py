@@ -6,8 +6,8 @@ from types import SimpleNamespace
 import pytest
 
 from components import compose
-from components.images import released_together
-from components.images.release_order import Order, compare, facts_of
+from components.images.versions import released_together
+from components.images.versions.release_order import Order, compare, facts_of
 
 
 def image(text):

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from components.images.scratch import scratch
+from components.images.builds.scratch import scratch
 
 pytestmark = pytest.mark.integration
 

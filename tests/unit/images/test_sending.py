@@ -15,10 +15,10 @@ from fake_registry import BUILD, HOST, LIST, Registry, digest_of
 
 from components import compose
 from components.images import arrivals, receiver, sending
-from components.images.image_lock import Locked
 from components.images.receiver import Receiver
 from components.images.shared_download import BrokenDownloadError, SharedDownload
 from components.images.upstream import NoResponseError, Upstream
+from components.images.versions.image_lock import Locked
 from components.images.wanted import ImageTransfer, plan_transfers
 from components.placement.constraints import Node
 from components.remote.engine_api import EngineError

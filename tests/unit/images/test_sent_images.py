@@ -16,7 +16,7 @@ from components.images.receiver import Receiver
 from components.images.sent_images import SentImagesProvider
 from components.images.wanted import ImageTransfer
 from components.remote.ssh import CommandResult, Host
-from components.stacks import rollout
+from components.stacks.rollouts import rollout
 
 WIFI = "192.168.8.50 dev wlan0 src 192.168.8.11 uid 0\n"
 

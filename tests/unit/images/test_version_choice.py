@@ -5,8 +5,8 @@ from datetime import datetime
 
 import pytest
 
-from components.images import tag_versions
-from components.images.version_choice import choose
+from components.images.versions import tag_versions
+from components.images.versions.version_choice import choose
 
 
 class History:

@@ -17,12 +17,12 @@ from components.config import model
 from components.images.registry import RegistryArgs
 from components.images.registry_place import RegistryPlace
 from components.members.swarm_init import SwarmSettings
-from components.mounted_folders.image_mounts import ImageMounts
 from components.phone import Phone, PhoneArgs
 from components.placement.pipeline import tie_to_data
 from components.remote.ssh import Host
 from components.stack import Stack, StackArgs
 from components.storage import planning
+from components.storage.folders.image_mounts import ImageMounts
 from components.swarm import Member, Swarm, SwarmArgs
 
 

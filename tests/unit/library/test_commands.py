@@ -22,10 +22,10 @@ from components.project import dial_file, selection
 from components.remote import scripts
 from components.remote.ssh import PhoneError
 from components.run import begin_run
-from components.stacks import rollout_plan
+from components.stacks.rollouts import rollout_plan
 from components.state import state_edits
 from components.state.phones import DeployedCondition
-from components.volumes import version_messages
+from components.storage.downgrades import version_messages
 from tests import library_example
 
 STACK = PulumiStack(name="prod")

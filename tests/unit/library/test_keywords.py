@@ -19,9 +19,9 @@ from components.images.registry import Registry, RegistryArgs
 from components.images.registry_place import RegistryPlace
 from components.members.swarm_init import SwarmSettings
 from components.mocks import Mocks
-from components.mounted_folders.image_mounts import ImageMounts
 from components.phones.admission import Admission
 from components.storage import declared_stacks, planning
+from components.storage.folders.image_mounts import ImageMounts
 
 DATABASE = "services: {db: {image: db, volumes: ['data:/d']}}\nvolumes: {data}"
 later = pulumi.Output.from_input

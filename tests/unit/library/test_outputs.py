@@ -14,7 +14,7 @@ from recorder import ANSWERS, run
 from cloudlet.operations.plan import events
 from components import Phone, Stack, Swarm
 from components.stacks.placeholders import Placeholders
-from components.stacks.rollout import RolloutProvider
+from components.stacks.rollouts.rollout import RolloutProvider
 
 SHOP = """
 services:

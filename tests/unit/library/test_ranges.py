@@ -1,4 +1,4 @@
-"""A lab's file and a program's arguments both take a setting's range from ``project/ranges.py``."""
+"""A lab's file and a program's arguments both take a setting's range from ``base/ranges.py``."""
 
 import ast
 from functools import partial
@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 from pydantic import TypeAdapter
 
+from components.base import ranges
 from components.compose.units import SECOND
 from components.config import addresses, fields
 from components.config.model import Battery, WrittenSwarm
@@ -14,7 +15,6 @@ from components.images.registry import RegistryArgs
 from components.images.registry_place import RegistryPlace
 from components.members.swarm_init import SwarmSettings
 from components.phone import FirewallPorts, PhoneArgs
-from components.project import ranges
 from components.remote.ssh import Host
 
 ROOT = Path(__file__).parents[3]

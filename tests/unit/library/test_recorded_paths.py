@@ -15,11 +15,11 @@ from cloudlet.operations import labs, program_lab
 from cloudlet.operations.backup import project_files
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
-from components.mounted_folders.app_folder import AppFolder
-from components.mounted_folders.last_deployment import NOTHING
-from components.mounted_folders.stack_paths import StackPaths
-from components.mounted_folders.stack_source import StackSource
 from components.project import run_options
+from components.storage.folders.app_folder import AppFolder
+from components.storage.folders.last_deployment import NOTHING
+from components.storage.folders.stack_paths import StackPaths
+from components.storage.folders.stack_source import StackSource
 
 SECRET = {"4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270"}
 SECRETS = {"PIN": "48151", "SWITCH": "false", "COMPOSE_WORD": "plum-jam", "VAULT": "vault-zq81"}

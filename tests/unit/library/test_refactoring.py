@@ -12,18 +12,18 @@ from pulumi.output import UNKNOWN
 from pulumi.runtime.mocks import MockMonitor
 
 from components import Phone, pulumi_compat
+from components.base.errors import CloudletError
 from components.dynamic import targeting
 from components.images.image import ImageProvider
 from components.images.registry import RegistryProvider
 from components.members.known_managers import KnownManagersProvider
 from components.phones import contact
 from components.phones.contact import ContactProvider
-from components.project.errors import CloudletError
 from components.stacks.compatibility import CompatibilityProvider
 from components.state import identities
 from components.state.storage import DeployedVolumeLabels, DeployedVolumes
 from components.state.swarms import DeployedManagers, DeployedMember
-from components.volumes.volume_homes import VolumesProvider
+from components.storage.volumes.volume_homes import VolumesProvider
 from tests.lab.support.school import SCHOOL, UPGRADED
 from tests.lab.support.school_edits import NET
 

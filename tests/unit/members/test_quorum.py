@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from components.members import quorum
+from components.base import quorum
 
 A, B, C, D, E = "abcde"
 

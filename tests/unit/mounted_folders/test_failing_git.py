@@ -12,9 +12,9 @@ from cloudlet.operations.monitoring import folder_notes
 from cloudlet.operations.recorded import RecordedState
 from components.compose import ComposeError
 from components.compose.translation.disk import GitError
-from components.mounted_folders import git_files, releases
-from components.mounted_folders.receipts import Receipts
-from components.mounted_folders.review import review
+from components.storage.folders import git_files, releases
+from components.storage.folders.receipts import Receipts
+from components.storage.folders.review import review
 from tests.unit.mounted_folders.test_releases import ReleasedApp, files
 from tests.unit.mounted_folders.test_role_rules import fill, printed_mounts, role, state_of
 from tests.unit.needed_programs import NO_PROGRAMS

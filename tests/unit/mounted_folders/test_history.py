@@ -5,7 +5,7 @@ import subprocess
 import pytest
 from generated_folders import git
 
-from components.mounted_folders import git_files
+from components.storage.folders import git_files
 
 pytestmark = pytest.mark.integration
 LINES = "".join(f"{number}\n" for number in range(9))

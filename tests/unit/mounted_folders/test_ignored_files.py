@@ -6,7 +6,7 @@ import subprocess
 import pytest
 from compose_app import LARGE, ComposeApp, chosen
 
-from components.compose.translation import bytecode
+from components.compose.folders import bytecode
 from tests.unit.mounted_folders.test_releases import ReleasedApp, files
 
 CACHES = {f"src/__pycache__/{number}.pyc": b"%d" % number for number in range(12)}

@@ -8,10 +8,10 @@ from compose_app import ROLLOUT, ComposeApp
 
 from components.compose import ComposeError, load
 from components.compose.model import ImageVolumes
-from components.images import dockerfile_volumes
-from components.mounted_folders import last_deployment
-from components.mounted_folders.image_mounts import ImageMounts
+from components.images.builds import dockerfile_volumes
 from components.state import volumes as legacy_volumes
+from components.storage.folders import last_deployment
+from components.storage.folders.image_mounts import ImageMounts
 
 VOLUME = "app_of-web-store-data"
 

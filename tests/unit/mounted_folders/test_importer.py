@@ -17,10 +17,10 @@ from wired_phone import WiredPhone
 
 from cloudlet.operations.volumes import incomplete
 from components.compose import DataFolder
-from components.mounted_folders import first_copy, importer, staging
-from components.mounted_folders.receipts import Receipts
 from components.remote.ssh import connect
-from components.volumes import replacing
+from components.storage.folders import first_copy, importer, staging
+from components.storage.folders.receipts import Receipts
+from components.storage.volumes import replacing
 
 pytestmark = pytest.mark.integration
 SONGS = {f"album/{number}": os.urandom(100_000) for number in range(10)}

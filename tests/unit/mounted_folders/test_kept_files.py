@@ -13,9 +13,9 @@ from mirrored_app import files_in, on_phone
 from cloudlet.cli import questions
 from cloudlet.operations.configuration.add import add
 from cloudlet.operations.errors import OperationError
-from components.mounted_folders.mirroring import forecasts
-from components.mounted_folders.receipts import Receipts
 from components.project import run_options
+from components.storage.folders.mirroring import forecasts
+from components.storage.folders.receipts import Receipts
 
 pytestmark = [pytest.mark.integration, pytest.mark.parametrize("phone", ["busybox"], indirect=True)]
 PHOTOS = {f"d/media/{number} \u00e4.jpg": b"photo %d" % number for number in range(12)}

@@ -14,12 +14,12 @@ from compose_app import LARGE, SQLITE, ComposeApp, chosen
 from cloudlet.operations.backup import project_files
 from cloudlet.operations.plan.git_copy import Repository
 from components.compose import ComposeError
-from components.mounted_folders import deployed_folders, lab_keys
-from components.mounted_folders.kept_files import Receipt
-from components.mounted_folders.receipts import Receipts
-from components.mounted_folders.stack_paths import MountedPath
 from components.project import run_options
-from components.volumes import on_phones
+from components.storage.folders import deployed_folders, lab_keys
+from components.storage.folders.kept_files import Receipt
+from components.storage.folders.receipts import Receipts
+from components.storage.folders.stack_paths import MountedPath
+from components.storage.volumes import on_phones
 from tests.unit.mounted_folders.test_releases import VOLUME, ReleasedApp, files
 
 ROOT = Path(__file__).parents[3]
@@ -187,7 +187,7 @@ class TestBytecode:
         app.describe(chosen("mirror", "./src"))
         app.write({"src/main.py": b"1", **BYTECODE})
         with monkeypatch.context() as older:
-            older.setattr("components.compose.translation.folder_facts.fits", lambda *_: False)
+            older.setattr("components.compose.folders.folder_facts.fits", lambda *_: False)
             before = app.remember(app.plan())
         assert app.plan().services == before.services
         app.write({"src/main.py": b"22"})

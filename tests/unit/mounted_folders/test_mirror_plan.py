@@ -4,18 +4,18 @@ from dataclasses import replace
 
 import pytest
 
-from components.compose.data_folders import FileContent, MirroredFile
-from components.compose.translation.absent_files import MAX_UNASKED_BYTES, MAX_UNASKED_FILES
-from components.mounted_folders import kept_files
-from components.mounted_folders.kept_files import KeptBecause, Receipt
-from components.mounted_folders.mirror_plan import (
+from components.compose.folders.absent_files import MAX_UNASKED_BYTES, MAX_UNASKED_FILES
+from components.compose.folders.data_folders import FileContent, MirroredFile
+from components.storage.files import databases
+from components.storage.folders import kept_files
+from components.storage.folders.kept_files import KeptBecause, Receipt
+from components.storage.folders.mirror_plan import (
     UNFINISHED,
     Comparison,
     dump_list,
     entry_of,
     parse_list,
 )
-from components.transfer import databases
 
 
 def files(words, size=1):

@@ -6,7 +6,7 @@ import pytest
 from compose_app import LARGE, SQLITE, chosen
 from mirrored_app import files_in, on_phone
 
-from components.mounted_folders import importer, last_deployment, mirror_undo
+from components.storage.folders import importer, last_deployment, mirror_undo
 
 pytestmark = [pytest.mark.integration, pytest.mark.parametrize("phone", ["busybox"], indirect=True)]
 

@@ -14,8 +14,8 @@ from file_trees import write
 from cloudlet.operations.configuration.add import add
 from cloudlet.operations.errors import OperationError
 from components.compose import ComposeError, DataFolder, load_compose
-from components.mounted_folders import source
-from components.mounted_folders.app_folder import AppFolder
+from components.storage.folders import source
+from components.storage.folders.app_folder import AppFolder
 
 LARGE = os.urandom(1_100_000)
 SQLITE = b"SQLite format 3\0"

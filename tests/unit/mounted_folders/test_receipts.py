@@ -3,8 +3,8 @@
 import shutil
 from types import SimpleNamespace
 
-from components.mounted_folders.kept_files import Receipt
-from components.mounted_folders.receipts import Receipts
+from components.storage.folders.kept_files import Receipt
+from components.storage.folders.receipts import Receipts
 
 
 def test_a_receipt_that_was_copied_to_another_computer_allows_no_deletion(tmp_path):

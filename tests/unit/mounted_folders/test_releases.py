@@ -8,18 +8,18 @@ import pytest
 from compose_app import LARGE, ComposeApp, chosen
 
 from components.compose import ComposeError
-from components.compose.translation.packing import unpack
-from components.mounted_folders import deployed_folders, last_deployment, releases
-from components.mounted_folders.kept_files import Receipt
-from components.mounted_folders.receipts import Receipts
-from components.mounted_folders.review import review
+from components.compose.folders.packing import unpack
 from components.placement.pipeline import Ingress, place
 from components.project import run_options
 from components.remote.ssh import PhoneError
-from components.services.filled_folders import read_only_advice
-from components.services.fingerprints import spec_digest
+from components.services.readiness.filled_folders import read_only_advice
+from components.services.specs.fingerprints import spec_digest
 from components.state.stacks import DeployedService
-from components.volumes import on_phones
+from components.storage.folders import deployed_folders, last_deployment, releases
+from components.storage.folders.kept_files import Receipt
+from components.storage.folders.receipts import Receipts
+from components.storage.folders.review import review
+from components.storage.volumes import on_phones
 
 MANY = {"deploy": {"replicas": 4}}
 VOLUME = "app_dir-src.release"

@@ -16,13 +16,13 @@ from cloudlet.operations.labs import configured
 from cloudlet.operations.monitoring import folder_notes
 from cloudlet.operations.recorded import RecordedState
 from components.compose import ComposeError, load_compose
-from components.mounted_folders import deployed_folders, last_deployment, releases
-from components.mounted_folders.app_folder import AppFolder
-from components.mounted_folders.receipts import Receipts
 from components.placement.diagnostics import with_notes
 from components.placement.pipeline import Ingress, place
 from components.project import run_options
-from components.volumes import on_phones
+from components.storage.folders import deployed_folders, last_deployment, releases
+from components.storage.folders.app_folder import AppFolder
+from components.storage.folders.receipts import Receipts
+from components.storage.volumes import on_phones
 
 THREE = {"deploy": {"replicas": 3}}
 

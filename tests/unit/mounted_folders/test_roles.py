@@ -8,10 +8,10 @@ import pytest
 from compose_app import LARGE, ROLLOUT, SQLITE, ComposeApp, chosen
 
 from components.compose import ComposeError
-from components.mounted_folders import checksums, last_deployment
-from components.mounted_folders.app_folder import AppFolder
-from components.services.fingerprints import spec_digest
+from components.services.specs.fingerprints import spec_digest
 from components.state import migration
+from components.storage.folders import checksums, last_deployment
+from components.storage.folders.app_folder import AppFolder
 
 
 @pytest.fixture

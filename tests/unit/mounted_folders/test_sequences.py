@@ -12,10 +12,10 @@ from mirrored_app import App, files_in, on_phone
 from cloudlet.operations.configuration.add import add
 from cloudlet.operations.labs import configured
 from cloudlet.program import stack_files
-from components.mounted_folders import importer, mirror
 from components.remote.ssh import PhoneError
-from components.volumes import image_records
-from components.volumes.image_history import History, ImageRun
+from components.storage.downgrades import image_records
+from components.storage.downgrades.image_history import History, ImageRun
+from components.storage.folders import importer, mirror
 
 pytestmark = [pytest.mark.integration, pytest.mark.parametrize("phone", ["busybox"], indirect=True)]
 SITE = {"d/index": b"one", "d/old/page": b"old", "d/photo": LARGE}

@@ -9,10 +9,10 @@ import pytest
 import yaml
 from compose_app import ROLLOUT, SQLITE, ComposeApp, chosen
 
-from components.mounted_folders import last_deployment, separate_files
 from components.remote.ssh import PhoneError
-from components.services.fingerprints import content_name, spec_digest
-from components.volumes import on_phones
+from components.services.specs.fingerprints import content_name, spec_digest
+from components.storage.folders import last_deployment, separate_files
+from components.storage.volumes import on_phones
 from tests.unit.compose_goldens import CHECKOUT
 
 FILE = "./certs/site.pem:/tls/cert.pem"

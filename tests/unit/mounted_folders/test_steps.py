@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
-from components.compose.data_folders import DataFolder, FolderRole
-from components.mounted_folders.steps import ImportStep, VolumeFacts, VolumeImportState, decide
-from components.volumes.folder_record import FolderRecord
+from components.compose.folders.data_folders import DataFolder, FolderRole
+from components.storage.folders.folder_record import FolderRecord
+from components.storage.folders.steps import ImportStep, VolumeFacts, VolumeImportState, decide
 
 ABSENT = DataFolder(volume="s_dir-data", path="data")
 DATA = replace(ABSENT, source="/data")

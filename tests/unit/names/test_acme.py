@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 from config_samples import handed
 
+from cloudlet.lab_file import lab_files
 from cloudlet.operations.monitoring import https_status
-from cloudlet.toolchain import lab_files
 from components import config
 from components.names import acme
 

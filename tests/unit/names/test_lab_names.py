@@ -12,15 +12,15 @@ from typing import Any
 import pulumi
 import pytest
 
+from cloudlet.lab_file import lab_files
 from cloudlet.operations.monitoring import https_status
 from cloudlet.program import checks, inputs
-from cloudlet.toolchain import lab_files
 from components import config
 from components.config.keys import SECRET_KEYS
 from components.names import certificates, proxy
 from components.project import run_options
 from components.services import stack_order
-from components.services.fingerprints import spec_digest
+from components.services.specs.fingerprints import spec_digest
 
 PHONES = {
     "phone-1": {"address": "10.0.0.1", "role": "manager"},

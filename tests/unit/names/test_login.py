@@ -11,7 +11,7 @@ import pytest
 from cloudlet.operations.lifecycle.summary import summary
 from cloudlet.program import public_before
 from components.names import proxy
-from components.services.fingerprints import spec_digest
+from components.services.specs.fingerprints import spec_digest
 from tests.unit.names.test_lab_names import preview, read  # noqa: F401  (a fixture)
 from tests.unit.names.test_public import PUBLIC, public_caddyfile, published
 

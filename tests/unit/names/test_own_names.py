@@ -3,11 +3,11 @@
 from dataclasses import replace
 
 from components.names import certificates
-from components.services.docker_spec import ServiceReferences, service_spec
-from components.services.drift import changed_keys
-from components.services.fingerprints import spec_digest, spec_parts
-from components.services.ports import server_ports
-from components.stacks.rollout import RolloutProvider
+from components.services.readiness.ports import server_ports
+from components.services.specs.docker_spec import ServiceReferences, service_spec
+from components.services.specs.drift import changed_keys
+from components.services.specs.fingerprints import spec_digest, spec_parts
+from components.stacks.rollouts.rollout import RolloutProvider
 from tests.unit.names.test_lab_names import NOW, preview, read  # noqa: F401  (a fixture)
 
 CRON = "  cron: {image: web}\n"

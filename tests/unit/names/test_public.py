@@ -7,7 +7,7 @@ import pytest
 
 from components.names import proxy
 from components.services import stack_order
-from components.services.fingerprints import network_suffix, spec_digest
+from components.services.specs.fingerprints import network_suffix, spec_digest
 from tests.unit.names.test_lab_names import WEB, preview, read  # noqa: F401  (a fixture)
 
 STACKS = Path(__file__).parents[3] / "stacks"

@@ -15,7 +15,7 @@ from cloudlet.operations import passphrase, prompts, system_keyring
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.system_keyring import KeyringError, NoKeyringError
-from cloudlet.toolchain.environment import PASSPHRASES
+from cloudlet.pulumi_run.environment import PASSPHRASES
 
 ROOT = Path(__file__).parents[3]
 # Pulumi itself has made this salt.

@@ -9,8 +9,9 @@ from typing import Any
 
 import pytest
 
-from components.phones import access, stock_pin
-from components.phones.access import Root
+from components.phones import stock_pin
+from components.phones.login import access
+from components.phones.login.access import Root
 from components.remote import shell, terminal
 from components.remote.ssh import CommandResult, Host, PhoneError
 

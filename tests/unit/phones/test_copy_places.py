@@ -9,7 +9,7 @@ from pydantic import SecretStr
 
 from components.compose import Mount, Service, StackSpec
 from components.config import BackupConfig
-from components.phones.copy_places import (
+from components.storage.backups.backup_destinations import (
     age,
     are_external,
     commands,

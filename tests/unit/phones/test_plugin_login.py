@@ -12,8 +12,8 @@ from keys import agent, private_key, public_key
 from phone_samples import phone_args
 
 from cloudlet.toolchain.stand_ins.command.keys import agent_keys
-from components.phones import plugin_login
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
+from components.phones.login import plugin_login
 from components.remote import signing_agent
 from components.remote.ssh import load_key
 from components.run import begin_run

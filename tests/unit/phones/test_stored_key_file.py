@@ -8,7 +8,7 @@ from keys import private_key
 
 from cloudlet.operations.lifecycle import stored_keys
 from cloudlet.operations.pulumi_cli import PulumiStack
-from components.phones import stored_key_file
+from components.phones.login import stored_key_file
 from components.remote import docker_ssh
 from components.remote.ssh import Host
 from components.run import begin_run

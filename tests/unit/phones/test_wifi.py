@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from components.base import polling
 from components.phones import wifi
 from components.phones.wifi import NONE, Static, Wifi, WifiProvider, join
-from components.project import polling
 from components.remote.ssh import LOST, CommandResult, Host, PhoneError, UnreachableError
 
 HOST = Host(name="phone-7", host="h", port=22, user="cloudlet", key_file="k")

@@ -6,8 +6,8 @@ import yaml
 from components import compose
 from components.dynamic import plan_words
 from components.placement.pipeline import Ingress, place
-from components.services.docker_spec import ServiceReferences, service_spec
-from components.services.fingerprints import spec_digest, spec_parts
+from components.services.specs.docker_spec import ServiceReferences, service_spec
+from components.services.specs.fingerprints import spec_digest, spec_parts
 
 SYSCTLS = {"net.ipv4.tcp_keepalive_time": "30", "net.ipv4.tcp_retries2": "8"}
 POSTGRES = {"image": "postgres:17"}

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pulumi
 import pytest
 
-from components.services.fingerprints import spec_digest
+from components.services.specs.fingerprints import spec_digest
 from tests.unit.names.test_lab_names import preview, read  # noqa: F401  (a fixture)
 
 

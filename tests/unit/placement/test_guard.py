@@ -5,12 +5,12 @@ from dataclasses import replace
 import pytest
 
 from components import compose
-from components.compose.data_folders import DataFolder, FolderRole
+from components.compose.folders.data_folders import DataFolder, FolderRole
 from components.dynamic import plan_words
 from components.placement import diagnostics, writers
 from components.placement.constraints import Node
 from components.placement.pipeline import Ingress, add_guards, place
-from components.services.fingerprints import spec_digest, spec_parts
+from components.services.specs.fingerprints import spec_digest, spec_parts
 
 VOLUMES = """
 volumes:

@@ -4,7 +4,7 @@ import pulumi
 import pytest
 
 from components.placement import pipeline
-from components.services.fingerprints import spec_digest
+from components.services.specs.fingerprints import spec_digest
 from tests.unit.home_lab import on_phones, read, spec_of, warned, web_of
 
 HOST = "network_mode: host"

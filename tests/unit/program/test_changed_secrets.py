@@ -21,13 +21,13 @@ from fake_swarm import Node, Swarm
 
 from cloudlet.operations.configuration import lab_secrets, stack_secrets
 from components.compose.units import whole_numbers
-from components.phones import access
+from components.phones.login import access
 from components.project.folder import SOURCE
 from components.project.hints import SECRET_SETTINGS
 from components.remote import shell, ssh
 from components.remote.ssh import CommandResult, PhoneError
-from components.stacks import rollout_wait
-from components.volumes import copies
+from components.stacks.rollouts import rollout_wait
+from components.storage.backups import scheduled_backups
 from tests.unit.program.test_each_setting import (
     BACKUP,
     CHANGES,
@@ -84,7 +84,7 @@ def sent_to_running_swarm(provider, inputs, monkeypatch):
 def sent_with_new_key(provider, inputs, monkeypatch):
     """Only the new laptop has the key's file."""
     file = Path(inputs["phone"]["key_file"])
-    file.write_text(copies.private_key(NEW, "laptop"))
+    file.write_text(scheduled_backups.private_key(NEW, "laptop"))
     file.chmod(0o600)
     # These two steps need a real phone's answers.
     monkeypatch.setattr(access, "install_root_rule", lambda *_: None)
@@ -149,7 +149,7 @@ CASES = {
     ),
     "ssh.privateKeyFile": Case(
         carrier="a-contact",
-        text=copies.public_keys(NEW, ["laptop"]).split()[1],
+        text=scheduled_backups.public_keys(NEW, ["laptop"]).split()[1],
         taking_over=sent_with_new_key,
     ),
     "ssh.admins.a": Case(

@@ -147,7 +147,7 @@ def test_a_misspelt_secret_is_reported_with_the_variable_that_lacks_a_value(root
 def test_a_missing_key_stops_an_up_but_not_a_preview(
     root: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("components.phones.ssh_key.is_mocked", lambda: False)
+    monkeypatch.setattr("components.phones.login.ssh_key.is_mocked", lambda: False)
     (root / "keys" / "id").unlink()
     with pytest.raises(pulumi.RunError, match=r"ssh\.privateKeyFile: .* does not exist"):
         read(root)

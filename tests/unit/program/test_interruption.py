@@ -54,7 +54,7 @@ def test_an_interrupted_program_lets_a_hook_answer(is_on_its_way) -> None:
     program = f"""
 import asyncio, os, signal, time
 from components.dynamic import interruption
-from components.project.hook_threads import in_thread
+from components.base.hook_threads import in_thread
 
 def work():
     os.kill(os.getpid(), signal.SIGINT)

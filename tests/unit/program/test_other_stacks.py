@@ -6,8 +6,8 @@ import pytest
 
 from cloudlet.program import other_stacks
 from components import compose
+from components.base.errors import CloudletError
 from components.project import run_options
-from components.project.errors import CloudletError
 from components.project.run_limit import Limit
 from components.stacks.loading import LabStacks
 

@@ -7,9 +7,9 @@ from cloudlet.operations import passphrase
 from cloudlet.operations.errors import OperationError
 from cloudlet.program import inputs
 from components.compose.model import ImageVolumes
-from components.mounted_folders.image_mounts import ImageMounts
-from components.mounted_folders.last_deployment import LastDeployment
 from components.project import public_passphrase
+from components.storage.folders.image_mounts import ImageMounts
+from components.storage.folders.last_deployment import LastDeployment
 
 SIMULATED = {"a": {"address": "10.213.1.11", "role": "manager", "ssh": {"host": "127.0.0.1"}}}
 REAL = {"b": {"address": "192.168.1.20", "role": "manager"}}

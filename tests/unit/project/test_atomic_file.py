@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from components.project import atomic_file
+from components.base import atomic_file
 
 
 def test_a_failed_write_keeps_the_old_content_and_leaves_no_file(tmp_path):

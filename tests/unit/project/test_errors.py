@@ -7,13 +7,13 @@ import click
 import pytest
 
 from cloudlet.cli.root import run
-from components.images.image_lock import LockError
-from components.project.user_files import YamlError
-from components.volumes.scan_model import HomeError
+from components.base.user_files import YamlError
+from components.images.versions.image_lock import LockError
+from components.storage.volumes.scan_model import HomeError
 
 ROOT = Path(__file__).parents[3]
 # These run without the package `components.project`, or imitate another program.
-STANDALONE = re.compile(r"components/failover/|cloudlet/make/|/stand_ins/|/rootfs/")
+STANDALONE = re.compile(r"components/storage/failover/program/|cloudlet/make/|/stand_ins/|/rootfs/")
 OTHER_ROOT = re.compile(
     r"^class (\w+)\((?:Exception|(?:Value|OS|Runtime|Type)Error)\)", re.MULTILINE
 )

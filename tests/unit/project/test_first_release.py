@@ -16,7 +16,7 @@ import pytest
 
 from cloudlet.operations.backup import archive
 from components.compose.identifiers import MARK_LABEL
-from components.images import image_lock, lock_file
+from components.images.versions import image_lock, lock_file
 
 ROOT = Path(__file__).parents[3]
 # It only counted a service's replicas, and is taken out of a state without touching anything.

@@ -6,10 +6,10 @@ from types import SimpleNamespace
 import pytest
 
 from cloudlet.operations.backup import archive
-from cloudlet.toolchain.file_lock import exclusive
-from components.mounted_folders.kept_files import Receipt
-from components.mounted_folders.receipts import Receipts
+from components.project.file_lock import exclusive
 from components.project.run_log import Log
+from components.storage.folders.kept_files import Receipt
+from components.storage.folders.receipts import Receipts
 
 pytestmark = pytest.mark.integration
 

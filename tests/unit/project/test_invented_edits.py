@@ -15,8 +15,8 @@ from components.compose.model import services_by_name
 from components.handover.claims import Claims
 from components.names import certificates
 from components.services.stack_order import arrange
-from components.stacks import rollout_plan
 from components.stacks.fixed_names import problems
+from components.stacks.rollouts import rollout_plan
 from tests.lab.support.any_edit import accidents, comparison, files, handmade, remedies, stops
 from tests.lab.support.any_edit.accidents import Accident, next_accident, next_steps
 from tests.lab.support.any_edit.changes import CHANGES

@@ -15,7 +15,7 @@ from types import SimpleNamespace
 import pytest
 
 from cloudlet.toolchain import launchers
-from cloudlet.toolchain.layout import current_layout
+from components.project.layout import current_layout
 from tests import last_passes, long_run, parts, promises
 
 ROOT = Path(__file__).parents[3]

@@ -433,7 +433,7 @@ def with_test_tools(checkout, failing="nothing"):
         tool = checkout.folder / ".venv/bin" / name
         tool.write_text(f'{REAL}! echo "{name} $*" | tee -a asked | grep -qw {failing}\n')
         tool.chmod(0o755)
-    (checkout.folder / "cloudlet/toolchain/test-programs.sh").touch()
+    (checkout.folder / "tools/test-programs.sh").touch()
     for name in ("load_test", "tests", "docs/site"):
         (checkout.folder / name).mkdir(parents=True, exist_ok=True)
         (checkout.folder / name / "requirements.txt").touch()

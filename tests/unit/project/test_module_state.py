@@ -20,21 +20,21 @@ from components.run import begin_run, shared
 ROOT = Path(__file__).parents[3]
 # Each result follows from the arguments and from cloudlet's own files, so it holds in every run.
 PURE_CACHES = {
-    "components.compose.misplaced_keys._places",
-    "components.compose.specification._validator",
-    "components.compose.translation.filler.read_script",
-    "components.project.html_page._compile",
-    "components.project.slow_hash.slow_hash",
+    "components.compose.checks.misplaced_keys._places",
+    "components.compose.checks.specification._validator",
+    "components.compose.folders.filler.read_script",
+    "components.base.html_page._compile",
+    "components.base.slow_hash.slow_hash",
     "components.remote.shell.needed_parts",
     "components.remote.shell.text",
-    "components.volumes.copies._derive_key",
-    "components.volumes.copies.phone_key",
-    "components.volumes.failover_package.archive",
+    "components.storage.backups.scheduled_backups._derive_key",
+    "components.storage.backups.scheduled_backups.phone_key",
+    "components.storage.failover.failover_package.archive",
 }
 # Only the import of their module fills them.
 TABLES = {"components.compose.yaml_text._FORMS"}
 # It has no attributes; tests replace its methods.
-CLOCK = "components.project.polling.clock"
+CLOCK = "components.base.polling.clock"
 THE_RUN = "components.run._instances"
 STATEFUL = (
     *(type(threading.Lock()), type(threading.RLock()), threading.Event, threading.Condition),

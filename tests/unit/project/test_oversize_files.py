@@ -5,22 +5,23 @@ from subprocess import CompletedProcess
 import pytest
 
 from cloudlet import project, shipped_files
+from cloudlet.errors import SetupError
+from cloudlet.lab_file import lab_files, lab_yaml
+from cloudlet.lab_file.lab_location import parse_invocation
 from cloudlet.operations import plain_file
 from cloudlet.program.stack_files import text_of
 from cloudlet.pulumi_run import checkpoint
 from cloudlet.simulator.images import needed
-from cloudlet.toolchain import lab_files, lab_yaml
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.project import parse_invocation
 from components import compose
 from components.compose.model import Build
-from components.images import build_context, lock_file
-from components.images.image_lock import LockError
-from components.mounted_folders.app_folder import AppFolder
-from components.mounted_folders.kept_files import Receipt
-from components.mounted_folders.receipts import Receipts
+from components.images.builds import build_context
+from components.images.versions import lock_file
+from components.images.versions.image_lock import LockError
 from components.project.run_log import Log
 from components.state import saved_state
+from components.storage.folders.app_folder import AppFolder
+from components.storage.folders.kept_files import Receipt
+from components.storage.folders.receipts import Receipts
 
 ALIASES = "a0: &a0 [x]\n" + "".join(
     f"a{n + 1}: &a{n + 1} [{', '.join([f'*a{n}'] * 9)}]\n" for n in range(11)
@@ -57,7 +58,7 @@ def test_a_lock_file_is_refused_with_line_and_limit(text, limit):
 @oversize
 def test_the_project_file_is_refused_with_line_and_limit(tmp_path, text, limit):
     (tmp_path / "Pulumi.yaml").write_text(text)
-    with pytest.raises(ToolchainError, match=f"Pulumi.yaml: {limit}"):
+    with pytest.raises(SetupError, match=f"Pulumi.yaml: {limit}"):
         parse_invocation(["up"], tmp_path)
 
 
@@ -65,7 +66,7 @@ def test_the_project_file_is_refused_with_line_and_limit(tmp_path, text, limit):
 def test_a_lab_file_is_refused_and_its_other_readers_skip_it(tmp_path, text, limit):
     file = tmp_path / "Pulumi.school.yaml"
     file.write_text(text)
-    with pytest.raises(ToolchainError, match=f"^Pulumi.school.yaml: {limit}"):
+    with pytest.raises(SetupError, match=f"^Pulumi.school.yaml: {limit}"):
         lab_files.check_limits(file)
     assert limit.rpartition(": ")[2] in lab_yaml.mistake(file)
     assert plain_file.settings(file) is None
@@ -125,7 +126,7 @@ def load_service(folder, keys):
 
 def test_a_huge_list_of_requirements_is_refused_with_the_limit(tmp_path):
     huge(tmp_path / "requirements.txt")
-    with pytest.raises(ToolchainError, match=r"requirements.txt.* limit of 4 MiB"):
+    with pytest.raises(SetupError, match=r"requirements.txt.* limit of 4 MiB"):
         project.write_project(tmp_path)
 
 
@@ -151,7 +152,7 @@ def test_a_deeply_nested_state_is_unreadable(tmp_path):
     file.write_text(DEEP_JSON)
     with pytest.raises(saved_state.UnreadableStateError, match="nested too deeply"):
         saved_state.read("school", file, lambda: CompletedProcess([], 0, DEEP_JSON, ""))
-    with pytest.raises(ToolchainError, match="are damaged"):
+    with pytest.raises(SetupError, match="are damaged"):
         checkpoint.restore(file, killed=False)
 
 

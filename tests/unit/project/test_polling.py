@@ -1,7 +1,7 @@
 """Deadlines, polls and retries."""
 
-from components.project.polling import Deadline, poll, wait_past_stall, wait_until
-from components.project.retries import attempts
+from components.base.polling import Deadline, poll, wait_past_stall, wait_until
+from components.base.retries import attempts
 
 
 def test_a_condition_that_already_holds_costs_no_wait(clock):

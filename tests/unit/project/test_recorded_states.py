@@ -21,7 +21,7 @@ from google.protobuf.struct_pb2 import Struct
 from cloudlet.operations.backup import archive
 from cloudlet.operations.passphrase import key_of
 from components import pulumi_compat
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
 from components.remote import ssh
 from tests.lab.support.harness import BACKUP_PASSPHRASE
 

@@ -8,7 +8,7 @@ import urllib.parse
 
 import pytest
 
-from components.project.redaction import Redactor, is_distinctive, replace_words
+from components.base.redaction import Redactor, is_distinctive, replace_words
 
 SECURE = {"secure": "v1:abc"}
 

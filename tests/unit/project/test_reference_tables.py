@@ -9,8 +9,9 @@ from pathlib import Path
 
 from cloudlet.simulator import template_images
 from cloudlet.simulator.images import catalogue, needed
-from components.compose import labels, sections
+from components.compose import sections
 from components.compose.image_references import familiar, untagged
+from components.compose.keys import labels
 from components.compose.translation.long_forms import WRITABLE
 
 ROOT = Path(__file__).parents[3]

@@ -13,12 +13,12 @@ from phone_samples import PASSWORD, SETTINGS, WIFI_PASSWORD, phone_args
 from recorder import ANSWERS, HOST_KEY, Recorder, run
 
 from components import compose
-from components.images.image_lock import Locked
+from components.images.versions.image_lock import Locked
 from components.members.docker_host import provider
 from components.phone import Phone
 from components.phones import battery
 from components.placement.pipeline import Ingress, place
-from components.services.fingerprints import fingerprint, spec_digest
+from components.services.specs.fingerprints import fingerprint, spec_digest
 from components.stack import Stack, StackArgs, in_dependency_order
 from components.swarm import Member, Swarm, SwarmArgs
 

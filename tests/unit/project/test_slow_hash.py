@@ -4,7 +4,7 @@ import hashlib
 
 import pytest
 
-from components.project.slow_hash import slow_hash
+from components.base.slow_hash import slow_hash
 
 
 @pytest.mark.parametrize("data", [b"", b"a\0b", bytes(range(256))], ids=len)

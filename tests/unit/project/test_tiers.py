@@ -9,7 +9,7 @@ import pytest
 
 from cloudlet.simulator import commands
 from cloudlet.simulator.preflight import UnsupportedError
-from components.project.processes import capture
+from components.base.processes import capture
 from tests import with_phones
 from tests.clone.clean_copy import IN_PLACE
 

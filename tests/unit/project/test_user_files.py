@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from components.project import user_files
+from components.base import user_files
+from components.base.user_files import YamlError, YamlLimitError, load_yaml
 from components.project.folder import SOURCE
-from components.project.user_files import YamlError, YamlLimitError, load_yaml
 
 
 def test_the_shipped_files_keep_their_values():

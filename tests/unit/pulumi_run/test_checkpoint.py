@@ -11,8 +11,8 @@ from unittest.mock import patch
 import pytest
 from file_trees import write
 
+from cloudlet.errors import SetupError
 from cloudlet.pulumi_run.checkpoint import restore
-from cloudlet.toolchain.errors import ToolchainError
 
 WHOLE, NEWER = '{"version": 3, "checkpoint": {}}', '{"version": 4, "checkpoint": {}}'
 
@@ -52,7 +52,7 @@ def test_a_whole_state_is_left_alone(state: Path) -> None:
 def test_a_state_that_cannot_be_read_is_not_replaced(state: Path) -> None:
     state.write_text(NEWER)
     failing = patch.object(Path, "open", side_effect=OSError(errno.EIO, "Input/output error"))
-    with failing, pytest.raises(ToolchainError, match=r"cannot read .*dev\.json: Input/output"):
+    with failing, pytest.raises(SetupError, match=r"cannot read .*dev\.json: Input/output"):
         restore(state, killed=True)
     assert state.read_text() == NEWER
 
@@ -65,7 +65,7 @@ def test_a_first_run_that_was_killed_has_nothing_to_put_back(state: Path) -> Non
 def advice_for_two_damaged_files(state: Path) -> str:
     state.write_text("")
     state.with_name("dev.json.bak").write_text("{")
-    with pytest.raises(ToolchainError) as caught:
+    with pytest.raises(SetupError) as caught:
         restore(state, killed=True)
     return str(caught.value)
 

@@ -12,9 +12,9 @@ from types import SimpleNamespace
 
 import pytest
 
+from cloudlet.errors import SetupError
 from cloudlet.pulumi_run import locks, recovery
 from cloudlet.pulumi_run.locks import Lock, LockStatus, lock_status, read
-from cloudlet.toolchain.errors import ToolchainError
 
 
 def _lock(pid: int = 7, host: str = socket.gethostname()) -> Lock:
@@ -79,6 +79,6 @@ def test_the_lock_of_another_computer_is_shown_with_its_time_zone(tmp_path, writ
     directory.mkdir(parents=True)
     (directory / "a.json").write_text(json.dumps({"hostname": "there", "timestamp": written}))
     about = SimpleNamespace(project="cloudlet")
-    with pytest.raises(ToolchainError) as raised:
+    with pytest.raises(SetupError) as raised:
         recovery.unlock(SimpleNamespace(state_folder=tmp_path, about=about, stack="dev"))
     assert f"@there, since {shown}). Wait" in str(raised.value)

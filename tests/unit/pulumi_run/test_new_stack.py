@@ -6,10 +6,10 @@ from pathlib import Path
 import pytest
 import scripted_pulumi
 
+from cloudlet.errors import SetupError
+from cloudlet.lab_file.lab_location import plain_state_file
 from cloudlet.pulumi_run.launch import Launch
 from cloudlet.pulumi_run.short_commands import PulumiCli
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.project import plain_state_file
 from components.project import public_passphrase
 from components.state.saved_state import UnreadableStateError
 
@@ -78,7 +78,7 @@ def test_a_backend_that_does_not_answer_is_not_taken_for_an_empty_one(created, c
 )
 def test_a_new_key_is_neither_public_nor_put_over_old_secrets(created, text, told):
     FILE.write_text(text)
-    with pytest.raises(ToolchainError, match=told):
+    with pytest.raises(SetupError, match=told):
         launch("up", PULUMI_CONFIG_PASSPHRASE=public_passphrase.PHRASE)
     assert (created, FILE.read_text()) == ([], text)
 
@@ -88,7 +88,7 @@ def test_a_new_key_is_neither_public_nor_put_over_old_secrets(created, text, tol
 )
 def test_a_file_whose_key_is_restored_keeps_its_secrets(created, line):
     FILE.write_text(secrets := "config: {a: {secure: b}, c: {secure: d}}\n")
-    with pytest.raises(ToolchainError, match="restore that line"):
+    with pytest.raises(SetupError, match="restore that line"):
         launch("up")
     FILE.write_text(FILE.read_text() + line)
     launch("up")

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
+from cloudlet.errors import SetupError
+from cloudlet.lab_file.lab_files import check_command
+from cloudlet.lab_file.lab_location import Invocation, parse_invocation, plain_state_file
 from cloudlet.pulumi_run.recovery import _unfinished, prepare
 from cloudlet.pulumi_run.short_commands import PulumiCli
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.lab_files import check_command
-from cloudlet.toolchain.project import Invocation, parse_invocation, plain_state_file
 
 
 def cli(folder):
@@ -71,7 +71,7 @@ def test_a_stack_whose_file_is_gone_is_reported_before_pulumi_misses_its_keys(
     known.parent.mkdir(parents=True)
     known.touch()
     for command in ("up", "preview"):
-        with pytest.raises(ToolchainError, match=r"there is no Pulumi\.school\.yaml: write one"):
+        with pytest.raises(SetupError, match=r"there is no Pulumi\.school\.yaml: write one"):
             check_command(parse_invocation([command, "--stack", "school"], tmp_path), tmp_path)
     # These need none, and what runs must be got rid of.
     check_command(parse_invocation(["destroy", "--stack", "school"], tmp_path), tmp_path)
@@ -104,7 +104,7 @@ def test_a_labs_file_that_is_no_yaml_gets_the_line_and_the_remedy(
     lab = tmp_path / "Pulumi.dev.yaml"
     lab.write_text(text)
     for command in ("up", "preview", "destroy"):
-        with pytest.raises(ToolchainError, match=rf"^Pulumi\.dev\.yaml: {told}"):
+        with pytest.raises(SetupError, match=rf"^Pulumi\.dev\.yaml: {told}"):
             check_command(parse_invocation([command], tmp_path), tmp_path)
     lab.write_text("config:\n  1: [a, {b: 'c'}]\n")
     check_command(parse_invocation(["up"], tmp_path), tmp_path)
@@ -118,7 +118,7 @@ def test_a_project_with_another_name_learns_which_name_its_labs_need(
     (tmp_path / "Pulumi.yaml").write_text("name: drawer\nconfig: {phones: {type: object}}\n")
     lab = tmp_path / "Pulumi.dev.yaml"
     lab.write_text(f"config:\n  {key}:\n    phone-1: {{}}\n")
-    with pytest.raises(ToolchainError, match="Write `name: cloudlet` in"):
+    with pytest.raises(SetupError, match="Write `name: cloudlet` in"):
         check_command(parse_invocation(["up"], tmp_path), None)
     lab.write_text("config:\n  drawer:phones:\n    phone-1: {}\n")
     check_command(parse_invocation(["up"], tmp_path), None)
@@ -134,5 +134,5 @@ def test_a_running_lab_is_not_made_a_second_time_where_its_project_was_renamed(
     known = plain_state_file(tmp_path, "cloudlet", "dev")
     known.parent.mkdir(parents=True)
     known.touch()
-    with pytest.raises(ToolchainError, match="Write `name: cloudlet` in"):
+    with pytest.raises(SetupError, match="Write `name: cloudlet` in"):
         check_command(about, tmp_path)

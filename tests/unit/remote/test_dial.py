@@ -16,10 +16,10 @@ from pathlib import Path
 
 import pytest
 
-from cloudlet.toolchain.environment import pulumi_environment
-from cloudlet.toolchain.layout import Layout
+from cloudlet.pulumi_run.environment import pulumi_environment
 from components import dial
 from components.members import docker_host
+from components.project.layout import Layout
 from components.remote.ssh import Host
 
 pytestmark = pytest.mark.integration

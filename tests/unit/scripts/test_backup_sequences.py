@@ -9,11 +9,12 @@ from unittest.mock import Mock
 import pytest
 from backup_phone import EVERY, NAS, PLACE, BackupPhone
 
-from cloudlet.operations.volumes import backup_status, copy_restore, volume_restore
+from cloudlet.operations.backup import backup_status, scheduled_restore, volume_restore
 from cloudlet.operations.volumes.mounted import MountedVolume, PhoneVolume
-from components.phones.copy_places import READ_SCRIPT
 from components.remote.ssh import PhoneError
-from components.volumes import backup_lineage, inventory, on_phones, recovery
+from components.storage.backups import backup_lineage, recovery
+from components.storage.backups.backup_destinations import READ_SCRIPT
+from components.storage.volumes import inventory, on_phones
 
 DATA = "app_data"
 
@@ -323,8 +324,8 @@ def test_a_lost_volume_is_behind_the_nas_even_if_its_restore_is_interrupted(new_
     held = PhoneVolume(volume=volume, phone=phone.name)
     move = Mock(run=run, held=lambda *_: held, group=Mock(volumes={DATA: {}}))
     for module, name, answer in [
-        (copy_restore, "_find", (Mock(held=()), {DATA})),
-        (copy_restore.from_backup, "before_update", ()),
+        (scheduled_restore, "_find", (Mock(held=()), {DATA})),
+        (scheduled_restore.from_backup, "before_update", ()),
         (volume_restore, "plan_moves", ([move], {})),
         (volume_restore, "choice_of", {}),
         (volume_restore.homes, "locked", nullcontext()),
@@ -335,7 +336,7 @@ def test_a_lost_volume_is_behind_the_nas_even_if_its_restore_is_interrupted(new_
         backup_status, "run", lambda it, *words, **_: phone.run(it, READ_SCRIPT, *words)
     )
     with pytest.raises(KeyboardInterrupt):
-        copy_restore.restore(Mock(hosts={phone.name: phone.host}), DATA, "", print, yes=True)
+        scheduled_restore.restore(Mock(hosts={phone.name: phone.host}), DATA, "", print, yes=True)
     back_up(phone, 101).off()
     assert (kinds(back_up(phone, 102)), rows(phone)) == (["data-behind"], 500)
 

@@ -18,14 +18,14 @@ from file_trees import write
 from cloudlet import lifecycle
 from cloudlet.cli import prepare, questions
 from cloudlet.cli.commands import down
-from cloudlet.operations.configuration import backup_passwords, lab_secrets
+from cloudlet.operations.backup import backup_passwords, backup_status
+from cloudlet.operations.configuration import lab_secrets
 from cloudlet.operations.lifecycle import protection, real_phones, unfinished_down
-from cloudlet.operations.volumes import backup_status
 from cloudlet.program.inputs import backup_args
 from components.phones import installed
 from components.remote.ssh import Host, PhoneError, UnreachableError
-from components.volumes.copies import CopiesProvider
-from components.volumes.copy_passwords import BackupPasswordsProvider
+from components.storage.backups.password_changes import BackupPasswordsProvider
+from components.storage.backups.scheduled_backups import CopiesProvider
 
 PHOTOS, REMOVED = "app_photos", "gone_data"
 FILES = {"photo": b"photo"}

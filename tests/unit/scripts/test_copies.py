@@ -11,7 +11,7 @@ import pytest
 from fake_phone import SHELLS, FakePhone, calling
 
 from components.remote import shell
-from components.volumes import advice
+from components.storage.volumes import advice
 
 PROGRAM, SCRIPT = "programs/copies.sh", "read_copies.sh"
 HELD = "var/lib/cloudlet/copies"

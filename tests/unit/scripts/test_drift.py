@@ -11,8 +11,8 @@ from components.phones import installed, step
 from components.phones.step import Script, StepProvider
 from components.remote import shell
 from components.remote.ssh import Host
-from components.volumes import copies
-from components.volumes.copies import CopiesProvider
+from components.storage.backups import scheduled_backups
+from components.storage.backups.scheduled_backups import CopiesProvider
 
 PHONE = Host(name="phone-2", host="h", port=22, user="cloudlet", key_file="k").to_inputs()
 FOLDER = "var/lib/cloudlet"
@@ -208,6 +208,6 @@ def test_a_fault_that_the_refresh_of_an_older_release_found_is_repaired(reached,
 
 def test_up_warns_if_a_phone_is_its_own_only_destination(reached, monkeypatch):
     said = []
-    monkeypatch.setattr(copies, "echo", said.append)
+    monkeypatch.setattr(scheduled_backups, "echo", said.append)
     CopiesProvider().create(COPIES | {"copies": 0.0, "targets": 1.0})
     assert "gets no backup" in said[-1]

@@ -12,10 +12,10 @@ from pathlib import Path
 import pytest
 from sqlite_files import count_rows, log_rows, write_database
 
-from components.compose.translation.filler import WRITTEN
-from components.compose.translation.listing import content
-from components.compose.translation.packing import pack
-from components.mounted_folders.app_folder import AppFolder
+from components.compose.folders.filler import WRITTEN
+from components.compose.folders.listing import content
+from components.compose.folders.packing import pack
+from components.storage.folders.app_folder import AppFolder
 from tests.unit.needed_programs import needed
 
 SCRIPT = Path(__file__).parents[3] / "components" / "scripts" / "fill_volume.sh"

@@ -5,10 +5,10 @@ import os
 import pytest
 from fake_phone import FakePhone, calling
 
-from components.failover.record import Record
 from components.remote import shell
-from components.volumes import inventory
-from components.volumes.scan_model import Awaited, Kind
+from components.storage.failover.program.record import Record
+from components.storage.volumes import inventory
+from components.storage.volumes.scan_model import Awaited, Kind
 
 VOLUMES, STORE = "var/lib/docker/volumes", "run/cloudlet-failover/s/store"
 NOW = 2_000_000_000

@@ -16,8 +16,8 @@ from fake_phone import calling
 from volume_phone import DOCKER, VOLUMES
 
 from components.remote import shell
-from components.transfer.on_phone import unwrap_time
-from components.volumes import inventory
+from components.storage.files.on_phone import unwrap_time
+from components.storage.volumes import inventory
 
 pytestmark = pytest.mark.slow
 

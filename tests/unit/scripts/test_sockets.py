@@ -7,8 +7,8 @@ from ipaddress import ip_address
 import pytest
 
 from components.remote import shell
-from components.services.listening import ListeningSocket, parse_reports
-from components.services.ports import ContainerPort
+from components.services.readiness.listening import ListeningSocket, parse_reports
+from components.services.readiness.ports import ContainerPort
 
 
 @pytest.fixture

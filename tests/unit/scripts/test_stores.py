@@ -5,7 +5,7 @@ from fake_phone import SHELLS, FakePhone, calling
 from volume_phone import HOST, with_volumes
 
 from components.remote import shell
-from components.volumes import on_phones
+from components.storage.volumes import on_phones
 
 VOLUMES = "var/lib/docker/volumes"
 FREE_KB = 1024

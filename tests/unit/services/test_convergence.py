@@ -6,9 +6,13 @@ from typing import Any
 
 import pytest
 
-from components.services.convergence import assess, has_started, without_recovered_failures
-from components.services.explanation import explain
 from components.services.log_stream import log_lines
+from components.services.readiness.convergence import (
+    assess,
+    has_started,
+    without_recovered_failures,
+)
+from components.services.readiness.explanation import explain
 
 TEMPLATE = {"ContainerSpec": {"Image": "web:2"}, "ForceUpdate": 0}
 

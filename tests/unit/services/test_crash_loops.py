@@ -10,13 +10,13 @@ import swarm_answers
 from fake_manager import Manager
 
 from cloudlet.program import checks
+from components.base.errors import CloudletError
 from components.compose.model import ENDLESS
-from components.project.errors import CloudletError
 from components.remote.ssh import PhoneError
 from components.services import rollback
-from components.services import waiting as converging
 from components.services.activity import busy, idle_seconds
-from components.services.verdict import STEADY_SECONDS
+from components.services.readiness import waiting as converging
+from components.services.readiness.verdict import STEADY_SECONDS
 from tests.unit.fake_clock import FakeClock
 
 TEMPLATE: dict[str, Any] = {"ContainerSpec": {"Image": "app"}}

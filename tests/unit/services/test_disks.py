@@ -3,8 +3,9 @@
 import pytest
 
 from components.remote import shell
-from components.services import disk_marks, disks
-from components.services.drift import changed_keys
+from components.services import disks
+from components.services.specs import disk_marks
+from components.services.specs.drift import changed_keys
 
 
 def spec(source="/mnt/usb", image="web:1", replicas=1):

@@ -22,7 +22,7 @@ from components.compose import (
     load,
 )
 from components.compose.model import Schedule, Ulimit
-from components.services.docker_spec import ServiceReferences, service_spec
+from components.services.specs.docker_spec import ServiceReferences, service_spec
 
 AROUND = ServiceReferences(
     stack="shop",

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from components.services.drift import changed_keys, touches
+from components.services.specs.drift import changed_keys, touches
 
 SENT: dict[str, Any] = {
     "Name": "shop_web",

@@ -13,8 +13,8 @@ from components.compose import ComposeFile, load_files
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
 from components.services import early_start
-from components.services.drift import changed_keys
 from components.services.early_start import may_start_early, start
+from components.services.specs.drift import changed_keys
 
 SPEC = {"Name": "web", "TaskTemplate": {"ContainerSpec": {"Image": "web:1"}}}
 PROPS = {"spec": SPEC, "login": "me"}

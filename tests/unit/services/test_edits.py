@@ -7,10 +7,10 @@ from itertools import pairwise
 import pytest
 
 from components.compose import ComposeFile, load_files
-from components.compose.keys import SERVICE_KEYS
-from components.services.docker_spec import ServiceReferences, service_spec
-from components.services.drift import changed_keys
-from components.services.fingerprints import spec_digest
+from components.compose.keys.supported_keys import SERVICE_KEYS
+from components.services.specs.docker_spec import ServiceReferences, service_spec
+from components.services.specs.drift import changed_keys
+from components.services.specs.fingerprints import spec_digest
 from tests.lab.support import edits
 
 REFERENCES = ServiceReferences(

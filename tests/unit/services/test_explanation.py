@@ -1,7 +1,7 @@
 import pytest
 
-from components.services.convergence import Progress
-from components.services.explanation import explain
+from components.services.readiness.convergence import Progress
+from components.services.readiness.explanation import explain
 
 
 @pytest.mark.parametrize(

@@ -24,7 +24,7 @@ from components.compose.model import (
     RestartPolicy,
     UpdatePolicy,
 )
-from components.services.fingerprints import (
+from components.services.specs.fingerprints import (
     content_name,
     network_suffix,
     spec_digest,

@@ -13,21 +13,15 @@ from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import ps, run_job
 from cloudlet.operations.swarm import carry_over
 from cloudlet.operations.volumes import mounted
-from components.project.polling import Deadline
-from components.services import (
-    failure_record,
-    holds,
-    idle,
-    job_runs,
-    jobs,
-    sending,
-    waiting,
-)
-from components.services.convergence import assess
-from components.services.drift import changed_keys
+from components.base.polling import Deadline
+from components.services import holds, job_runs, jobs, sending
 from components.services.holds import Hold
-from components.services.spec_settings import settings
-from components.volumes import in_swarm
+from components.services.readiness import failure_record, waiting
+from components.services.readiness.convergence import assess
+from components.services.specs import idle
+from components.services.specs.drift import changed_keys
+from components.services.specs.spec_settings import settings
+from components.storage.volumes import in_swarm
 from tests.unit.home_lab import on_phones, read, spec_of, warned, web_of
 from tests.unit.swarm_answers import NOW, service, swarm, task, time
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from components.services.log_excerpt import excerpt
+from components.services.readiness.log_excerpt import excerpt
 
 
 @pytest.mark.parametrize(

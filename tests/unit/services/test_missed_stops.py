@@ -9,10 +9,11 @@ from fake_manager import Manager
 from cloudlet.operations.volumes import downtime
 from components.handover.services import ServiceHandover
 from components.remote.ssh import PhoneError
-from components.services import holds, jobs, missed_stops, one_time, stopping
+from components.services import holds, jobs, missed_stops, stopping
 from components.services.holds import Hold
-from components.stacks import rollout_wait
-from components.volumes import downgrade_holds
+from components.services.specs import one_time
+from components.stacks.rollouts import rollout_wait
+from components.storage.downgrades import downgrade_holds
 
 pytestmark = pytest.mark.usefixtures("clock")
 

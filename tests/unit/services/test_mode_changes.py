@@ -8,7 +8,7 @@ from cloudlet.toolchain.stand_ins.docker.engine_form import service_spec, servic
 from cloudlet.toolchain.stand_ins.docker.plan import plan, settle
 from cloudlet.toolchain.stand_ins.docker.schema_service import SERVICE
 from cloudlet.toolchain.stand_ins.docker.state import refreshed_inputs
-from components.services.service_args import IGNORED, REPLACING
+from components.services.specs.service_args import IGNORED, REPLACING
 
 MODES = {"global": {"global": True}, "replicated": {"replicated": {"replicas": 0}}}
 

@@ -9,9 +9,9 @@ from components.members.docker_host import provider
 from components.phone import Phone
 from components.remote.engine_api import NEWEST_VERSION
 from components.remote.ssh import PhoneError
-from components.services.docker_spec import ServiceReferences, service_spec
-from components.services.drift import changed_keys
 from components.services.sending import create_service, update_service
+from components.services.specs.docker_spec import ServiceReferences, service_spec
+from components.services.specs.drift import changed_keys
 from components.stack import Stack, StackArgs
 from components.stacks.compatibility import problems
 from components.swarm import Member, Swarm, SwarmArgs

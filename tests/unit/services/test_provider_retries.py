@@ -6,8 +6,8 @@ The errors are worded as in the source of terraform-provider-docker 4.5, Docker'
 import pytest
 
 from components import dial
+from components.base.errors import CloudletError
 from components.compose.identifiers import NAMESPACE_LABEL
-from components.project.errors import CloudletError
 from components.remote.ssh import PhoneError
 from components.services import stopping
 from components.services.provider_retries import MAX_ATTEMPTS, prepare_retry, refuse_reset

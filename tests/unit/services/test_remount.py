@@ -8,7 +8,7 @@ from fake_manager import Manager
 
 from components.handover.services import ServiceHandover
 from components.remote.ssh import PhoneError
-from components.stacks import rollout_wait
+from components.stacks.rollouts import rollout_wait
 
 pytestmark = pytest.mark.usefixtures("clock")
 

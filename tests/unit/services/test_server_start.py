@@ -11,14 +11,14 @@ from components import compose
 from components.compose.model import Healthcheck, Service
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
-from components.services import port_probe
 from components.services.activity import busy
-from components.services.failure_record import HEALTH_POLL_SECONDS
-from components.services.health_checks import FailedCheck, seconds_to_install_check
-from components.services.listening import ListeningSocket, SocketReport, parse_reports
-from components.services.ports import ContainerPort, ServerPorts, server_ports
-from components.services.startup_dependencies import later_names
-from components.stacks import rollout, rollout_wait
+from components.services.readiness import port_probe
+from components.services.readiness.failure_record import HEALTH_POLL_SECONDS
+from components.services.readiness.health_checks import FailedCheck, seconds_to_install_check
+from components.services.readiness.listening import ListeningSocket, SocketReport, parse_reports
+from components.services.readiness.ports import ContainerPort, ServerPorts, server_ports
+from components.services.readiness.startup_dependencies import later_names
+from components.stacks.rollouts import rollout, rollout_wait
 
 NEVER = float("inf")
 RESTART_DELAY = 5

@@ -8,7 +8,7 @@ import pytest
 
 from components.remote.engine_api import Engine, NoLeaderError
 from components.remote.ssh import PhoneError
-from components.services import settling
+from components.services.readiness import settling
 
 
 def service(name: str, replicas: int, **update: str) -> dict[str, Any]:

@@ -6,8 +6,8 @@ import pytest
 
 from components.compose import Service, load, secret_marks
 from components.compose.model import SecretMark
-from components.services import spec_secrets
-from components.services.fingerprints import spec_parts
+from components.services.specs import spec_secrets
+from components.services.specs.fingerprints import spec_parts
 from components.state import old_specs
 from tests.unit.operations.plan.test_secret_sources import stacks_of
 

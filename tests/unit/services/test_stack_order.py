@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
+from components.base.errors import CloudletError
 from components.compose import Content, Network, Service, StackSpec, load
-from components.project.errors import CloudletError
 from components.services.stack_order import arrange, closest_name
 
 

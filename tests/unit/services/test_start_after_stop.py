@@ -6,11 +6,11 @@ import pytest
 from fake_manager import Manager
 from updated_service import NEVER, RESTART_DELAY
 
-from components.services import needed_servers, port_probe
 from components.services.activity import busy
-from components.services.listening import parse_reports
-from components.services.ports import AwaitedPorts, ContainerPort
-from components.services.waiting import ServiceFailedError, Startup, wait_converged
+from components.services.readiness import needed_servers, port_probe
+from components.services.readiness.listening import parse_reports
+from components.services.readiness.ports import AwaitedPorts, ContainerPort
+from components.services.readiness.waiting import ServiceFailedError, Startup, wait_converged
 
 HOUR = 3600
 # Swarm needs this long to start a task.

@@ -6,8 +6,8 @@ from updated_service import NEVER, Program, UpdatedService
 
 from components.compose.units import SECOND
 from components.remote.ssh import PhoneError
-from components.services import waiting
-from components.stacks import rollout, rollout_wait
+from components.services.readiness import waiting
+from components.stacks.rollouts import rollout, rollout_wait
 
 RUNS, FAILS = "the old version runs again", "the old version does not start either"
 RESTORE = "`make restore FILE=<file> VOLUMES=shop` brings the old data back"

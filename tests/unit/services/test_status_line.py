@@ -4,7 +4,7 @@ import json
 from types import SimpleNamespace
 
 from components.project import run_options
-from components.services.status_line import StatusLine
+from components.services.readiness.status_line import StatusLine
 
 PULLING = SimpleNamespace(preparing=1)
 STARTING = SimpleNamespace(preparing=0, starting=1)

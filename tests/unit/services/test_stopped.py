@@ -13,9 +13,9 @@ from cloudlet.program import outputs
 from components.compose.identifiers import NOWHERE
 from components.placement.groups import volume_groups
 from components.services import holds, jobs
-from components.services.docker_spec import constraints_of
 from components.services.holds import Hold
-from components.services.spec_settings import settings
+from components.services.specs.docker_spec import constraints_of
+from components.services.specs.spec_settings import settings
 from tests.unit.home_lab import read, spec_of
 from tests.unit.swarm_answers import service, swarm
 

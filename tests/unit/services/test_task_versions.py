@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from components.services.convergence import assess
-from components.services.task_records import UNHEALTHY_EXIT
+from components.services.readiness.convergence import assess
+from components.services.readiness.task_records import UNHEALTHY_EXIT
 
 CONTAINER = {"ContainerSpec": {"Image": "web:1"}}
 ELSEWHERE = {"Placement": {"Constraints": ["node.hostname != phone-2"]}}

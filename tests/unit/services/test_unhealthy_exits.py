@@ -12,9 +12,10 @@ from cloudlet.operations.services import ps, running
 from components.compose.model import ENDLESS
 from components.remote import host_cache
 from components.remote.ssh import Host, UnreachableError
-from components.services import health_checks, rollback, unhealthy_exits, waiting
-from components.updates import services as update_services
-from components.updates.health import Health, HealthSample, Rules, judge
+from components.services import rollback
+from components.services.readiness import health_checks, unhealthy_exits, waiting
+from components.storage.updates import services as update_services
+from components.storage.updates.health import Health, HealthSample, Rules, judge
 from tests.unit import swarm_answers
 
 NAME = "shop_web"

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from components.services.convergence import Progress
-from components.services.verdict import (
+from components.services.readiness.convergence import Progress
+from components.services.readiness.verdict import (
     FAILED,
     Failures,
     Goal,

@@ -11,8 +11,8 @@ from cloudlet.operations.lifecycle.summary import summary
 from cloudlet.program import inputs, outputs, web_pages
 from components.compose.model import services_by_name
 from components.config.keys import SECRET_KEYS
-from components.services.fingerprints import spec_digest
-from components.stacks import rollout_restarts
+from components.services.specs.fingerprints import spec_digest
+from components.stacks.rollouts import rollout_restarts
 from tests.unit.compose_goldens import STACKS
 from tests.unit.names.test_lab_names import SSH, preview  # noqa: F401  (a fixture)
 

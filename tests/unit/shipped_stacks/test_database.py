@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from components.compose import Build, load
-from components.images import build_context
+from components.images.builds import build_context
 from components.placement.constraints import Node
 from components.placement.diagnostics import warnings
 from components.placement.pipeline import Ingress

@@ -12,6 +12,7 @@ from typing import Any
 
 import pytest
 
+from cloudlet.errors import SetupError
 from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.images import building
@@ -22,7 +23,6 @@ from cloudlet.simulator.images.naming import content_hash, stand_in_tag
 from cloudlet.simulator.images.needed import CADDY, needed_by
 from cloudlet.simulator.pulling import local_name, pulled_tag
 from cloudlet.simulator.system import Completed, System
-from cloudlet.toolchain.errors import ToolchainError
 from components.names import proxy
 
 ROOT = Path(__file__).parents[3]
@@ -179,7 +179,7 @@ def test_go_builds_static_programs_and_keeps_to_the_checkout(
 
 def test_without_go_the_error_says_what_it_is_for(monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse(*_: object) -> None:
-        raise ToolchainError("no package registry answers")
+        raise SetupError("no package registry answers")
 
     monkeypatch.setattr("cloudlet.simulator.images.compiling.compiler", refuse)
     with pytest.raises(LabError, match="need Go, which cannot be installed: no package"):

@@ -15,7 +15,7 @@ from cloudlet.simulator.machine_images import fingerprint
 from cloudlet.simulator.registry import mirror_name
 from cloudlet.simulator.status import memory_used
 from cloudlet.simulator.system import Completed, System
-from cloudlet.toolchain.tables import table
+from cloudlet.terminal.tables import table
 
 
 @pytest.mark.parametrize(

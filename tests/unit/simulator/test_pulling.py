@@ -14,9 +14,10 @@ from cloudlet.simulator.images.naming import stand_in_tag
 from cloudlet.simulator.pulling import pull_all, pulled_tag
 from cloudlet.simulator.system import Completed
 from cloudlet.simulator.topology import SimulatedLab
-from cloudlet.toolchain import download, web
-from cloudlet.toolchain.layout import Layout
+from cloudlet.toolchain import download
 from components.images.upstream import NoResponseError, Upstream
+from components.project import downloads
+from components.project.layout import Layout
 from tests.unit.lab_machine import Machine
 
 LAB = SimulatedLab(name="unit")
@@ -144,8 +145,8 @@ def test_one_switch_skips_all_public_downloads(monkeypatch, tmp_path):
     # Otherwise the next run without the switch would not download either.
     assert not Layout(root=tmp_path).no_internet.exists()
     with pytest.raises(OSError, match="CLOUDLET_OFFLINE is set"):
-        web.get("https://catalogue.example/all.tar.gz", 1)
+        downloads.get("https://catalogue.example/all.tar.gz", 1)
     with pytest.raises(NoResponseError, match=r"^was not asked, because CLOUDLET_OFFLINE is set$"):
         Upstream("https://registry.example", "web").get("manifests/1")
     for host in ("127.0.0.1", "nas", "nas.lan"):
-        assert web.get(f"http://{host}/all.tar.gz", 1) == "answered"
+        assert downloads.get(f"http://{host}/all.tar.gz", 1) == "answered"

@@ -5,7 +5,7 @@ from pulumi.output import Unknown
 
 from components.dynamic.props import PREVIEW
 from components.run import begin_run
-from components.stacks import attempts
+from components.stacks.rollouts import attempts
 
 
 class Service:

@@ -11,7 +11,8 @@ from fake_manager import ACCESS, Manager, talking
 from components.images import image
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
-from components.stacks import external, rollout
+from components.stacks import external
+from components.stacks.rollouts import rollout
 from components.state import retired
 
 DIGEST = f"sha256:{'a' * 64}"

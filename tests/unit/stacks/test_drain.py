@@ -11,7 +11,7 @@ from fake_manager import ACCESS, Manager
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.remote.ssh import PhoneError
 from components.services import leftovers, task_history
-from components.stacks import drain
+from components.stacks.rollouts import drain
 
 
 def task(name, state, desired="shutdown", node="n1"):

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from components.base.errors import CloudletError
 from components.compose import Content, StackSpec
-from components.project.errors import CloudletError
 from components.stacks.fixed_names import FixedNamesProvider, fixed_contents
 
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from components.services import one_time
 from components.services.sending import wants_tasks
-from components.stacks.rollout import RolloutProvider
+from components.services.specs import one_time
+from components.stacks.rollouts.rollout import RolloutProvider
 from tests.unit.stacks.test_rollout_upgrade import OLD, manager  # noqa: F401
 
 

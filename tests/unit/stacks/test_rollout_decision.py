@@ -5,9 +5,9 @@ from copy import deepcopy
 import pytest
 
 from components.compose.identifiers import ROLLED_BACK_LABEL
-from components.services import one_time
-from components.stacks.rollout_changes import Resume, Running, Send, decide
-from components.stacks.rollout_restarts import MARK
+from components.services.specs import one_time
+from components.stacks.rollouts.rollout_changes import Resume, Running, Send, decide
+from components.stacks.rollouts.rollout_restarts import MARK
 
 
 def spec(image="web:1", replicas=1, network="a", **container):

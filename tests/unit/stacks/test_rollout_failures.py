@@ -10,8 +10,10 @@ from fake_manager import ACCESS, Manager, talking
 
 from components.compose.model import ENDLESS
 from components.remote.ssh import PhoneError
-from components.services import health_checks, one_time, rollback
-from components.stacks import rollout
+from components.services import rollback
+from components.services.readiness import health_checks
+from components.services.specs import one_time
+from components.stacks.rollouts import rollout
 from components.state import state_edits
 
 pytestmark = pytest.mark.usefixtures("clock")

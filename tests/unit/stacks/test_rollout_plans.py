@@ -7,7 +7,7 @@ import pytest
 from fake_manager import ACCESS, Manager, talking
 from pulumi.output import Unknown
 
-from components.stacks.rollout import RolloutProvider
+from components.stacks.rollouts.rollout import RolloutProvider
 
 VOLUME = {"Type": "volume", "Source": "wiki_data", "Target": "/data"}
 DATA = {"backed_up": ["wiki_data"]}

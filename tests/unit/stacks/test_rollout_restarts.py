@@ -8,10 +8,10 @@ from pulumi.output import Unknown
 from components.compose import load
 from components.dynamic import plan_words
 from components.project.plan_data import SERVICE_PLAN
-from components.services.drift import touches
-from components.services.fingerprints import spec_digest, spec_parts
-from components.stacks import rollout_restarts
-from components.stacks.rollout import RolloutProvider
+from components.services.specs.drift import touches
+from components.services.specs.fingerprints import spec_digest, spec_parts
+from components.stacks.rollouts import rollout_restarts
+from components.stacks.rollouts.rollout import RolloutProvider
 from tests.unit.stacks.test_rollout_upgrade import OLD, SPEC, manager  # noqa: F401
 
 CONDITIONS = ["service_started", "service_healthy", "service_completed_successfully"]

@@ -10,9 +10,9 @@ import pytest
 from fake_manager import ACCESS, Manager, talking
 
 from components.remote.ssh import PhoneError
-from components.services import verdict
-from components.stacks import rollout
-from components.volumes import anonymous_volumes
+from components.services.readiness import verdict
+from components.stacks.rollouts import rollout
+from components.storage.volumes import anonymous_volumes
 
 FIRST, EDITED = "1" * 16, "3" * 16
 # As the docker provider wrote it, and as this release would.

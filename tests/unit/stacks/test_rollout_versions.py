@@ -2,7 +2,7 @@
 
 import pytest
 
-from components.stacks.rollout_changes import is_new_version
+from components.stacks.rollouts.rollout_changes import is_new_version
 
 
 def version(image="web:1", replicas=1, digest="same"):

@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from components.project.errors import CloudletError
-from components.services.convergence import assess
-from components.services.explanation import explain
-from components.stacks.rollout import RolloutProvider
+from components.base.errors import CloudletError
+from components.services.readiness.convergence import assess
+from components.services.readiness.explanation import explain
+from components.stacks.rollouts.rollout import RolloutProvider
 
 RUN = {"JobIteration": {"Index": 7}}
 

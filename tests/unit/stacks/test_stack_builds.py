@@ -13,7 +13,7 @@ from phone_samples import SETTINGS, phone_args
 from recorder import Recorder, run
 
 from components import compose
-from components.images.build_context import Context
+from components.images.builds.build_context import Context
 from components.images.registry import Registry, RegistryArgs
 from components.images.registry_place import RegistryPlace
 from components.members.docker_host import provider

@@ -8,12 +8,12 @@ from typing import Any
 import pytest
 from fake_manager import ACCESS, Manager
 
+from components.base.errors import CloudletError
 from components.compose import Network
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.images import image
-from components.project.errors import CloudletError
 from components.remote.swarm_api import NoManagerError
-from components.services.adoption import can_adopt, keep_equivalent_parts, network_spec
+from components.services.specs.adoption import can_adopt, keep_equivalent_parts, network_spec
 from components.stacks import taken_over, templated_content
 from components.stacks.taken_over import TakenOverProvider
 

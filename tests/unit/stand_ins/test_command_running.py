@@ -27,7 +27,7 @@ from cloudlet.toolchain.stand_ins.command.running import (
     RemoteCommandError,
     run,
 )
-from components.project.polling import Deadline
+from components.base.polling import Deadline
 
 QUIET = Listener(stdout=None, stderr=None, warning=lambda _line: None)
 

@@ -14,17 +14,17 @@ from recorder import ANSWERS, Recorder, run
 from cloudlet.program import resources
 from components import compose, pulumi_compat
 from components.handover import service_plan
-from components.images.lock_file import LockFile
-from components.mounted_folders import releases
-from components.mounted_folders.importer import Importer
+from components.images.versions.lock_file import LockFile
 from components.phone import Phone
 from components.placement.pipeline import Ingress, place
 from components.project import run_options
 from components.services.stack_order import arrange
+from components.storage.downgrades.downgrade_check import DowngradeCheck, Ruling
+from components.storage.folders import releases
+from components.storage.folders.importer import Importer
 from components.storage.swarm_storage import StorageArgs
+from components.storage.updates.admission import Admission, Decision
 from components.swarm import Member, Swarm, SwarmArgs
-from components.updates.admission import Admission, Decision
-from components.volumes.downgrade_check import DowngradeCheck, Ruling
 
 pytestmark = pytest.mark.integration
 

@@ -17,9 +17,9 @@ from typing import Any
 
 import pytest
 
+from cloudlet.errors import SetupError
 from cloudlet.toolchain import download, ensure, launchers
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.layout import Layout
+from components.project.layout import Layout
 
 NAME = download.archive_name() or ""
 SUMS = "pulumi-3.259.0-checksums.txt"
@@ -147,7 +147,7 @@ def test_a_release_with_another_checksum_is_not_installed(
 ) -> None:
     for each in sources:
         each.files[NAME] = release("#!/bin/sh\necho another\n")
-    with pytest.raises(ToolchainError, match="does not have its published checksum") as raised:
+    with pytest.raises(SetupError, match="does not have its published checksum") as raised:
         download.download(layout, addresses(sources))
     assert "\n" not in str(raised.value)
     assert not layout.bin.exists()

@@ -9,13 +9,13 @@ from pathlib import Path
 
 import pytest
 
+from cloudlet.errors import SetupError
 from cloudlet.operations.lifecycle import stand_ins
+from cloudlet.pulumi_run.environment import pulumi_environment
+from cloudlet.terminal.progress import ProgressCounter
 from cloudlet.toolchain import build, download, ensure, launchers, plugins
-from cloudlet.toolchain.environment import pulumi_environment
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.layout import Layout
 from cloudlet.toolchain.plugins import Plugin
-from cloudlet.toolchain.progress import ProgressCounter
+from components.project.layout import Layout
 
 COMMAND = Plugin(name="command", version="1.2.1")
 
@@ -287,7 +287,7 @@ def _with_compiler(root: Path, script: str) -> tuple[Layout, dict[str, str]]:
 @pytest.mark.integration
 def test_a_failed_build_reports_the_compilers_last_words(tmp_path: Path) -> None:
     layout, environment = _with_compiler(tmp_path, "echo no disk >&2; exit 1\n")
-    with pytest.raises(ToolchainError, match="no disk"):
+    with pytest.raises(SetupError, match="no disk"):
         build.build(layout, environment)
 
 
@@ -316,7 +316,7 @@ touch "$GOPATH/pulumi"
             counts.append((progress.done, progress.total))
 
     monkeypatch.setattr(build, "reporting", shown)
-    with pytest.raises(ToolchainError):
+    with pytest.raises(SetupError):
         build.build(layout, environment)
     build.build(layout, environment)
     assert [count for count in counts if count[1]] == [(2, 4), (4, 4)]
@@ -415,7 +415,7 @@ def test_a_launcher_of_an_older_release_starts_the_module_where_it_is_today(
 @pytest.mark.integration
 def test_a_pulumi_from_source_is_replaced_when_the_download_works_again(machine, monkeypatch):
     def broken(_layout):
-        raise ToolchainError("the download stopped")
+        raise SetupError("the download stopped")
 
     def whole(layout):
         machine.program(layout.bin, "pulumi-language-python")

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from cloudlet.toolchain.environment import difference, pulumi_environment, user_path
-from cloudlet.toolchain.layout import Layout
+from cloudlet.pulumi_run.environment import difference, pulumi_environment, user_path
+from components.project.layout import Layout
 
 
 @pytest.fixture

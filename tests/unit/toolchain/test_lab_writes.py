@@ -5,8 +5,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from cloudlet.toolchain import lab_drafts, lab_writes
-from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.errors import SetupError
+from cloudlet.lab_file import lab_drafts, lab_writes
 
 LAB = "# Jürgen\nconfig:\n  cloudlet:a: {TAG: 1.10, UMASK: [022], 010: x, a.b: 5}\n"
 
@@ -26,7 +26,7 @@ def test_only_the_requested_value_changes(tmp_path):
 
 
 def test_a_write_that_loses_another_key_is_refused_and_undone(tmp_path):
-    with pytest.raises(ToolchainError, match=r"would change a\.010 .* in quotes"):
+    with pytest.raises(SetupError, match=r"would change a\.010 .* in quotes"):
         rewrite(tmp_path / "lab", **{"010": "8", "5": "6"})
     assert (tmp_path / "lab").read_text() == LAB
 
@@ -51,13 +51,13 @@ def test_what_an_editor_saves_meanwhile_is_kept(tmp_path):
             file.write_text("mine")
 
     file = tmp_path / "lab"
-    with pytest.raises(ToolchainError, match="was edited"):
+    with pytest.raises(SetupError, match="was edited"):
         edit_both()
     assert file.read_text() == "mine"
 
 
 def test_no_write_replaces_a_secrets_provider(tmp_path):
     (file := tmp_path / "lab").write_text(text := "secretsprovider: awskms://a\nencryptedkey: b\n")
-    with pytest.raises(ToolchainError), lab_writes.changing_only(file, lab_writes.at("a")) as draft:
+    with pytest.raises(SetupError), lab_writes.changing_only(file, lab_writes.at("a")) as draft:
         draft.write_text("encryptionsalt: c")
     assert file.read_text() == text

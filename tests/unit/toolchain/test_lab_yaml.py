@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from cloudlet.toolchain import lab_yaml
+from cloudlet.lab_file import lab_yaml
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from cloudlet.toolchain.lab_yaml import mistake
+from cloudlet.lab_file.lab_yaml import mistake
 
 pytestmark = pytest.mark.integration
 

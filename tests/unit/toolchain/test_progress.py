@@ -6,8 +6,8 @@ from contextlib import contextmanager
 
 import pytest
 
-from cloudlet.toolchain import progress, terminal
-from cloudlet.toolchain.progress import ByteCounter, ProgressCounter
+from cloudlet.terminal import printing, progress
+from cloudlet.terminal.progress import ByteCounter, ProgressCounter
 
 
 class Terminal(io.StringIO):
@@ -34,7 +34,7 @@ def test_a_terminal_gets_a_bar_with_messages_above_it(monkeypatch, at_terminal):
     monkeypatch.setattr("sys.stderr", screen := Terminal())
     with progress.reporting(ProgressCounter(what="[b]Go", unit="MB", done=5, total=10)):
         progress.print_stderr("[red]a message")
-    shown = terminal.plain(screen.getvalue())
+    shown = printing.plain(screen.getvalue())
     assert "[red]a message\n" in shown
     assert "[b]Go ━━━━━━━━━━" in " ".join(shown.split())
     assert "5 of 10 MB" in shown
@@ -66,6 +66,6 @@ def test_a_parent_draws_the_bars_of_its_child(monkeypatch, capsys):
 
 @pytest.mark.parametrize(("name", "value"), [("TERM", "dumb"), ("CI", "true")])
 def test_a_terminal_that_is_a_log_gets_no_bars(monkeypatch, at_terminal, name, value):
-    assert terminal.is_live(Terminal())
+    assert printing.is_live(Terminal())
     monkeypatch.setenv(name, value)
-    assert not terminal.is_live(Terminal())
+    assert not printing.is_live(Terminal())

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from cloudlet.toolchain.errors import ToolchainError
+from cloudlet.errors import SetupError
+from cloudlet.lab_file.lab_location import file_backend, parse_invocation, state_file
 from cloudlet.toolchain.golang import required_version
-from cloudlet.toolchain.project import file_backend, parse_invocation, state_file
 from cloudlet.toolchain.versions import compatible, parse
 
 
@@ -43,7 +43,7 @@ def test_a_command_line_names_its_stack(checkout: Path, line: str, stack: str | 
 def test_a_stack_without_a_name_is_not_taken_for_the_usual_one(
     checkout: Path, arguments: list[str]
 ) -> None:
-    with pytest.raises(ToolchainError, match="--stack is empty"):
+    with pytest.raises(SetupError, match="--stack is empty"):
         parse_invocation(arguments, checkout)
 
 
@@ -52,7 +52,7 @@ def test_the_project_is_the_one_of_the_directory_that_is_asked_for(checkout: Pat
 
 
 def test_without_a_project_the_error_says_where_it_looked(tmp_path: Path) -> None:
-    with pytest.raises(ToolchainError, match=f"no Pulumi.yaml in {tmp_path}"):
+    with pytest.raises(SetupError, match=f"no Pulumi.yaml in {tmp_path}"):
         parse_invocation(["up"], tmp_path)
 
 

@@ -5,7 +5,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from rich.cells import cell_len
 
-from cloudlet.toolchain.tables import fitted, table
+from cloudlet.terminal.tables import fitted, table
 
 ROWS = [
     ("service", "image", "error"),

@@ -9,8 +9,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from cloudlet.cli import root
-from cloudlet.toolchain.terminal import say, wrapped
-from components.project.errors import CloudletError
+from cloudlet.terminal.printing import say, wrapped
+from components.base.errors import CloudletError
 
 MESSAGE = "- phone-4 does not answer; run `make on PHONE=phone-4`, then look again"
 AT_40 = ["- phone-4 does not answer; run", "  `make on PHONE=phone-4`, then look", "  again"]

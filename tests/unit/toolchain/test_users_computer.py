@@ -14,20 +14,20 @@ from contextlib import ExitStack
 import grpc
 import pytest
 
+from cloudlet.errors import SetupError
+from cloudlet.lab_file import config_size
+from cloudlet.lab_file.lab_files import check_size
+from cloudlet.lab_file.lab_location import file_backend, parse_invocation
 from cloudlet.pulumi_run import orphans
 from cloudlet.pulumi_run.docker_variables import filter_environment
-from cloudlet.toolchain import config_size
+from cloudlet.pulumi_run.environment import pulumi_environment
 from cloudlet.toolchain.ensure import ensure
-from cloudlet.toolchain.environment import pulumi_environment
-from cloudlet.toolchain.errors import ToolchainError
-from cloudlet.toolchain.lab_files import check_size
-from cloudlet.toolchain.layout import Layout
-from cloudlet.toolchain.project import file_backend, parse_invocation
 from cloudlet.toolchain.stand_ins.docker.errors import PluginError
 from cloudlet.toolchain.stand_ins.docker.provider import configure
 from components import dial
 from components.project.folder import SOURCE
 from components.project.hints import LAB
+from components.project.layout import Layout
 from components.project.run_options import RunOptions
 
 PROGRAMS = ("pulumi-resource-docker", "pulumi")
@@ -132,7 +132,7 @@ def test_the_stand_in_heeds_the_docker_context_like_the_official_plugin(monkeypa
 
 @pytest.mark.parametrize("name", ["10:30", os.fsdecode(b"J\xfcrgen")])
 def test_a_folder_that_pulumi_cannot_use_is_refused_before_anything_is_written(tmp_path, name):
-    with pytest.raises(ToolchainError, match="rename the folder"):
+    with pytest.raises(SetupError, match="rename the folder"):
         ensure(Layout(root=tmp_path / name), {})
     assert list(tmp_path.iterdir()) == []
 
@@ -182,7 +182,7 @@ def test_a_configuration_that_is_too_long_is_refused_with_its_largest_key(tmp_pa
     (tmp_path / "Pulumi.yaml").write_text("name: cloudlet")
     (tmp_path / "Pulumi.dev.yaml").write_text("#" * 140_000)
     values = {"cloudlet:ssh": {"value": "{}"}, "cloudlet:secrets": {"value": "x" * 140_000}}
-    with pytest.raises(ToolchainError, match=r"dev.yaml: cloudlet:secrets: .* 8\d+ bytes too long"):
+    with pytest.raises(SetupError, match=r"dev.yaml: cloudlet:secrets: .* 8\d+ bytes too long"):
         check_size(parse_invocation(["up"], tmp_path), lambda *_: json.dumps(values))
     check_size(parse_invocation(["destroy"], tmp_path), lambda *_: json.dumps(values))
 

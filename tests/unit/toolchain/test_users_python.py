@@ -6,9 +6,9 @@ import sys
 
 import pytest
 
-from cloudlet.toolchain.environment import difference, speed_variables
-from cloudlet.toolchain.layout import current_layout
+from cloudlet.pulumi_run.environment import difference, speed_variables
 from components.project.folder import SOURCE
+from components.project.layout import current_layout
 
 
 @pytest.mark.integration

@@ -2,8 +2,8 @@
 
 import pytest
 
-from components.services.convergence import Progress
-from components.updates.health import Health, HealthSample, Rules, judge
+from components.services.readiness.convergence import Progress
+from components.storage.updates.health import Health, HealthSample, Rules, judge
 
 RULES = Rules(healthy_seconds=60, timeout_seconds=3600, serving=["web"])
 

@@ -17,13 +17,13 @@ from cloudlet.operations.updates.keep import keep
 from cloudlet.operations.updates.versions import locked
 from cloudlet.operations.volumes import update_copies
 from components import dynamic
-from components.images import lock_file
-from components.images.update_record import Stage, Update
+from components.images.versions import lock_file
+from components.images.versions.update_record import Stage, Update
 from components.members import swarm_end
 from components.services import holds
-from components.updates import journal, services, steps
-from components.updates.journal import SupersededError
-from components.volumes import consent
+from components.storage.updates import journal, services, steps
+from components.storage.updates.journal import SupersededError
+from components.storage.volumes import consent
 from tests.advised import advised
 from tests.unit.imitated_lab import Data, ImitatedLab
 

@@ -5,10 +5,10 @@ from dataclasses import dataclass, field, replace
 
 import pytest
 
-from components.images.image_lock import Locked
-from components.images.update_record import Stage, Update
-from components.updates import steps
-from components.updates.steps import DataLocations, Purpose, UpdateError
+from components.images.versions.image_lock import Locked
+from components.images.versions.update_record import Stage, Update
+from components.storage.updates import steps
+from components.storage.updates.steps import DataLocations, Purpose, UpdateError
 
 VOLUMES = ("app_db", "app_files")
 PHONES = ("a", "b", "c")

@@ -12,9 +12,9 @@ import pytest
 
 from components.remote.ssh import PhoneError
 from components.run import shared
-from components.updates import trial
-from components.updates.plan import TrialPlan
-from components.updates.steps import UpdateError
+from components.storage.updates import trial
+from components.storage.updates.plan import TrialPlan
+from components.storage.updates.steps import UpdateError
 
 # Only a failing test waits this long.
 PATIENCE = 10

@@ -8,8 +8,8 @@ import swarm_answers
 from fake_manager import Manager
 
 from components.remote.engine_api import EngineError
-from components.updates import watching
-from components.updates.health import Rules
+from components.storage.updates import watching
+from components.storage.updates.health import Rules
 
 
 @pytest.fixture

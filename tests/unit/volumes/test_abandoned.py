@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
-from components.volumes import abandoned
-from components.volumes.image_history import History, ImageRun
-from components.volumes.version_model import DeployedService, PlannedService, VolumeState
+from components.storage.downgrades import abandoned
+from components.storage.downgrades.image_history import History, ImageRun
+from components.storage.downgrades.version_model import DeployedService, PlannedService, VolumeState
 
 DB = PlannedService(service="s_db", image="postgres:16", mounts={"new": "/d"})
 

@@ -12,8 +12,8 @@ from wired_phone import WiredPhone
 from components.remote import shell
 from components.remote.ssh import connect
 from components.services.unnamed_data import UnnamedData
-from components.volumes import anonymous_volumes
-from components.volumes.replacing import VolumeReplacement
+from components.storage.volumes import anonymous_volumes
+from components.storage.volumes.replacing import VolumeReplacement
 
 pytestmark = pytest.mark.integration
 

@@ -5,7 +5,7 @@ from unittest.mock import Mock
 import pytest
 
 from components.remote.ssh import PhoneError
-from components.volumes import anonymous_volumes, on_phones
+from components.storage.volumes import anonymous_volumes, on_phones
 
 LATE = PhoneError("phone-1: Docker has not listed its containers")
 

@@ -7,10 +7,12 @@ import pytest
 from volume_scans import GROUP, IN_USE, VOLUME, live, plain, scan, scheduled, set_aside, snapshot
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.volumes import delete, failover, homes, listing, move
-from components.volumes import choosing, inventory, stores
-from components.volumes.decision import DataState, decide
-from components.volumes.scan_model import Copy, Inventory, Kind
+from cloudlet.operations.failover import switchover
+from cloudlet.operations.volumes import delete, homes, listing, move
+from components.storage.failover import stores
+from components.storage.volumes import choosing, inventory
+from components.storage.volumes.decision import DataState, decide
+from components.storage.volumes.scan_model import Copy, Inventory, Kind
 
 SERVING = {"is_open": True, "users": IN_USE}
 AT_A = ("a", 1)
@@ -229,7 +231,7 @@ def test_the_ages_of_a_backup_are_asked_of_no_phone():
 
 def asked(found):
     verdicts = [decide(VOLUME, found)]
-    return failover.question("s", failover.best_snapshot("s", verdicts, found), verdicts, found)
+    return switchover.question("s", switchover.best_snapshot("s", verdicts, found), verdicts, found)
 
 
 def test_failover_takes_the_newest_snapshot_and_prints_its_true_age():

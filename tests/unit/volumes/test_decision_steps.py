@@ -4,9 +4,15 @@ from dataclasses import replace
 
 from volume_scans import GROUP, IN_USE, VOLUME, live, plain, scan, scheduled, set_aside, snapshot
 
-from components.failover.record import Record
-from components.volumes.decision import CLOCK_SKEW, DataState, VolumeVerdict, decide, successor
-from components.volumes.scan_model import Copy, Inventory, Kind
+from components.storage.failover.program.record import Record
+from components.storage.volumes.decision import (
+    CLOCK_SKEW,
+    DataState,
+    VolumeVerdict,
+    decide,
+    successor,
+)
+from components.storage.volumes.scan_model import Copy, Inventory, Kind
 
 AT_A, PAIR = ("a", 1), "2 a b -"
 REPLICAS = replace(GROUP, has_replicas=True)

@@ -9,24 +9,24 @@ import pytest
 from components import compose
 from components.compose.identifiers import IMAGE_LABEL
 from components.compose.storage import home_constraint
-from components.images.image_lock import Locked
-from components.images.lock_file import StackLock
-from components.images.update_record import Stage, Update
+from components.images.versions.image_lock import Locked
+from components.images.versions.lock_file import StackLock
+from components.images.versions.update_record import Stage, Update
 from components.placement.pipeline import Ingress, place
 from components.remote.ssh import PhoneError
 from components.services.holds import Hold
-from components.volumes import (
+from components.storage.downgrades import (
     downgrade_check,
     downgrade_holds,
     downgrade_inputs,
     image_history,
     image_records,
-    in_swarm,
 )
-from components.volumes.consent import Consent
-from components.volumes.downgrade_check import DowngradeCheck, Ruling, rule
-from components.volumes.image_records import SwarmView
-from components.volumes.version_model import PlannedService, VolumeState
+from components.storage.downgrades.downgrade_check import DowngradeCheck, Ruling, rule
+from components.storage.downgrades.image_records import SwarmView
+from components.storage.downgrades.version_model import PlannedService, VolumeState
+from components.storage.volumes import in_swarm
+from components.storage.volumes.consent import Consent
 
 OLD, NEW = (Locked(image=f"app:{it}", digest=f"sha256:{it}", platforms=()) for it in "12")
 NO_CONSENT, FORCED = Consent(), Consent(is_forced=True)

@@ -10,11 +10,12 @@ from dataclasses import dataclass, replace
 import pytest
 from volume_scans import GROUP, IN_USE, VOLUME
 
-from components.failover.record import NOBODY, OFF, Record
 from components.placement.constraints import Node
-from components.volumes import advice, choosing, stores
-from components.volumes.decision import DataState, decide
-from components.volumes.scan_model import Copy, Inventory, Kind, StoredHomes, VolumeScan
+from components.storage.failover import stores
+from components.storage.failover.program.record import NOBODY, OFF, Record
+from components.storage.volumes import advice, choosing
+from components.storage.volumes.decision import DataState, decide
+from components.storage.volumes.scan_model import Copy, Inventory, Kind, StoredHomes, VolumeScan
 
 pytestmark = pytest.mark.integration
 

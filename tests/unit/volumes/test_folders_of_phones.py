@@ -9,9 +9,9 @@ import pytest
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.volumes import move
 from components.placement.groups import VolumeGroup
-from components.volumes import choosing, folder_labels, in_swarm, inventory
-from components.volumes.folder_labels import FolderLabelsProvider
-from components.volumes.scan_model import HomeError, Inventory, VolumeScan
+from components.storage.volumes import choosing, folder_labels, in_swarm, inventory
+from components.storage.volumes.folder_labels import FolderLabelsProvider
+from components.storage.volumes.scan_model import HomeError, Inventory, VolumeScan
 
 PATH = "/srv/plum-jam"
 GROUP = VolumeGroup(stack="s", volumes={}, services={"s_db": []}, folders={PATH: True})

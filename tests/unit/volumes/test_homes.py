@@ -10,13 +10,13 @@ import pytest
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.volumes import move
-from components.phones import copy_places
 from components.placement.groups import VolumeGroup
 from components.remote.ssh import Host, PhoneError, UnreachableError
 from components.state import state_edits
-from components.volumes import advice, choosing, inventory, on_phones
-from components.volumes.scan_model import Copy, HomeError, Inventory, Kind
-from components.volumes.volume_homes import VolumesProvider
+from components.storage.backups import backup_destinations
+from components.storage.volumes import advice, choosing, inventory, on_phones
+from components.storage.volumes.scan_model import Copy, HomeError, Inventory, Kind
+from components.storage.volumes.volume_homes import VolumesProvider
 
 DATA = "shop_data"
 READ = inventory.read
@@ -127,7 +127,7 @@ def phones(monkeypatch):
     monkeypatch.setattr(inventory, "engine", Mock(side_effect=PhoneError("Docker did not answer")))
     for name in ("claim", "run"):
         monkeypatch.setattr(on_phones, name, getattr(made, name))
-    monkeypatch.setattr("components.volumes.volume_homes.echo_once", print)
+    monkeypatch.setattr("components.storage.volumes.volume_homes.echo_once", print)
     return made
 
 
@@ -244,7 +244,7 @@ def test_a_new_lab_on_new_phones_gets_its_volume_from_the_nas(phones):
 
 
 def test_a_new_lab_on_the_same_phone_asks_before_it_revives_a_deleted_volume(phones):
-    phones.copy_by, phones.machine = "b", copy_places.machine(phones.keys["b"])
+    phones.copy_by, phones.machine = "b", backup_destinations.machine(phones.keys["b"])
     assert "restores the scheduled backup" in phones.doubt(names="b", away=True)
 
 

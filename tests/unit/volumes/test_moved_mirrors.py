@@ -7,7 +7,7 @@ from compose_app import chosen
 from mirrored_app import files_in, on_phone
 
 from cloudlet.operations.volumes import set_aside_files
-from components.volumes import on_phones, replacing
+from components.storage.volumes import on_phones, replacing
 
 pytestmark = [pytest.mark.integration, pytest.mark.parametrize("phone", ["busybox"], indirect=True)]
 VOLUME = "app_dir-d"

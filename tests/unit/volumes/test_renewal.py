@@ -15,10 +15,10 @@ from cloudlet.operations.errors import OperationError
 from components.project.run_options import RENEW, VARIABLE, RunOptions
 from components.remote.ssh import PhoneError
 from components.services.sending import wants_tasks
-from components.stacks import rollout
-from components.volumes import renewal
-from components.volumes.downgrade_check import DowngradeCheck
-from components.volumes.version_model import PlannedService
+from components.stacks.rollouts import rollout
+from components.storage.downgrades.downgrade_check import DowngradeCheck
+from components.storage.downgrades.version_model import PlannedService
+from components.storage.volumes import renewal
 from tests.unit.home_lab import read, spec_of
 
 

@@ -13,9 +13,9 @@ from volume_phone import HOST, VOLUMES, listed, with_volumes
 
 from cloudlet.operations.volumes import incomplete
 from components.remote.ssh import PhoneError
-from components.updates import data
-from components.volumes import on_phones, replacing
-from components.volumes.replacing import NoRoomError, Room, VolumeReplacement
+from components.storage.updates import data
+from components.storage.volumes import on_phones, replacing
+from components.storage.volumes.replacing import NoRoomError, Room, VolumeReplacement
 
 TARGET = VolumeReplacement(volume="data", stack="app", host=HOST, size=1, generation=500)
 SOURCE = "data.moved-source"

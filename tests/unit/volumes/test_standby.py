@@ -11,15 +11,17 @@ from keys import private_key
 from volume_scans import VOLUME, live, scan, snapshot
 
 from cloudlet.operations.errors import OperationError
+from cloudlet.operations.failover import standbys, switchover
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import SwarmNode
-from cloudlet.operations.volumes import failover, homes, move, standbys
+from cloudlet.operations.volumes import homes, move
 from cloudlet.program import inputs
 from components.placement.groups import VolumeGroup, volume_groups
 from components.remote.ssh import PhoneError
-from components.volumes import in_swarm, standby
-from components.volumes.failover import FailoverProvider
-from components.volumes.scan_model import Copy, HomeError, Kind
+from components.storage.failover import standby
+from components.storage.failover.failover_resources import FailoverProvider
+from components.storage.volumes import in_swarm
+from components.storage.volumes.scan_model import Copy, HomeError, Kind
 
 DATA = "volumes: ['one:/d']"
 GROUP = VolumeGroup(stack="s", volumes={"s_one": {}}, services={"s_db": []}, failover=True)
@@ -118,7 +120,7 @@ def test_failover_by_hand_says_why_it_finds_no_stack(monkeypatch, stack, reason)
     configured = Mock(stores={"notes": 2048}, stacks=["notes", "shop"])
     lab = DeployedLab(stack=Mock(), configured=configured, hosts={}, swarm_id="")
     with pytest.raises(OperationError, match=reason):
-        failover.fail_over(lab, stack, print, yes=True)
+        switchover.fail_over(lab, stack, print, yes=True)
 
 
 @pytest.mark.parametrize("removed", ["b", ""])
@@ -131,7 +133,7 @@ def test_failover_by_hand_leads_back_to_up_if_the_phones_were_faster(monkeypatch
     monkeypatch.setattr(standby, "ask", lambda _hosts: {"s": protected})
     lab = DeployedLab(stack=Mock(), configured=Mock(), hosts={}, swarm_id="")
     with pytest.raises(OperationError, match=r"^a serves s") as refusal:
-        failover.fail_over(lab, "s", print, yes=True)
+        switchover.fail_over(lab, "s", print, yes=True)
     assert (" up` can continue" in str(refusal.value)) == bool(removed)
 
 
@@ -312,8 +314,8 @@ def test_a_transfer_that_progresses_may_take_long(wait):
 
 def test_down_switches_failover_off_although_the_phones_just_choose_a_standby(monkeypatch):
     switch_off = Mock(side_effect=[in_swarm.RecordChangedError(), None])
-    monkeypatch.setattr("components.volumes.switching.switch_off", switch_off)
-    monkeypatch.setattr("components.volumes.switching.rescue", rescue := Mock())
+    monkeypatch.setattr("components.storage.failover.switching.switch_off", switch_off)
+    monkeypatch.setattr("components.storage.failover.switching.rescue", rescue := Mock())
     monkeypatch.setattr(standby, "ask", lambda *_: protected("2 a - b", a={}))
     FailoverProvider().delete("", {"phones": {}})
     assert (switch_off.call_count, rescue.call_count) == (2, 0)
@@ -321,7 +323,7 @@ def test_down_switches_failover_off_although_the_phones_just_choose_a_standby(mo
 
 def test_a_hand_over_that_the_home_has_given_up_fails_at_once():
     def seen(record, **facts):
-        return failover.has_handed_over("b", protected(record, a=facts, b={})["s"])
+        return switchover.has_handed_over("b", protected(record, a=facts, b={})["s"])
 
     assert not seen("2 a b -", open="yes", wanted="b")
     assert not seen("2 a b -", open="no", wanted="")
@@ -337,13 +339,15 @@ def test_failover_to_an_old_snapshot_first_names_a_newer_scheduled_backup(monkey
     newer = Copy(volume=VOLUME, phone="c", kind=Kind.SCHEDULED, written=9000)
     monkeypatch.setattr(homes, "find_deployed_homes", lambda _lab: found)
     monkeypatch.setattr(standby, "ask", lambda _hosts: {"s": protected})
-    monkeypatch.setattr(failover.inventory, "with_ages", lambda it, *_: it)
-    monkeypatch.setattr(failover.inventory, "newest_scheduled", Mock(return_value=newer))
+    monkeypatch.setattr(switchover.inventory, "with_ages", lambda it, *_: it)
+    monkeypatch.setattr(switchover.inventory, "newest_scheduled", Mock(return_value=newer))
     for name in ("_check_target", "_take_over", "confirm"):
-        monkeypatch.setattr(failover, name, Mock())
+        monkeypatch.setattr(switchover, name, Mock())
     lab = DeployedLab(stack=Mock(), configured=Mock(), hosts={}, swarm_id="")
-    failover.fail_over(lab, "s", print, yes=True)
-    assert f"which stays: {failover.advice.describe(newer)}" in failover.confirm.call_args.args[0]
+    switchover.fail_over(lab, "s", print, yes=True)
+    assert (
+        f"which stays: {switchover.advice.describe(newer)}" in switchover.confirm.call_args.args[0]
+    )
 
 
 @pytest.mark.parametrize(
@@ -366,4 +370,4 @@ def test_status_does_not_take_silent_phones_for_an_unprotected_stack(
     found = standby.ask({"a": "a", "b": "b"}, ["s"])
     assert advice in messages(found)["standby-late"]
     with pytest.raises(OperationError, match="no phone that answers protects s"):
-        failover.hand_over(Mock(), found["s"], "b", print)
+        switchover.hand_over(Mock(), found["s"], "b", print)

@@ -4,13 +4,12 @@ from dataclasses import replace
 
 import pytest
 
-from components.images.release_order import ImageFacts
-from components.volumes import image_history, version_messages
-from components.volumes.consent import Consent
-from components.volumes.downgrade_check import rule
-from components.volumes.image_history import MAX_RUNS, History, ImageOrigin, ImageRun
-from components.volumes.version_check import check, observe, older_than, undecided
-from components.volumes.version_model import (
+from components.images.versions.release_order import ImageFacts
+from components.storage.downgrades import image_history, version_messages
+from components.storage.downgrades.downgrade_check import rule
+from components.storage.downgrades.image_history import MAX_RUNS, History, ImageOrigin, ImageRun
+from components.storage.downgrades.version_check import check, observe, older_than, undecided
+from components.storage.downgrades.version_model import (
     Abandoned,
     DeployedService,
     Downgrade,
@@ -20,6 +19,7 @@ from components.volumes.version_model import (
     Unverified,
     VolumeState,
 )
+from components.storage.volumes.consent import Consent
 
 DATA = {"data": "/data"}
 OLD, NEW, NEWER = "app:1.0@sha256:a", "app:1.2@sha256:b", "app:1.3@sha256:c"

@@ -13,7 +13,7 @@ from paramiko.ssh_exception import IncompatiblePeer
 
 from cloudlet.toolchain.stand_ins.command import keys
 from cloudlet.toolchain.stand_ins.command.connection import SshConnection
-from components.project.polling import Deadline
+from components.base.polling import Deadline
 
 _FIRST_WAIT_SECONDS: Final = 0.1
 _LONGEST_WAIT_SECONDS: Final = 5.0

@@ -11,7 +11,7 @@ from typing import Any, Final
 import paramiko
 from paramiko.common import cMSG_CHANNEL_REQUEST
 
-from components.project.polling import Deadline
+from components.base.polling import Deadline
 from components.remote.channels import open_session
 
 _OPEN_TIMEOUT_SECONDS: Final = 30.0

@@ -17,7 +17,7 @@ from cloudlet.toolchain.stand_ins.command.redaction import Redaction
 from cloudlet.toolchain.stand_ins.plugin import answers, lifetime
 from cloudlet.toolchain.stand_ins.plugin.engine_log import EngineLog
 from cloudlet.toolchain.stand_ins.plugin.properties import decode, encode, public
-from components.project.polling import Deadline
+from components.base.polling import Deadline
 
 NAME: Final = "pulumi-resource-command"
 _COMMAND: Final = "command:remote:Command"

@@ -3,7 +3,7 @@
 import base64
 from typing import Final, Protocol
 
-from components.project.polling import Deadline, clock, wait_until
+from components.base.polling import Deadline, clock, wait_until
 
 from .client import Client
 from .conversions import LABELS

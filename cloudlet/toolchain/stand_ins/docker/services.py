@@ -4,7 +4,7 @@ import contextlib
 from collections.abc import Mapping
 from typing import Final
 
-from components.project.polling import clock, poll
+from components.base.polling import clock, poll
 
 from .client import Client, filters
 from .conversions import DURATION

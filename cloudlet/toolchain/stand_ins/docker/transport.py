@@ -18,7 +18,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import IO, Final
 
-from components.project.polling import Deadline
+from components.base.polling import Deadline
 
 from .errors import NoAnswerError, PluginError
 

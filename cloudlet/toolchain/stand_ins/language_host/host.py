@@ -13,7 +13,7 @@ import grpc
 from google.protobuf import empty_pb2
 from pulumi.runtime.proto import language_pb2, language_pb2_grpc, plugin_pb2
 
-from cloudlet.toolchain import config_size
+from cloudlet.lab_file import config_size
 from cloudlet.toolchain.stand_ins.language_host import packages
 from cloudlet.toolchain.stand_ins.language_host.program import ProgramResult, run
 from cloudlet.toolchain.stand_ins.plugin.engine_log import EngineLog

@@ -15,7 +15,7 @@ from file_trees import NAMES, awkward, facts, write
 from bench import network
 from cloudlet.simulator.docker import DockerCli
 from components.remote import shell
-from components.transfer import on_phone
+from components.storage.files import on_phone
 from tests.lab.support.harness import NAME, ROOT, LabNames, wait_for
 from tests.lab.support.volume_data import VOLUMES
 

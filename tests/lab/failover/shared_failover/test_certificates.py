@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 from cryptography import x509
 
-from components.volumes import copies
+from components.storage.backups import scheduled_backups
 from tests.lab.support import marker_stack, small_swarm
 from tests.lab.support.shared_lab import change_settings
 
@@ -26,7 +26,7 @@ def assert_applied(lab, hours):
     for role in ("worker", "manager"):
         token = small_swarm.ask(lab, f"docker swarm join-token -q {role}").strip()
         assert outputs[f"{role}JoinToken"] == token
-    key = copies.public_keys(outputs["managerJoinToken"], phones[:1]).split()[1]
+    key = scheduled_backups.public_keys(outputs["managerJoinToken"], phones[:1]).split()[1]
     assert all(key in lab.on(phone, "cat /root/.ssh/authorized_keys") for phone in phones)
     lab.pulumi("preview", "--expect-no-changes").ok()
 

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from components.failover.record import Record
+from components.storage.failover.program.record import Record
 from tests.lab.support import protected_stack, virtual_pair, virtual_trio
 from tests.lab.support.harness import LOOPBACK, Lab, wait_for
 from tests.lab.support.virtual_pair import on

@@ -13,7 +13,7 @@ import pytest
 from hypothesis import Phase, example, given, settings
 from hypothesis import strategies as st
 
-from components.volumes import failover_package
+from components.storage.failover import failover_package
 from tests.lab.support import marker_stack, released
 from tests.lab.support.harness import NAME, ROOT, wait_for
 from tests.lab.support.protected_stack import read, record

@@ -8,8 +8,8 @@ import sys
 import pytest
 import yaml
 
-from cloudlet.toolchain.environment import pulumi_environment
-from cloudlet.toolchain.layout import current_layout
+from cloudlet.pulumi_run.environment import pulumi_environment
+from components.project.layout import current_layout
 from tests.lab.support.harness import ROOT, SECONDS, wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.promise("plain-pulumi")]

@@ -15,7 +15,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.simulator.images import IMAGES, build
 from cloudlet.simulator.images.catalogue import GOLANG, Image
 from cloudlet.simulator.registry import mirror_name
-from components.images.builder import Buildah, BuildRequest, TunnelPorts
+from components.images.builds.builder import Buildah, BuildRequest, TunnelPorts
 from load_test.shop import ask, is_original
 from tests.lab.support import built_images, shops
 from tests.lab.support.harness import wait_for

@@ -5,8 +5,8 @@ import subprocess
 
 from keys import private_key, public_key
 
-from cloudlet.toolchain.environment import pulumi_environment
-from cloudlet.toolchain.layout import current_layout
+from cloudlet.pulumi_run.environment import pulumi_environment
+from components.project.layout import current_layout
 from tests.lab.support.harness import ROOT
 from tests.lab.support.shared_lab import shared
 from tests.lab.support.small_disks import ensure_small_disks

@@ -12,8 +12,8 @@ from threading import Event
 import pytest
 import yaml
 
-from cloudlet.toolchain.environment import pulumi_environment
-from cloudlet.toolchain.layout import current_layout
+from cloudlet.pulumi_run.environment import pulumi_environment
+from components.project.layout import current_layout
 from tests.lab.support import small_swarm
 from tests.lab.support.harness import LOOPBACK, ROOT, Lab, python_on, wait_for
 from tests.lab.support.https import make_authority

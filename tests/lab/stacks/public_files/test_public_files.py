@@ -16,8 +16,8 @@ from pathlib import Path
 import pytest
 
 from components.compose import ComposeError, StackSpec
+from components.compose.checks.stack_conflicts import conflicts
 from components.compose.image_references import registry_of
-from components.compose.stack_conflicts import conflicts
 from tests.lab.support import deployments
 from tests.lab.support.corpus import Corpus
 from tests.lab.support.harness import PHONES, Lab, Run, wait_for

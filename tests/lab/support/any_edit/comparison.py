@@ -5,7 +5,7 @@ from copy import deepcopy
 from typing import Any
 
 from components.compose.identifiers import RUN_LABEL, VOLUME_LABEL
-from components.services.docker_spec import OWN_HOST
+from components.services.specs.docker_spec import OWN_HOST
 from tests.lab.support import parity
 
 Objects = dict[tuple[str, str], Any]

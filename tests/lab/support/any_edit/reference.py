@@ -18,7 +18,7 @@ from components.compose.units import whole_numbers
 from components.mocks import Mocks
 from components.pulumi_compat import without_source_positions
 from components.run import begin_run
-from components.services import marks
+from components.services.specs import marks
 
 from .comparison import Objects, objects
 

@@ -11,8 +11,8 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from cloudlet.toolchain.environment import pulumi_environment
-from cloudlet.toolchain.layout import current_layout
+from cloudlet.pulumi_run.environment import pulumi_environment
+from components.project.layout import current_layout
 from tests.lab.support.harness import NAME, PHONES, ROOT, Lab, Run
 
 # Without the `cat`, the command would stay on the phone after its reader has ended.

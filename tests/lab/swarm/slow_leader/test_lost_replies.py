@@ -9,8 +9,8 @@ from functools import partial
 
 import pytest
 
-from cloudlet.toolchain.environment import pulumi_environment
-from cloudlet.toolchain.layout import current_layout
+from cloudlet.pulumi_run.environment import pulumi_environment
+from components.project.layout import current_layout
 from tests.lab.support import lossy_ssh, own_name, slow_leader, small_swarm
 from tests.lab.support.harness import ROOT, SECONDS
 

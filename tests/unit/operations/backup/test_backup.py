@@ -20,8 +20,8 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.volumes.mounted import MountedVolume, PhoneVolume, VolumeInventory
 from components.remote.ssh import Host
-from components.volumes import inventory
-from components.volumes.scan_model import Copy, Inventory, Kind
+from components.storage.volumes import inventory
+from components.storage.volumes.scan_model import Copy, Inventory, Kind
 from tests.unit.operations_samples import lab, manager, node
 
 THREE = [manager("phone-1"), manager("phone-2"), manager("phone-3", leader=True), node("phone-4")]

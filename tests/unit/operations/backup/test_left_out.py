@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from cloudlet.operations.backup import left_out
-from components.volumes.scan_model import Copy
+from components.storage.volumes.scan_model import Copy
 from tests.unit.swarm_answers import service
 
 SHOP = Path(__file__).parents[4] / "stacks" / "go_coffee.yml"

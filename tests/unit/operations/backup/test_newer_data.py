@@ -6,14 +6,14 @@ from types import SimpleNamespace
 import pytest
 
 from cloudlet.operations.backup import newer_data
+from cloudlet.operations.backup.restore_plan import RestorePlan
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.updates import from_backup
-from cloudlet.operations.volumes.restore_plan import RestorePlan
-from components.images.image_lock import Locked
-from components.volumes import image_records
-from components.volumes.image_history import History, ImageOrigin, ImageRun
-from components.volumes.scan_model import Copy, Inventory, StoredHomes, VolumeScan
-from components.volumes.version_model import VolumeState
+from components.images.versions.image_lock import Locked
+from components.storage.downgrades import image_records
+from components.storage.downgrades.image_history import History, ImageOrigin, ImageRun
+from components.storage.downgrades.version_model import VolumeState
+from components.storage.volumes.scan_model import Copy, Inventory, StoredHomes, VolumeScan
 
 GROUP = {"stack": "x", "volumes": {"x_data": {}}, "services": {"x_db": []}}
 STATE = {

@@ -18,7 +18,7 @@ from cloudlet.operations.configuration.add import add
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import configured
 from components.compose import Build
-from components.images import build_context
+from components.images.builds import build_context
 from tests.unit.needed_programs import NO_PROGRAMS
 from tests.unit.operations_samples import a_backup
 

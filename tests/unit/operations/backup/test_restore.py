@@ -11,13 +11,10 @@ from unittest.mock import Mock
 import pytest
 
 from cloudlet.operations import prompts
-from cloudlet.operations.backup import inspection, lost_lab, restore
+from cloudlet.operations.backup import backup_passwords, inspection, lost_lab, restore
 from cloudlet.operations.backup.archive import Backup
-from cloudlet.operations.configuration import backup_passwords
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
-from components.mounted_folders.kept_files import Receipt
-from components.mounted_folders.receipts import Receipts
 from components.remote.ssh import (
     AuthenticationError,
     Host,
@@ -27,6 +24,8 @@ from components.remote.ssh import (
     load_key,
 )
 from components.state.saved_state import UnreadableStateError
+from components.storage.folders.kept_files import Receipt
+from components.storage.folders.receipts import Receipts
 from tests.unit.operations_samples import a_backup, host_key, lab, state_of
 
 PHONES = {"phone-1": "manager", "phone-2": "worker"}

@@ -1,9 +1,9 @@
 import pytest
 
 from cloudlet.operations.configuration import image_tags
-from components.images.image_lock import Locked
-from components.images.tag_versions import tag_of
-from components.images.version_choice import VersionChoice
+from components.images.versions.image_lock import Locked
+from components.images.versions.tag_versions import tag_of
+from components.images.versions.version_choice import VersionChoice
 
 
 @pytest.fixture(autouse=True)

@@ -15,7 +15,7 @@ import pytest
 import yaml
 
 from cloudlet.operations.catalogue import source
-from components.project.polling import wait_until
+from components.base.polling import wait_until
 
 pytestmark = pytest.mark.slow
 

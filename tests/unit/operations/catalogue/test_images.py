@@ -11,7 +11,7 @@ from catalogue_samples import FileLab, everything_in, write_template
 
 from cloudlet.operations.configuration import image_tags
 from cloudlet.operations.errors import OperationError
-from components.images.image_lock import Locked
+from components.images.versions.image_lock import Locked
 from components.project import run_log
 
 COMPOSE = """services:

@@ -17,7 +17,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lifecycle.summary import summary
 from cloudlet.program import applications
 from components.compose.model import ImageVolumes
-from components.mounted_folders.last_deployment import LastDeployment
+from components.storage.folders.last_deployment import LastDeployment
 
 COMPOSE = """
 services:

@@ -10,7 +10,7 @@ from catalogue_samples import FileLab, write_template
 from cloudlet.operations.catalogue.install import is_name
 from cloudlet.operations.configuration import lab_secrets
 from cloudlet.program import applications
-from cloudlet.toolchain.layout import current_layout
+from components.project.layout import current_layout
 
 NAMED = 'config.domains = [{serviceName = "web", host = "${main}"}]\nvariables.main = "${domain}"\n'
 LOGIN = 'variables.admin_password = "${password}"\n'

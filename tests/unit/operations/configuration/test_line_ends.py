@@ -9,7 +9,7 @@ from cloudlet.operations import pulumi_cli
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
-from components.images.lock_file import LockFile
+from components.images.versions.lock_file import LockFile
 from tests.unit.operations_samples import lab
 
 

@@ -17,9 +17,9 @@ from cloudlet.operations.configuration import image_tags, lock
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.config.lab import LabConfig
-from components.images import image_lock, lock_file
-from components.images.image_lock import Locked
 from components.images.upstream import endpoints
+from components.images.versions import image_lock, lock_file
+from components.images.versions.image_lock import Locked
 
 INDEX = "application/vnd.oci.image.index.v1+json"
 MANIFEST = "application/vnd.oci.image.manifest.v1+json"

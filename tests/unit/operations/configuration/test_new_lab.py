@@ -11,15 +11,15 @@ import pulumi
 import pytest
 import yaml
 
+from cloudlet.lab_file import lab_drafts
 from cloudlet.operations import prompts
 from cloudlet.operations.configuration import lab_file, new_lab
 from cloudlet.operations.configuration.lab_file import Answers
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
 from cloudlet.program import inputs
-from cloudlet.toolchain import lab_drafts
 from components import config
-from components.project.errors import CloudletError
+from components.base.errors import CloudletError
 from components.project.selection import selected_lab
 
 SECRETS = {

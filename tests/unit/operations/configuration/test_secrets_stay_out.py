@@ -15,9 +15,11 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cloudlet.operations import passphrase
 from cloudlet.operations.configuration import lab_secrets, public_lab, stack_secrets
 from cloudlet.operations.errors import OperationError
+from components.base import private_keys
 from components.compose import ComposeError
-from components.images import build_context, builder, lab_images
-from components.project import private_keys, run_options, stack_settings
+from components.images import lab_images
+from components.images.builds import build_context, builder
+from components.project import run_options, stack_settings
 
 PLANTED = "planted-7f3a9c41"
 OF_LAB = "of-the-lab-51be08aa"

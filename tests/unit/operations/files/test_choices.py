@@ -10,7 +10,7 @@ from cloudlet.operations.files.copying import copy_files
 from cloudlet.operations.files.place import choose
 from cloudlet.operations.files.plan import owner_for
 from components.project.hints import copy_hint
-from components.transfer.entries import FileEntry, listed, shown
+from components.storage.files.entries import FileEntry, listed, shown
 
 PAIR = {"records": {"a": "5 a b", "b": "5 a b"}, "agreed": "5 a b"}
 

@@ -19,9 +19,9 @@ from cloudlet.operations.files.arguments import parse
 from cloudlet.operations.volumes import homes, listing, set_aside_files
 from components.remote.ssh import PhoneError, connect
 from components.remote.swarm_api import NoManagerError
-from components.transfer import on_phone
-from components.volumes import replacing
-from components.volumes.scan_model import Copy, VolumeScan
+from components.storage.files import on_phone
+from components.storage.volumes import replacing
+from components.storage.volumes.scan_model import Copy, VolumeScan
 from tests.unit.scripts.test_fill_volume import fill
 
 ME = f"{os.getuid()}:{os.getgid()}"

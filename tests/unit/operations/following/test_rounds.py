@@ -16,12 +16,12 @@ import pytest
 from cloudlet import cli
 from cloudlet.operations import pulumi_cli
 from cloudlet.operations.following import rounds
-from cloudlet.toolchain.file_lock import exclusive
-from components.images import lock_file
-from components.images.image_lock import Locked
-from components.images.lock_file import LockFile, StackLock
-from components.images.update_record import Stage, Update
-from components.project import polling
+from components.base import polling
+from components.images.versions import lock_file
+from components.images.versions.image_lock import Locked
+from components.images.versions.lock_file import LockFile, StackLock
+from components.images.versions.update_record import Stage, Update
+from components.project.file_lock import exclusive
 
 pytestmark = pytest.mark.integration
 

@@ -9,7 +9,7 @@ import pytest
 from cloudlet.operations.lifecycle import after_up
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.recorded import RecordedState
-from cloudlet.toolchain import terminal
+from cloudlet.terminal import printing
 
 FACTS = {"model": "Pixel", "architecture": "aarch64", "dockerVersion": "29", "memoryMB": 3600}
 STAND_INS = ["", "Stand-ins", "  Images that could not be pulled: postgres:14"]
@@ -31,7 +31,7 @@ def up(tmp_path, monkeypatch, capsys):
         monkeypatch.setattr(after_up.checked_lab, "read", lambda *_: Mock(hosts={}))
         monkeypatch.setattr(after_up.stand_ins, "summary", lambda *_: stand_ins)
         monkeypatch.setattr(after_up.last_check, "run", lambda _: Mock(lines=warnings))
-        monkeypatch.setattr(terminal, "is_live", lambda _: live)
+        monkeypatch.setattr(printing, "is_live", lambda _: live)
         stack = PulumiStack(name="school", config_file=tmp_path / "Pulumi.school.yaml")
         after_up.show(stack, RecordedState(outputs=outputs))
         return capsys.readouterr().out

@@ -5,7 +5,7 @@ import pytest
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.lifecycle import unfinished_down
 from cloudlet.operations.pulumi_cli import PulumiStack
-from cloudlet.toolchain.layout import Layout
+from components.project.layout import Layout
 
 STACK = PulumiStack(name="school")
 ROLL_CALL = {"type": "pulumi-python:dynamic/cloudlet:RollCall", "inputs": {"revision": {"time": 1}}}

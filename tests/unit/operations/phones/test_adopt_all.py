@@ -292,7 +292,7 @@ def test_the_command_needs_either_a_phone_or_all(
 def test_each_job_keeps_its_line_on_a_terminal_and_a_log_gets_only_changes(
     monkeypatch, capsys, terminal: bool, printed: list[str]
 ) -> None:
-    monkeypatch.setattr("cloudlet.toolchain.terminal.is_live", lambda _: terminal)
+    monkeypatch.setattr("cloudlet.terminal.printing.is_live", lambda _: terminal)
     seen: list[str] = []
     with progress_lines(2, seen.append) as show:
         for second in ("b waits", "b waits", "b is done"):

@@ -17,18 +17,18 @@ from cloudlet.operations.plan.text import as_json, as_text
 from cloudlet.program.stack_files import read_stacks
 from cloudlet.pulumi_run.events import parse
 from components import config
+from components.base import typed_passwords
 from components.compose import secret_marks
 from components.compose.model import SecretPlaces
 from components.config import plain_variables
 from components.phone import Phone
-from components.project import typed_passwords
 from components.project.plan_data import SERVICE_PLAN
 from components.run import begin_run
-from components.services.convergence import Progress
-from components.services.explanation import explain
+from components.services.readiness.convergence import Progress
+from components.services.readiness.explanation import explain
 from components.stack import Stack, StackArgs
-from components.stacks.rollout import RolloutProvider
-from components.stacks.rollout_plan import describe
+from components.stacks.rollouts.rollout import RolloutProvider
+from components.stacks.rollouts.rollout_plan import describe
 from components.swarm import Member, Swarm, SwarmArgs
 from tests.unit.config_samples import changed, handed
 from tests.unit.operations.plan.test_service_changes import forms, plan_of, step

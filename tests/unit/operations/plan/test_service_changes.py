@@ -16,11 +16,11 @@ from cloudlet.pulumi_run.events import parse
 from components import compose
 from components.compose.service_defaults import as_stopped
 from components.project import run_options
-from components.services import spec_changes
-from components.services.docker_spec import ServiceReferences, service_spec
-from components.services.fingerprints import spec_parts
-from components.stacks.rollout import RolloutProvider
-from components.stacks.rollout_plan import in_words
+from components.services.specs import spec_changes
+from components.services.specs.docker_spec import ServiceReferences, service_spec
+from components.services.specs.fingerprints import spec_parts
+from components.stacks.rollouts.rollout import RolloutProvider
+from components.stacks.rollouts.rollout_plan import in_words
 from tests.unit.service_edits import AROUND, KEYS, TEXT
 
 each_key = pytest.mark.parametrize("key", KEYS)

@@ -179,7 +179,7 @@ def report(file):
 
 @pytest.mark.integration
 def test_a_report_survives_a_fault_in_its_own_code(file, monkeypatch):
-    monkeypatch.setattr("cloudlet.toolchain.lab_files.check", lambda _: socket.no_such_name)
+    monkeypatch.setattr("cloudlet.lab_file.lab_files.check", lambda _: socket.no_such_name)
     text = report(file)
     assert "AttributeError: module 'socket'" in text
     assert "packages: pulumi 3." in text

@@ -10,8 +10,8 @@ from cloudlet.operations.monitoring.service_problems import TaskFailure, of_serv
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import failed_tasks, logs, ps
 from components.remote.ssh import PhoneError
+from components.services.readiness.waiting import progress_of
 from components.services.rollback import resume
-from components.services.waiting import progress_of
 from tests.unit.swarm_answers import NOW, service, swarm, task, time
 
 KILLED = "task: non-zero exit (137)"

@@ -8,7 +8,7 @@ import pytest
 from cloudlet.operations.configuration import lock
 from cloudlet.operations.updates import from_backup
 from components import compose
-from components.images.lock_file import LockFile, StackLock
+from components.images.versions.lock_file import LockFile, StackLock
 
 OLD = f"web:1.0@sha256:{'a' * 64}"
 _TYPE = "pulumi-python:dynamic/cloudlet:"

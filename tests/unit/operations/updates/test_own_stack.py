@@ -11,9 +11,9 @@ from cloudlet.operations.updates.running_lab import RunningLab
 from cloudlet.operations.updates.services import RunningService
 from cloudlet.operations.updates.versions import locked
 from components import compose
-from components.images.update_record import Stage, Update
+from components.images.versions.update_record import Stage, Update
 from components.services.stack_order import StackOrder
-from components.volumes.image_history import History, ImageRun
+from components.storage.downgrades.image_history import History, ImageRun
 
 OLD, NEW, MAJOR = "db:16.1@sha256:a", "db:16.2@sha256:b", "db:17@sha256:c"
 UPDATE = Update(stage=Stage.DONE, began=7, old={"x_db": locked(OLD)}, new={"x_db": locked(NEW)})

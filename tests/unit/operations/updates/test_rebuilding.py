@@ -6,7 +6,7 @@ import pytest
 
 from cloudlet.operations.updates import rebuilding
 from components import compose
-from components.images.builder import BuildRequest
+from components.images.builds.builder import BuildRequest
 
 TOKEN = "under-the-mat"
 STACK = "services: {web: {build: {context: ., args: {TOKEN: '${TOKEN}', STAGE: prod}}}}"

@@ -8,11 +8,11 @@ import pytest
 
 from cloudlet.operations.errors import OperationError, RegistryOutageError
 from cloudlet.operations.updates import outages, problems, unattended, undo, update
-from components.images.update_record import Stage
 from components.images.upstream import NoResponseError, NotFoundError, RefusedError
+from components.images.versions.update_record import Stage
 from components.project.run_options import RunOptions
 from components.remote.ssh import PhoneError
-from components.volumes import image_records
+from components.storage.downgrades import image_records
 from tests.unit.imitated_lab import ImitatedLab, Machine
 
 STACKS = ("base", "shop", "wiki")

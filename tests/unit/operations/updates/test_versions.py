@@ -11,7 +11,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.updates import listing, rollback, versions
 from cloudlet.operations.updates.services import RunningService
 from components import compose
-from components.images.image_lock import Locked
+from components.images.versions.image_lock import Locked
 from components.names import proxy
 from components.placement.constraints import Node
 from components.placement.pipeline import Ingress, place

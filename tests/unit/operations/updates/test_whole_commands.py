@@ -12,9 +12,9 @@ from cloudlet.operations.updates import undo, update
 from cloudlet.operations.updates.keep import keep
 from cloudlet.operations.volumes import homes, in_place, move
 from components.remote.ssh import PhoneError
-from components.volumes import inventory, volume_labels
-from components.volumes.replacing import VolumeReplacement
-from components.volumes.scan_model import Copy, Kind
+from components.storage.volumes import inventory, volume_labels
+from components.storage.volumes.replacing import VolumeReplacement
+from components.storage.volumes.scan_model import Copy, Kind
 from tests.unit.imitated_lab import Data, ImitatedLab, Machine
 
 APP, OTHER = "acme/app", "acme/other"

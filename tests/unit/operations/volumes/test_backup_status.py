@@ -6,15 +6,15 @@ from types import SimpleNamespace
 
 import pytest
 
-from cloudlet.operations.errors import OperationError
-from cloudlet.operations.volumes import backup_status
-from cloudlet.operations.volumes.backup_status import (
+from cloudlet.operations.backup import backup_status
+from cloudlet.operations.backup.backup_status import (
     newest,
     parse,
     problems,
     report,
     shrink_warnings,
 )
+from cloudlet.operations.errors import OperationError
 
 HOUR = 3600
 NOW = 100 * HOUR

@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given, seed
 from hypothesis import strategies as st
 
+from cloudlet.operations.backup import scheduled_restore
+from cloudlet.operations.backup.scheduled_restore import parse, parse_at
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.volumes import copy_restore
-from cloudlet.operations.volumes.copy_restore import parse, parse_at
 from cloudlet.operations.volumes.mounted import MountedVolume, VolumeInventory
 from tests.unit.operations_samples import lab
 
@@ -77,10 +77,10 @@ def test_copies_are_read_after_the_lab_has_declined_backups(monkeypatch, tmp_pat
     used = {"shop_data": MountedVolume(name="shop_data", stack="shop", services=("shop_db",))}
     found = VolumeInventory(held=(), used=used, unreachable={})
     answers = ["2026-12-01T08:00:00Z phone-2 0:0 755 abc sftp://x 2000 3 0 - 0 - 0 - 0\n", ""]
-    monkeypatch.setattr(copy_restore.mounted, "find", lambda _: found)
-    monkeypatch.setattr(copy_restore.backup_status, "run", lambda *_, **__: answers.pop(0))
+    monkeypatch.setattr(scheduled_restore.mounted, "find", lambda _: found)
+    monkeypatch.setattr(scheduled_restore.backup_status, "run", lambda *_, **__: answers.pop(0))
     monkeypatch.setattr(type(made.stack), "read_state", lambda _: {"deployment": {}})
-    copy_restore.show(made, "shop", "", said.append)
+    scheduled_restore.show(made, "shop", "", said.append)
     assert "phone-2" in said[0]
     with pytest.raises(OperationError, match="write cloudlet:backup into the lab's file again"):
-        copy_restore.show(made, "shop", "", said.append)
+        scheduled_restore.show(made, "shop", "", said.append)

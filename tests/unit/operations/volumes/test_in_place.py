@@ -11,26 +11,22 @@ import pytest
 from fake_phone import FakePhone
 from volume_phone import HOST, VOLUMES, listed, with_volumes
 
+from cloudlet.operations.backup import put_back
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.volumes import homes, in_place, put_back, running_images
-from components.compose.data_folders import FolderRole
+from cloudlet.operations.volumes import homes, in_place, running_images
+from components.compose.folders.data_folders import FolderRole
 from components.placement.constraints import Node
 from components.placement.groups import VolumeGroup
 from components.services import holds
-from components.services.waiting import ServiceFailedError
+from components.services.readiness.waiting import ServiceFailedError
 from components.state import state_edits
-from components.volumes import (
-    folder_record,
-    image_history,
-    image_records,
-    inventory,
-    on_phones,
-    replacing,
-)
-from components.volumes.decision import DataState, decide
-from components.volumes.image_history import History, ImageOrigin, ImageRun
-from components.volumes.replacing import VolumeReplacement
-from components.volumes.scan_model import MOVING, Inventory, VolumeScan
+from components.storage.downgrades import image_history, image_records
+from components.storage.downgrades.image_history import History, ImageOrigin, ImageRun
+from components.storage.folders import folder_record
+from components.storage.volumes import inventory, on_phones, replacing
+from components.storage.volumes.decision import DataState, decide
+from components.storage.volumes.replacing import VolumeReplacement
+from components.storage.volumes.scan_model import MOVING, Inventory, VolumeScan
 
 pytestmark = pytest.mark.integration
 

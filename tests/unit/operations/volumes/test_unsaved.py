@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from cloudlet.operations.volumes import unsaved
+from cloudlet.operations.backup import unsaved
 from tests.unit.operations_samples import lab
 
 NOW = 1_800_000_000

@@ -10,15 +10,15 @@ from typing import Any
 import pytest
 from volume_scans import scan
 
+from cloudlet.operations.backup import restore_plan
 from cloudlet.operations.backup.archive import BackupVolume
+from cloudlet.operations.backup.restore_plan import RestorePlan, plan, target_phone
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.volumes import restore_plan
 from cloudlet.operations.volumes.mounted import MountedVolume, parse, select_volumes
-from cloudlet.operations.volumes.restore_plan import RestorePlan, plan, target_phone
+from components.base.sizes import format_size
 from components.compose.storage import home_constraint
-from components.project.sizes import format_size
-from components.volumes import inventory
-from components.volumes.scan_model import Copy, Kind, StoredHomes
+from components.storage.volumes import inventory
+from components.storage.volumes.scan_model import Copy, Kind, StoredHomes
 from tests.unit.operations_samples import a_backup, lab
 
 PHONES = {"phone-1": "manager", "phone-2": "worker", "phone-3": "worker"}

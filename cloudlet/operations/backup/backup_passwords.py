@@ -1,0 +1,107 @@
+"""Keeps replaced values of ``backupPassword`` in the lab's config file, which outlives both the
+phones and Pulumi's state."""
+
+import sys
+from collections.abc import Iterable
+
+from cloudlet.operations import plain_file
+from cloudlet.operations.pulumi_cli import ROOT, PulumiStack
+from cloudlet.terminal.printing import say
+from components.project.hints import hint
+from components.project.own_program import is_own_program
+from components.state.records import Saved
+from components.state.saved_state import UnreadableStateError
+from components.state.storage import DeployedCopies, DeployedGeneratedPassword, DeployedPasswords
+
+SETTING = "backupPassword"
+
+
+def keep(stack: PulumiStack, passwords: Iterable[str]) -> list[str]:
+    """Adds the ``passwords`` that the file lacks to ``previousSecrets``. Returns their keys."""
+    # Imported late, because the loader is slow to import, and most commands keep nothing.
+    from cloudlet.operations.configuration.lab_edit import LabEdit  # noqa: PLC0415
+    from cloudlet.operations.configuration.stack_secrets import add_previous  # noqa: PLC0415
+
+    edit = LabEdit(stack, ROOT)
+    kept = [
+        str(value)
+        for key, value in edit.get("previousSecrets").items()
+        if key.rpartition(".")[0] == SETTING
+    ]
+    known = {value.rstrip("\n") for value in ("", edit.text(SETTING), *kept)}
+    wanted = dict.fromkeys(value.rstrip("\n") for value in passwords)
+    keys = [add_previous(edit, SETTING, value) for value in wanted if value not in known]
+    if keys:
+        edit.save()
+    return keys
+
+
+def keep_deployed(stack: PulumiStack) -> None:
+    """Keeps each password in Pulumi's state that a repository may have. After `pulumi config set`
+    or `git revert`, the file lacks it."""
+    if not DeployedCopies.all(stack.resources()) or not _is_set(stack, SETTING):
+        return
+    try:
+        saved = stack.decrypted_resources()
+    except UnreadableStateError as error:
+        # A backup from before a change of the passphrase must still replace the state.
+        if "incorrect passphrase" not in str(error):
+            raise
+        say(
+            "warning: this passphrase does not open Pulumi's state. If the state has a different "
+            f"{SETTING} than {stack.file.name}, enter that one with "
+            f"`{hint('secret', set=f'previousSecrets.{SETTING}')}`",
+            file=sys.stderr,
+        )
+        return
+    for key in keep(stack, _recorded(saved)):
+        say(
+            f"{stack.file.name}: added previousSecrets.{key}, because some backups may still have "
+            "that password; commit the file"
+        )
+
+
+def before_up(stack: PulumiStack) -> None:
+    """Keeps the passwords if `up` is about to remove the scheduled backups from the state."""
+    if _is_set(stack, SETTING) and _is_declined(stack):
+        keep_deployed(stack)
+
+
+def after_up(stack: PulumiStack) -> None:
+    """Keeps the passwords if `up` has not reached all repositories."""
+    if _is_set(stack, SETTING) and _has_leftovers(stack.resources()):
+        keep_deployed(stack)
+
+
+def _is_set(stack: PulumiStack, key: str) -> bool:
+    if (written := plain_file.settings(stack.file)) is not None:
+        return key in written
+    from cloudlet.operations.labs import own_values  # noqa: PLC0415  loads slowly
+
+    return stack.file.is_file() and not is_own_program() and key in own_values(stack)
+
+
+def generated(stack: PulumiStack) -> str | None:
+    """Returns the password that `up` has generated, if the lab has one."""
+    if not DeployedGeneratedPassword.all(stack.resources()):
+        return None
+    return DeployedGeneratedPassword.all(stack.decrypted_resources())[0].password
+
+
+def _is_declined(stack: PulumiStack) -> bool:
+    if (written := plain_file.settings(stack.file)) is not None:
+        return written.get("backup") in (False, "false")
+    from cloudlet.operations.labs import own_values  # noqa: PLC0415  loads slowly
+
+    return own_values(stack).get("backup", {}).get("value") == "false"
+
+
+def _has_leftovers(saved: Saved) -> bool:
+    return any(record.left for record in DeployedPasswords.all(saved))
+
+
+def _recorded(saved: Saved) -> list[str]:
+    records = (*DeployedPasswords.all(saved), *DeployedCopies.all(saved))
+    # Even a complete change misses a destination that is not listed, or a bucket's unknown volumes.
+    earlier = (password for record in records for password in record.previous_passwords or ())
+    return [*earlier, *(record.password for record in records)]

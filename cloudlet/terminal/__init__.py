@@ -1,0 +1,1 @@
+"""Prints text, tables and progress, on a terminal or into a pipe."""

@@ -1,0 +1,1 @@
+"""General helpers that know nothing of a lab: errors, waits, sizes, files and redaction."""

@@ -1,0 +1,203 @@
+"""The Pulumi resource for an image that cloudlet builds (``build:``).
+
+It builds only if the build context, the build settings or the phones' platforms have changed.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, cast
+
+import pulumi
+from pulumi.dynamic import (
+    CheckResult,
+    CreateResult,
+    DiffResult,
+    ReadResult,
+    Resource,
+    UpdateResult,
+)
+from pulumi.output import Unknown
+
+from components.compose import Build
+from components.dynamic import (
+    Provider,
+    changed_keys,
+    echo,
+    echo_once,
+    for_saved_plan,
+    reporting_phone_errors,
+)
+from components.dynamic.props import PREVIEW
+from components.images.registry import Registry
+
+from .build_context import Context
+from .pushing import (
+    BuildProps,
+    StoredProps,
+    build_and_push,
+    delete_builds,
+    existing_build,
+    open_registry,
+    rebuilt_at,
+)
+
+# A service that rolls back needs an earlier build, and a phone may have to pull it again.
+_KEPT_BUILDS = 2
+
+
+class _Outputs(StoredProps):
+    reference: str  # with the digest of what was pushed
+    tag: str
+    earlier: list[str]  # the tags of earlier builds
+
+
+class BuiltImageProvider(Provider):
+    """Builds and pushes an image. Its inputs are the fields of :class:`BuiltImageArgs`."""
+
+    updates = ("digest", "platforms", "repository", "storage", "place")
+    identified_by = "id"
+
+    def check(self, _olds: dict[str, Any], news: BuildProps) -> CheckResult:
+        if not _olds:
+            _print_plan(news)
+        return CheckResult(for_saved_plan(news), [])
+
+    def diff(self, _id: str, _olds: _Outputs, _news: BuildProps) -> DiffResult:
+        changed = changed_keys(_olds, _news, self.updates)
+        if "former" not in _olds and _olds["digest"] in _news.get("former", ()):
+            changed = [key for key in changed if key != "digest"]
+        # The digest does not show a chmod that undoes a strict umask.
+        is_opened = _news.get("unreadable", 0) < _olds.get("unreadable", 0)
+        changes = is_opened or rebuilt_at(_olds) != rebuilt_at(_news)
+        # A value that is unknown in a preview has usually not changed.
+        if changes := changes or any(not isinstance(_news[key], Unknown) for key in changed):
+            _print_plan(_news)
+        return DiffResult(changes=changes)
+
+    def create(self, props: BuildProps) -> CreateResult:
+        return CreateResult(
+            props["repository"], existing_build(props, []) or build_and_push(props, [])
+        )
+
+    def update(self, _id: str, _olds: _Outputs, _news: BuildProps) -> UpdateResult:
+        before = [_olds["tag"], *_olds["earlier"]][:_KEPT_BUILDS]
+        # `update` has pushed its build already, and its rollback needs the very image that ran.
+        existing = rebuilt_at(_olds) != rebuilt_at(_news) and existing_build(_news, before)
+        if not existing and rebuilt_at(_news) < rebuilt_at(_olds):
+            echo(
+                f"warning: {_news['stack']}: {_news['service']}: the registry has no build of "
+                "these files from before the update, so the new one may keep the newer base image"
+            )
+        return UpdateResult(existing or build_and_push(_news, before))
+
+    def read(self, id_: str, props: _Outputs) -> ReadResult:
+        wanted = props["reference"].rpartition("@")[2]
+        exists = True
+        with reporting_phone_errors(), open_registry(props) as (_, api):
+            exists = api.digest(props["repository"], wanted) is not None
+        return ReadResult(
+            id_, dict(props) if exists else {**props, "digest": "missing in the registry"}
+        )
+
+    def delete(self, _id: str, _props: _Outputs) -> None:
+        with reporting_phone_errors():
+            delete_builds(_props)
+
+
+@dataclass(frozen=True, kw_only=True)
+class BuiltImageArgs:
+    """The arguments of :class:`BuiltImage`. Paths are relative to the folder of ``Pulumi.yaml``.
+
+    ``logins`` are for private registries with images that the Dockerfile uses. ``users`` are the
+    services that run the image, by their names in Swarm.
+    """
+
+    stack: str
+    service: str
+    repository: str
+    context: Context
+    build: Build
+    users: Sequence[str]
+    args: Mapping[str, pulumi.Input[str]]
+    secrets: Mapping[str, pulumi.Input[str]]
+    hidden: pulumi.Input[list[str]]
+    platforms: pulumi.Input[list[str]]
+    registry: Registry
+    logins: Mapping[str, pulumi.Input[str]] = field(default_factory=dict[str, pulumi.Input[str]])
+
+
+class BuiltImage(Resource, module="cloudlet", name="BuiltImage"):
+    """A built image. Phones pull its ``reference``, ``ADDRESS:5080/hello/web:…@sha256:…``."""
+
+    reference: pulumi.Output[str]
+    platforms: pulumi.Output[list[str]]
+
+    def __init__(
+        self, name: str, args: BuiltImageArgs, opts: pulumi.ResourceOptions | None = None
+    ) -> None:
+        inputs = {
+            "stack": args.stack,
+            "service": args.service,
+            "repository": args.repository,
+            "users": [*args.users],
+            **_recipe(args.context, args.build),
+            "args": dict(args.args),
+            "secrets": dict(args.secrets),
+            "logins": dict(args.logins),
+            "hidden": args.hidden,
+            "platforms": args.platforms,
+            "place": args.registry.place.to_inputs(),
+            "phone": args.registry.phone,
+            "storage": args.registry.storage,
+            PREVIEW: pulumi.runtime.is_dry_run(),
+            "reference": None,
+            "tag": None,
+            "earlier": None,
+        }
+        super().__init__(BuiltImageProvider(), name, inputs, opts)
+
+
+def _recipe(context: Context, build: Build) -> dict[str, Any]:
+    return {
+        "folder": str(context.folder),
+        "dockerfile": str(context.dockerfile),
+        "ignore": str(context.ignore or ""),
+        "digest": context.digest,
+        "former": [*context.former],
+        "unreadable": context.unreadable,
+        "withheld": [*context.withheld],
+        "rebuilt": context.rebuilt,
+        "target": build.target,
+        "pull": build.pull,
+        "no_cache": build.no_cache,
+    }
+
+
+def rebuild(
+    saved: Mapping[str, Any], context: Context, build: Build, secret: Mapping[str, Any]
+) -> str:
+    """Builds the image of the outputs ``saved`` on a fresh base, for a later `up`. Returns its
+    reference, or "" if the image is the same. ``secret`` has the inputs that are no outputs."""
+    props = cast("BuildProps", {**saved, **_recipe(context, build), **secret})
+    remedy = (
+        f"Correct this and update again, or write hold: [{saved['service']}] under "
+        f"stacks.{saved['stack']} to update the other services."
+    )
+    reference = build_and_push(props, [saved["tag"], *saved["earlier"]], remedy)["reference"]
+    with open_registry(props) as (_, api):
+        old, new = (
+            api.image_ids(props["repository"], image.partition("@")[2])
+            for image in (saved["reference"], reference)
+        )
+    return "" if old == new else reference
+
+
+def _print_plan(news: Mapping[str, Any]) -> None:
+    if news[PREVIEW] is False:
+        return
+    platforms = news["platforms"]
+    if isinstance(platforms, Unknown):
+        what = "the processors that its phones report at first contact"
+    else:
+        what = ", ".join(platforms)
+    echo_once(f"{news['stack']}: would build {news['service']} for {what}")

@@ -1,0 +1,1 @@
+"""Compares, chooses and locks the versions of images."""

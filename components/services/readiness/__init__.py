@@ -1,0 +1,1 @@
+"""Waits until a service runs, and explains why it does not."""

@@ -1,0 +1,1 @@
+"""Builds a service's spec for Docker, and compares two specs. Does no I/O."""

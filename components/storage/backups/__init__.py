@@ -1,0 +1,1 @@
+"""Scheduled backups of volumes: their schedule, destinations and passwords, and recovery."""

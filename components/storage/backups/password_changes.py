@@ -1,0 +1,215 @@
+"""Carries the scheduled backups over a change of their password.
+
+A repository keeps its password until a phone reaches it. So this resource records every password
+that the lab has had, gives them to all phones, and changes the password wherever it can. The lab's
+config file, Pulumi's state and the phones each have the passwords, and any one of them is enough.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from functools import partial
+from typing import NotRequired, TypedDict
+
+import pulumi
+from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
+
+from components.dynamic import Provider, echo_once, repair_hint, targeting
+from components.dynamic.props import DRIFT, UNSETTLED, HostProps
+from components.phones import installed
+from components.project.hints import hint
+from components.project.program_terms import lab_source
+from components.remote.errors import NoAnswerError
+from components.remote.parallel import map_all, query_all, query_reachable
+from components.remote.ssh import Host, PhoneError, UnreachableError
+from components.state.storage import DeployedVolumes
+from components.storage.volumes.on_phones import FILES_SECONDS
+
+from . import old_passwords
+from .backup_destinations import are_external
+from .old_passwords import Leftover
+
+SCRIPT = "copy_passwords.sh"
+
+
+class _Props(TypedDict):
+    phones: dict[str, HostProps]
+    places: list[str]
+    password: str
+    # As an output, it also has those from the state and the phones.
+    previous_passwords: list[str]
+    is_generated: NotRequired[bool]
+    # Only outputs: the places that are done, and the repositories that are not.
+    renewed: NotRequired[list[str]]
+    left: NotRequired[list[Leftover]]
+    foreign: NotRequired[list[Leftover]]
+    unsettled: NotRequired[bool]
+    drift: NotRequired[str]
+
+
+class BackupPasswordsProvider(Provider):
+    """Changes the repositories' password. An unreachable phone or place fails no run; it is
+    recorded, and the next `up` tries it again."""
+
+    updates = ("phones", "places", "password", "is_generated", *installed.INCOMPLETE)
+
+    def diff(self, _id: str, _olds: _Props, _news: _Props) -> DiffResult:
+        result = super().diff(_id, _olds, _news)
+        added = {*old_passwords.of(_news)} - {*old_passwords.of(_olds)}
+        return DiffResult(changes=True) if added else result
+
+    def reasons(self, olds: _Props, news: _Props) -> Iterable[str]:
+        if olds["password"] != news["password"]:
+            yield "backupPassword: the existing backups get the new password"
+        if drift := olds.get(DRIFT):
+            yield f"{drift}; {repair_hint()}"
+
+    def create(self, props: _Props) -> CreateResult:
+        return CreateResult("backup-passwords", dict(_apply(props, props)))
+
+    def update(self, _id: str, _olds: _Props, _news: _Props) -> UpdateResult:
+        return UpdateResult(dict(_apply(_olds, _news)))
+
+    def read(self, id_: str, props: _Props) -> ReadResult:
+        outputs = {key: value for key, value in props.items() if key not in (DRIFT, "foreign")}
+        if not (previous := {*props["previous_passwords"]}):
+            return ReadResult(id_, outputs)
+        answers = query_reachable(_read_known, _hosts(props))
+        if lacking := [name for name, known in answers.items() if previous - {*known.passwords}]:
+            outputs[DRIFT] = f"{', '.join(lacking)}: an earlier backupPassword is missing"
+        return ReadResult(id_, outputs)
+
+    def delete(self, _id: str, _props: _Props) -> None:
+        """Leaves a generated password beside the backups, which outlive the state. Nobody else
+        knows it. The next `up` replaces it, so a phone that is given away cannot reach that lab.
+
+        Raises:
+            PhoneError: a phone has failed to write it. Its own copy would be deleted next.
+        """
+        if not _props.get("is_generated"):
+            return
+        earlier = _props["previous_passwords"] if _props.get(UNSETTLED) else []
+        lines = old_passwords.encode([_props["password"], *earlier])
+        answers = query_all(lambda host: _run(host, "leave", OLD_PASSWORDS=lines), _hosts(_props))
+        # The other errors are those of a phone that cannot be entered, and so loses nothing.
+        errors = (PhoneError, NoAnswerError)
+        if failed := [str(answer) for answer in answers.values() if type(answer) in errors]:
+            outcome = "The scheduled backups stay on, or their password would be lost"
+            raise PhoneError("\n".join([*failed, outcome]))
+
+
+class BackupPasswords(Resource, module="cloudlet", name="BackupPasswords"):
+    """The present and the earlier passwords of a lab's scheduled backups. ``places`` are as in
+    ``CopiesArgs``. It must follow all ``Copies``, because the phones' SSH keys change, too."""
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        phones: Mapping[str, pulumi.Input[Mapping[str, object]]],
+        places: pulumi.Input[Sequence[str]],
+        password: pulumi.Input[str],
+        previous_passwords: Sequence[str],
+        is_generated: bool = False,
+        opts: pulumi.ResourceOptions | None = None,
+    ) -> None:
+        inputs = {
+            "phones": dict(phones),
+            "places": places,
+            "password": pulumi.Output.secret(password),
+            "previous_passwords": pulumi.Output.secret([*previous_passwords]),
+            **({"is_generated": True} if is_generated else {}),
+        }
+        secrets = pulumi.ResourceOptions(additional_secret_outputs=["previous_passwords"])
+        super().__init__(BackupPasswordsProvider(), name, inputs, secrets.merge(opts))
+
+
+def _hosts(props: _Props) -> dict[str, Host]:
+    return {name: Host.from_inputs(host) for name, host in sorted(props["phones"].items())}
+
+
+def _run(host: Host, *arguments: str, **settings: str) -> str:
+    props: installed.InstalledProps = {"phone": host.to_inputs()}  # pyright: ignore[reportAssignmentType]
+    return installed.run(props, SCRIPT, *arguments, settings=settings, seconds=FILES_SECONDS)
+
+
+def _read_known(host: Host) -> old_passwords.Known:
+    return old_passwords.parse_known(_run(host, "known"))
+
+
+def _apply(olds: _Props, news: _Props) -> _Props:
+    hosts = _hosts(news)
+    answers = query_reachable(_read_known, hosts)
+    phone_passwords = [password for known in answers.values() for password in known.passwords]
+    previous = old_passwords.earlier(
+        news["password"], [*old_passwords.of(olds), *old_passwords.of(news), *phone_passwords]
+    )
+    outputs: _Props = {**news, "previous_passwords": previous}
+    ready = {name: hosts[name] for name in answers}
+    if previous:
+        lines = old_passwords.encode(previous)
+        kept = query_reachable(lambda host: _run(host, "keep", OLD_PASSWORDS=lines), ready)
+        ready = {name: hosts[name] for name in kept}
+        names = {
+            *_recorded_volumes(),
+            *(name for known in answers.values() for name in known.names),
+        }
+        outputs = _renew(olds, outputs, ready, names)
+    if outputs.get("left") and {*previous} - {*old_passwords.of(news)}:
+        echo_once(
+            "Only Pulumi's state and the phones have an earlier backupPassword; "
+            f"`{hint('up')}` also writes it into {lab_source()}"
+        )
+    # A phone that is off may lack an earlier password, or be the only one that has it.
+    if len(ready) < len(hosts) or outputs.get("left"):
+        outputs[UNSETTLED] = True
+    return outputs
+
+
+def _recorded_volumes() -> Iterable[str]:
+    """Yields each repository that a volume in Pulumi's state may have, even of a removed stack."""
+    for record in DeployedVolumes.all(targeting.state()):
+        for volume, phones in (record.homes or {}).items():
+            yield from (volume, *(f"{volume}@{phone}" for phone in phones))
+
+
+def _renew(olds: _Props, news: _Props, ready: Mapping[str, Host], names: Iterable[str]) -> _Props:
+    """Returns ``news`` with the results of changing the password at each place that is not done."""
+    is_same = olds["password"] == news["password"] and (
+        {*olds["previous_passwords"]} == {*news["previous_passwords"]}
+    )
+    done = [place for place in olds.get("renewed", ()) if is_same and place in news["places"]]
+    due = [place for place in news["places"] if place not in done]
+    settings = {"PASSWORD": news["password"], "VOLUME_NAMES": " ".join(sorted(names))}
+    results = map_all(partial(_renew_place, ready, settings), due)
+    left = [leftover for result in results for leftover in result.left]
+    foreign = [leftover for result in results for leftover in result.foreign]
+    for line in (*map(old_passwords.left_text, left), *map(old_passwords.foreign_text, foreign)):
+        echo_once(f"warning: {line}")
+    done_names = {place.partition(" ")[0] for place in done}
+    return {
+        **news,
+        "renewed": done
+        + [place for place, result in zip(due, results, strict=True) if not result.left],
+        "left": left,
+        "foreign": [old for old in olds.get("foreign", ()) if old["place"] in done_names] + foreign,
+    }
+
+
+def _renew_place(
+    ready: Mapping[str, Host], settings: Mapping[str, str], place: str
+) -> old_passwords.Renewal:
+    name, _, url = place.partition(" ")
+    is_outside = are_external([place])
+    # A phone does the work for the repositories that it stores, which spreads the load.
+    host = next(iter(ready.values()), None) if is_outside else ready.get(name)
+    if host is None:
+        reason = "no phone answers" if is_outside else "it does not answer"
+        return old_passwords.failed_renewal(name, reason)
+    settings = {**settings, "IS_OUTSIDE": "yes" if is_outside else ""}
+    try:
+        return old_passwords.parse_renewal(name, _run(host, "renew", url, **settings))
+    except UnreachableError:
+        return old_passwords.failed_renewal(name, f"{host.name} does not answer")
+    except PhoneError as error:
+        return old_passwords.failed_renewal(name, str(error))

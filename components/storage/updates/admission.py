@@ -1,0 +1,320 @@
+"""Decides, in the program, whether a stack with data may be deployed, and whether that is a trial.
+
+It first ends the update that an interrupted run has left, or lets this run continue it.
+"""
+
+import os
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, field, replace
+from threading import Lock
+
+from components.base.errors import CloudletError
+from components.compose import StackSpec
+from components.compose.identifiers import ROLLED_BACK_LABEL
+from components.images.versions.update_record import Stage, Update
+from components.project import run_options
+from components.project.hints import hint
+from components.project.run_options import RunOptions
+from components.remote.ssh import Host
+from components.services.holds import Hold
+from components.storage.downgrades import downgrade_inputs, version_messages
+from components.storage.downgrades.downgrade_check import DowngradeCheck, Ruling, rule
+from components.storage.downgrades.image_history import OTHER_DATA, is_same_image
+from components.storage.downgrades.version_model import (
+    Displaced,
+    Downgrade,
+    PlannedService,
+    Unverified,
+    VersionVerdict,
+)
+from components.storage.volumes import consent
+from components.storage.volumes.consent import Consent
+
+from . import data, journal, plan, services, steps
+from .health import TRIAL_SECONDS
+from .plan import TrialPlan
+from .steps import UpdateError
+from .swarm_lab import Site, SwarmLab, describe
+
+
+@dataclass(frozen=True, kw_only=True)
+class Decision:
+    """``forced`` names the services that must be rolled out, whatever Pulumi's state says."""
+
+    ruling: Ruling = field(default_factory=Ruling)
+    trial: TrialPlan | None = None
+    forced: Collection[str] = ()
+    hosts: Collection[Host] = ()
+
+
+class Admission:
+    """The decisions of one run. ``needed`` has the stacks that the target of `update` needs."""
+
+    def __init__(
+        self, site: Site, check: DowngradeCheck, options: RunOptions, needed: Collection[str] = ()
+    ) -> None:
+        self._site, self._check, self._options, self._needed = site, check, options, needed
+        self._interrupted: dict[str, journal.Journal] | None = None
+        self._last_began = options.update_began
+        self._tried_volumes: set[str] = set()
+        # Two stacks may share a volume, and therefore its image record.
+        self._mutex = Lock()
+
+    def admit(self, spec: StackSpec, planned: Sequence[PlannedService]) -> Decision:
+        """Checks the stack's ``planned`` services. Unless a trial must back the data up first, it
+        records on the phones which images use each volume."""
+        with self._mutex:
+            # An earlier stack's trial may have written their image records since.
+            if self._tried_volumes.intersection(downgrade_inputs.pinned_data(spec)):
+                self._check.forget()
+            # The images of a stopped stack meet the data, and get their trial, when it starts.
+            starts = not all(service.stopped for service in spec.services.values())
+            given = Consent.of(spec, run_options.forced())
+            try:
+                resumed = self._settle_interrupted(spec, planned if starts else ())
+                verdict = self._check.verdict(planned)
+                if self._is_undoing(spec.name):
+                    verdict = _without(verdict, Downgrade, Displaced)
+                elif not starts:
+                    verdict = _without(verdict, Downgrade)
+                ruling = rule(spec.name, verdict, given)
+                if resumed and ruling.refusal:
+                    self._settle(spec.name, ())
+            except UpdateError as error:
+                return Decision(ruling=Ruling(refusal=str(error)))
+            trial = None
+            if starts and not ruling.refusal:
+                refusal, trial = self._protection(spec, planned, verdict, given, resumed)
+                ruling = replace(ruling, refusal=refusal)
+            self._tried_volumes.update(trial.volumes if trial else ())
+            starts_now = starts and not (ruling.refusal or trial)
+            warnings = self._check.record(spec.name, verdict, planned if starts_now else None)
+            return Decision(
+                ruling=replace(ruling, warnings=[*ruling.warnings, *warnings]),
+                trial=trial,
+                hosts=self._site.hosts.values(),
+                forced={*self._left_by_updates(spec), *(trial.awaited if trial else ())},
+            )
+
+    def prepare_start(
+        self, spec: StackSpec, planned: Sequence[PlannedService], handed_over: Collection[str]
+    ) -> list[str]:
+        """See :meth:`DowngradeCheck.prepare_start`."""
+        with self._mutex:
+            return self._check.prepare_start(spec, planned, handed_over)
+
+    def end_unfinished(self, stack: str) -> bool:
+        """Ends the stack's unfinished update, for which this run has no rollouts. Returns whether
+        it had one. Raises CloudletError."""
+        with self._mutex:
+            with self._site.manager() as manager:
+                if stack not in journal.read_all(manager):
+                    return False
+            self._settle(stack, ())
+            return True
+
+    def _settle_interrupted(
+        self, spec: StackSpec, planned: Sequence[PlannedService]
+    ) -> Update | None:
+        """Ends the interrupted updates of the stack's volumes, also those of a different or renamed
+        stack. Returns the stack's own if this run continues its trial."""
+        if self._interrupted is None and self._check.view.managers:
+            try:
+                with self._site.manager() as manager:
+                    self._interrupted = journal.read_all(manager)
+            except CloudletError as error:
+                raise UpdateError(f"the updates of {spec.name} cannot be read: {error}") from None
+        interrupted = self._interrupted or {}
+        mounted = {mount.source for service in spec.services.values() for mount in service.mounts}
+        for stack, written in [*interrupted.items()]:
+            if stack != spec.name and mounted.intersection(written.update.volumes):
+                self._settle(stack, ())
+        return self._settle(spec.name, planned) if spec.name in interrupted else None
+
+    def _settle(self, stack: str, planned: Sequence[PlannedService]) -> Update | None:
+        """Ends a stack's unfinished update, or returns it if it has the ``planned`` images."""
+        try:
+            resumed = self._take_over(stack, planned)
+        except CloudletError as error:
+            raise UpdateError(
+                f"the last update of {stack} has not ended, and cannot now: {error}"
+            ) from None
+        if self._interrupted:
+            self._interrupted.pop(stack, None)
+        return resumed
+
+    def _take_over(self, stack: str, planned: Sequence[PlannedService]) -> Update | None:
+        with self._site.manager() as manager:
+            if (pending := journal.take_over(manager, stack)) is None:
+                return None
+            update = pending.update
+            is_trying = update.stage is Stage.TRYING
+            has_served = is_trying and services.has_served(manager, pending, TRIAL_SECONDS)
+            # A rollback that ended before it stopped anything has left the new version running.
+            may_have_served = is_trying or (
+                update.stage is Stage.RESTORING and not services.held(manager, pending)
+            )
+        lab = SwarmLab(site=self._site, journal=pending)
+        if is_trying and not has_served and _is_planned(update, planned):
+            lab.echo("continuing its interrupted update")
+            return update
+        try:
+            if has_served:
+                lab.echo("the new version of its interrupted update runs, so it stays")
+                steps.finish(update, lab)
+            else:
+                lab.echo("rolling back its interrupted update")
+                update = replace(update, may_have_served=update.may_have_served or may_have_served)
+                self._site.echo(describe(stack, steps.roll_back(update, lab)))
+        finally:
+            self._check.forget()
+        return None
+
+    def _is_undoing(self, stack: str) -> bool:
+        """Returns whether this run is an undo, whose user knows which data has no backup."""
+        return stack == self._options.updating and self._options.is_undoing
+
+    def _protection(
+        self,
+        spec: StackSpec,
+        planned: Sequence[PlannedService],
+        verdict: VersionVerdict,
+        given: Consent,
+        resumed: Update | None,
+    ) -> tuple[str, TrialPlan | None]:
+        """Returns the reason why the images must not start, or their trial if they need one."""
+        if resumed:
+            return "", self._resumed(spec, planned, resumed)
+        if self._needs_backup(spec.name, planned, verdict):
+            return self._plan(spec, planned, verdict, given)
+        return self._unnamed_data(spec.name, planned, given), None
+
+    def _needs_backup(
+        self, stack: str, planned: Sequence[PlannedService], verdict: VersionVerdict
+    ) -> bool:
+        """An image built from the user's own code needs one only if it is older than the data, or
+        if `update` has built it."""
+        if stack == self._options.updating and self._options.update_began:
+            return bool(self._changing(planned))
+        downgrades = [finding for finding in verdict.findings if isinstance(finding, Downgrade)]
+        volumes = {change.volume for change in (*verdict.new_images, *downgrades)}
+        return any(not volume.startswith(OTHER_DATA) for volume in volumes)
+
+    def _plan(
+        self,
+        spec: StackSpec,
+        planned: Sequence[PlannedService],
+        verdict: VersionVerdict,
+        given: Consent,
+    ) -> tuple[str, TrialPlan | None]:
+        """Returns the reason why the new images must not start, or their trial if there is one."""
+        stack, changing = spec.name, self._changing(planned)
+        if self._options.updating not in ("", stack) and stack not in self._needed:
+            return f"{stack} has a new image, too; `{hint('up')}` installs it", None
+        try:
+            volumes = data.volumes_to_back_up(self._site.hosts, self._site.manager, spec)
+        except CloudletError as error:
+            phrases = [consent.without_backup(one.image) for one in changing]
+            # The consent to such a finding already says that the data is out of reach.
+            is_unverified = any(isinstance(finding, Unverified) for finding in verdict.findings)
+            if is_unverified or all(phrase in given.phrases for phrase in phrases):
+                self._site.echo(f"{stack}: its new version starts without a backup: {error}")
+                return "", None
+            return version_messages.no_backup(stack, str(error), phrases), None
+        if not volumes:
+            return "", None
+        names = [one.service for one in changing]
+        trial = self._trial(spec, planned, self._start_time(stack), volumes, names)
+        is_downgrade = any(isinstance(finding, Downgrade) for finding in verdict.findings)
+        return "", replace(trial, is_downgrade=is_downgrade)
+
+    def _unnamed_data(self, stack: str, planned: Sequence[PlannedService], given: Consent) -> str:
+        """Returns the refusal if a new image would start on data that its rollout moves into a new
+        volume. That volume is still empty, so it has no backup."""
+        deployed = {service.service: service for service in self._check.view.deployed}
+        phrases = {
+            service.service: consent.without_backup(service.image)
+            for service in self._changing(planned)
+            if (present := deployed.get(service.service)) and not service.is_built
+            if not is_same_image(present.image, service.image)
+            if service.mounts.keys() - present.mounts.keys()
+        }
+        names = [name for name, phrase in phrases.items() if phrase not in given.phrases]
+        try:
+            if names:
+                with self._site.manager() as manager:
+                    data.refuse_unnamed(manager, self._site.hosts, names, [stack])
+        except CloudletError as error:
+            return version_messages.no_backup(stack, str(error), phrases.values())
+        return ""
+
+    def _start_time(self, stack: str) -> int:
+        """Returns the time in the names of a stack's backups. Two stacks may back up one volume, so
+        each has its own."""
+        if stack == self._options.updating and self._options.update_began:
+            return self._options.update_began
+        self._last_began = max(self._site.now(), self._last_began + 1)
+        return self._last_began
+
+    def _resumed(
+        self, spec: StackSpec, planned: Sequence[PlannedService], update: Update
+    ) -> TrialPlan:
+        trial = self._trial(spec, planned, update.began, update.volumes, update.changed)
+        return replace(trial, is_resumed=True)
+
+    def _trial(
+        self,
+        spec: StackSpec,
+        planned: Sequence[PlannedService],
+        began: int,
+        volumes: Sequence[str],
+        changing: Sequence[str],
+    ) -> TrialPlan:
+        return TrialPlan(
+            stack=spec.name,
+            began=began,
+            volumes=volumes,
+            planned=planned,
+            declared=[*self._check.declared],
+            changing=changing,
+            awaited=plan.with_dependents(spec, changing),
+            needs=plan.needs_of(spec),
+            servers=plan.servers_of(spec),
+            is_by_update=spec.name == self._options.updating and bool(self._options.update_began),
+            program=os.getpid(),
+        )
+
+    def _changing(self, planned: Sequence[PlannedService]) -> list[PlannedService]:
+        """Returns the services whose image does not run on their volumes yet."""
+        deployed = {service.service: service for service in self._check.view.deployed}
+
+        def has_run(service: PlannedService) -> bool:
+            present = deployed.get(service.service)
+            if not present or present.is_stopped or not is_same_image(present.image, service.image):
+                return False
+            return service.mounts.keys() <= present.mounts.keys()
+
+        return [service for service in planned if service.image and not has_run(service)]
+
+    def _left_by_updates(self, spec: StackSpec) -> list[str]:
+        """Returns the stack's services that an update has changed without Pulumi."""
+        declared = downgrade_inputs.declared([spec])
+        return [
+            service["Name"]
+            for service in self._check.view.specs
+            if service["Name"] in declared
+            if {ROLLED_BACK_LABEL, Hold.UPDATE} & {*(service.get("Labels") or ())}
+        ]
+
+
+def _without(verdict: VersionVerdict, *kinds: type) -> VersionVerdict:
+    findings = [finding for finding in verdict.findings if not isinstance(finding, kinds)]
+    return replace(verdict, findings=findings)
+
+
+def _is_planned(update: Update, planned: Sequence[PlannedService]) -> bool:
+    """Returns whether the files still ask for the update's images, on its volumes."""
+    images = {service.service: service.image for service in planned}
+    mounted = {volume for service in planned for volume in service.mounts}
+    has_images = all(images.get(name) == new.reference() for name, new in update.new.items())
+    return bool(planned) and has_images and mounted.issuperset(update.volumes)

@@ -1,0 +1,143 @@
+"""The work before and after the rollouts of a trial: the backup, the watch, and the rollback."""
+
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from threading import Thread
+
+from components.base.errors import CloudletError
+from components.images import arrivals
+from components.images.versions.image_lock import Locked
+from components.images.versions.update_record import Stage, Update
+from components.project.hints import hint
+from components.services import job_runs
+from components.services.readiness.verdict import CONVERGE_TIMEOUT_SECONDS
+from components.storage.downgrades import image_records
+
+from . import journal, pulling, services, steps, watching
+from .health import TRIAL_SECONDS, Rules
+from .journal import Journal, OldService
+from .plan import TrialPlan
+from .steps import UpdateError
+from .swarm_lab import Site, SwarmLab, describe
+
+
+@dataclass(kw_only=True)
+class Attempt:
+    """One run's attempt to install a stack's new images. ``logins`` has, by service, the header
+    ``X-Registry-Auth``. ``before_old`` is that of the ``SwarmLab``. A step raises CloudletError."""
+
+    plan: TrialPlan
+    site: Site
+    logins: Mapping[str, str] = field(default_factory=dict[str, str])
+    before_old: list[Callable[[], None]] = field(default_factory=list[Callable[[], None]])
+    _lab: SwarmLab | None = None
+
+    def old(self, service: str) -> OldService | None:
+        """Returns a service as it was before the update."""
+        return self._lab.journal.services.get(service) if self._lab else None
+
+    def pull(self) -> None:
+        plan = self.plan
+        for one in (service for service in plan.planned if service.service in plan.changing):
+            if not arrivals.wait_for(one.image):
+                login = self.logins.get(one.service, "")
+                pulling.pull(self.site, plan.stack, one.service, one.mounts, one.image, login)
+
+    def begin(self) -> None:
+        """Backs the data up, and starts the services for which no rollout is awaited."""
+        lab = self._resume() if self.plan.is_resumed else self._back_up()
+        self._record_images()
+        others = {*self.plan.declared} - {*self.plan.awaited}
+        with self.site.manager() as manager:
+            starting = [name for name in services.held(manager, lab.journal) if name in others]
+            services.start(manager, lab.journal, starting)
+        # A new version may need one of them, or the other way round, so neither waits.
+        for name in starting:
+            Thread(target=self._follow_start, args=(lab.journal, name), daemon=True).start()
+
+    def finish(self) -> None:
+        """Watches the new version, and keeps it. Raises UpdateError if it is unhealthy."""
+        plan, lab = self.plan, self._lab
+        assert lab is not None
+        self._watch()
+        steps.finish(lab.journal.update, lab)
+        self._lab = None
+        update = lab.journal.update
+        if not plan.is_by_update and not (update.old and update.only_adds):
+            undo = hint("update", app=plan.stack, undo=True)
+            lab.echo(f"the new version runs; `{undo}` brings back the old one, with its data")
+
+    def roll_back(self) -> str:
+        """Undoes what :meth:`begin` and the rollouts have done. Returns what runs now."""
+        stack, lab = self.plan.stack, self._lab
+        if lab is None or not lab.journal.owner:
+            return f"{stack} is unchanged"
+        try:
+            return describe(stack, steps.roll_back(lab.journal.update, lab))
+        except CloudletError as error:
+            return (
+                f"The rollback of {stack} has not ended: {error}\n"
+                f"No data is lost, and `{hint('up')}` goes on with it"
+            )
+
+    def _back_up(self) -> SwarmLab:
+        plan = self.plan
+        with self.site.manager() as manager:
+            for name in services.members(manager, plan.stack, plan.volumes):
+                job_runs.await_runs(manager, name)
+            old = services.observe(manager, plan.stack, plan.volumes)
+        update = Update(
+            stage=Stage.COPYING,
+            began=plan.began,
+            old=services.versions(plan.stack, old),
+            new={one.service: Locked.of(one.image) for one in plan.planned if one.image},
+            volumes=plan.volumes,
+            is_downgrade=plan.is_downgrade,
+        )
+        lab = self._open(Journal(stack=plan.stack, update=update, services=old, needs=plan.needs))
+        steps.back_up(update, lab)
+        return lab
+
+    def _resume(self) -> SwarmLab:
+        with self.site.manager() as manager:
+            pending = journal.take_over(manager, self.plan.stack)
+        if pending is None or pending.update.stage is not Stage.TRYING:
+            raise UpdateError(
+                f"the interrupted run has gone on with {self.plan.stack}; run `{hint('up')}` again"
+            )
+        lab = self._open(pending)
+        lab.record(replace(pending.update, may_have_served=True))
+        return lab
+
+    def _open(self, written: Journal) -> SwarmLab:
+        self._lab = SwarmLab(site=self.site, journal=written, before_old=self.before_old)
+        return self._lab
+
+    def _record_images(self) -> None:
+        """Adds the new images to the volumes' histories. The backups keep the old histories."""
+        plan = self.plan
+        planned = [
+            replace(service, update=plan.began) if service.service in plan.changing else service
+            for service in plan.planned
+        ]
+        with self.site.manager() as manager:
+            records = image_records.LabRecords(self.site.hosts, image_records.view_of(manager))
+        records.store(records.check(planned, plan.declared).admitted)
+
+    def _follow_start(self, written: Journal, name: str) -> None:
+        with suppress(CloudletError), self.site.manager() as manager:
+            services.await_server(manager, written, name)
+
+    def _watch(self) -> None:
+        plan = self.plan
+        serving = [name for name in plan.servers if (old := self.old(name)) and old.is_serving]
+        watched = sorted({*serving, *({*plan.changing} & {*plan.servers})})
+        if not watched:
+            return
+        self.site.show(f"{plan.stack}: watching the new version for {TRIAL_SECONDS:.0f} s")
+        rules = Rules(
+            healthy_seconds=TRIAL_SECONDS, timeout_seconds=CONVERGE_TIMEOUT_SECONDS, serving=serving
+        )
+        if fault := watching.watch(self.site.manager, watched, rules, self.site.show):
+            raise UpdateError(fault)

@@ -1,0 +1,313 @@
+"""Finds a stack's volumes, backs them up before an update, and restores them in a rollback."""
+
+from collections import Counter
+from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import dataclass, replace
+from functools import partial
+
+from components.base.polling import Deadline, poll
+from components.base.sizes import format_size
+from components.compose import StackSpec
+from components.images.versions.update_record import Update
+from components.placement.constraints import Node
+from components.project.hints import hint
+from components.remote.engine_api import Engine
+from components.remote.parallel import query_reachable
+from components.remote.ssh import Host, PhoneError
+from components.services.specs.docker_spec import stack_of
+from components.storage.downgrades import downgrade_inputs
+from components.storage.failover import standby
+from components.storage.failover.program.lineage import Generation
+from components.storage.volumes import anonymous_volumes, in_swarm, inventory, on_phones, replacing
+from components.storage.volumes.decision import DataState, decide
+from components.storage.volumes.replacing import SPARE_MB, VolumeReplacement
+from components.storage.volumes.scan_model import StoredHomes, VolumeScan
+
+from . import services
+from .steps import DataLocations, Purpose, UpdateError, copy_name, sources
+
+SCRIPT = "volume_update.sh"
+# After a power cut, a primary phone mounts its failover store within this time.
+MOUNT_TIMEOUT_SECONDS = 60.0
+# A phone that has just got its first snapshot becomes the standby within this time.
+PAIRING_TIMEOUT_SECONDS = 30.0
+_SPARE = SPARE_MB * 1024 * 1024
+
+
+@dataclass(frozen=True, kw_only=True)
+class KeptCopy:
+    """A copy of a volume that an update of ``stack`` has made."""
+
+    name: str
+    phone: str
+    purpose: str
+    stack: str
+
+
+def locate(
+    hosts: Mapping[str, Host],
+    manager: Callable[[], AbstractContextManager[Engine]],
+    volumes: Collection[str],
+) -> DataLocations:
+    """Finds the phones that store these volumes and their pre-update backups. Raises UpdateError if
+    a volume's phone is offline."""
+    if not volumes:
+        return DataLocations(homes={})
+    closed = ""
+    for _ in poll(MOUNT_TIMEOUT_SECONDS, every=2):
+        with manager() as client:
+            labelled, down = in_swarm.homes(client), in_swarm.phones_down(client) & hosts.keys()
+        # The stack may be stopped, and each phone that is down would cost a timeout.
+        asked = {name: host for name, host in hosts.items() if name not in down}
+        scan = inventory.scan_hosts(asked)
+        nodes = {**scan.nodes, **{name: Node(name=name, role="worker") for name in down}}
+        scan = replace(scan, nodes=nodes, silent=[*scan.silent, *sorted(down)])
+        scan = replace(scan, stored=_claims(labelled, scan))
+        scan = inventory.with_needed_ages(scan, asked, [decide(name, scan) for name in volumes])
+        places, closed = _places(scan, volumes)
+        if not closed:
+            return places
+    raise UpdateError(f"{closed}; `{hint('status')}` has the reason")
+
+
+def _claims(labelled: Mapping[str, Sequence[str]], scan: VolumeScan) -> StoredHomes:
+    """Returns the nodes' labels in the place of Pulumi's state, from which `up` has set them."""
+    generations: dict[str, Generation] = {}
+    for volume, phones in labelled.items():
+        copies = scan.holders(volume)
+        at_home = [copies[phone].generation for phone in phones if phone in copies]
+        generations[volume] = max(at_home, default=scan.generation(volume))
+    return StoredHomes(homes=labelled, generations=generations)
+
+
+def _places(scan: VolumeScan, volumes: Collection[str]) -> tuple[DataLocations, str]:
+    """Returns which phones store the volumes, and an error text if a volume has failover and the
+    btrfs disk image that holds it is not mounted."""
+    serving: dict[str, str] = {}
+    in_stores: list[str] = []
+    closed = ""
+    for volume in volumes:
+        verdict = decide(volume, scan)
+        if verdict.outcome is DataState.NEW:
+            continue
+        if verdict.outcome is DataState.WAITS:
+            raise UpdateError(
+                f"{volume} is on {verdict.homes[0]}. {scan.why_silent(*verdict.homes)}"
+            )
+        best = verdict.best
+        if verdict.outcome is not DataState.SERVES or not best or len(verdict.homes) > 1:
+            raise UpdateError(
+                f"{volume} does not have one primary phone; `{hint('volumes')}` lists its copies"
+            )
+        serving[volume] = best.phone
+        if best.stack or verdict.record.is_on:
+            in_stores.append(volume)
+            closed = closed if best.is_open else f"{best.phone} is not serving {volume}"
+    holders: dict[str, list[str]] = {}
+    for copy in (copy for copy in scan.all_copies if copy.name):
+        holders.setdefault(copy.name, []).append(copy.phone)
+    errors = {phone: scan.why_silent(phone) for phone in scan.silent if phone in scan.nodes}
+    return DataLocations(
+        homes=serving, holders=holders, unreachable=errors, in_stores=in_stores
+    ), closed
+
+
+def volumes_to_back_up(
+    hosts: Mapping[str, Host],
+    manager: Callable[[], AbstractContextManager[Engine]],
+    spec: StackSpec,
+) -> list[str]:
+    """Returns the stack's written volumes that have a primary phone. Raises PhoneError or
+    UpdateError if the stack cannot be safely stopped, or the volumes cannot be copied."""
+    places = locate(hosts, manager, downgrade_inputs.pinned_data(spec))
+    if not places.homes:
+        return []
+    check_stop(hosts, manager, spec.name, places.homes)
+    _check_room(hosts, spec.name, places)
+    return sorted(places.homes)
+
+
+def check_stop(
+    hosts: Mapping[str, Host],
+    manager: Callable[[], AbstractContextManager[Engine]],
+    stack: str,
+    homes: Mapping[str, str],
+) -> None:
+    """Raises PhoneError if stopping the stack and the other users of its volumes would delete data
+    that has no volume, or would leave a container running on them. ``homes`` has their phones."""
+    if not homes:
+        return
+    with manager() as client:
+        stopping = services.members(client, stack, homes)
+        stacks = {stack_of(service["Spec"]) for service in stopping.values()}
+        refuse_unnamed(client, hosts, stopping, stacks)
+    on_phones.refuse_unmanaged(hosts, {volume: [home] for volume, home in homes.items()})
+
+
+def refuse_unnamed(
+    manager: Engine, hosts: Mapping[str, Host], names: Collection[str], stacks: Collection[str]
+) -> None:
+    """Raises PhoneError if one of these services has data in no named volume."""
+    try:
+        anonymous_volumes.refuse_stop(manager, hosts, names, stacks)
+    except PhoneError as error:
+        raise PhoneError(
+            f"{error}\nDeploy that with the images that run now, and change them afterwards"
+        ) from None
+
+
+def _check_room(hosts: Mapping[str, Host], stack: str, places: DataLocations) -> None:
+    """Raises UpdateError unless the disks can hold pre-update backups and a rollback."""
+    needed, free = Counter[str](), dict[str, int]()
+    stored, free_in_store = 0, 0
+    for volume, home in places.homes.items():
+        room = replacing.room(hosts[home], volume)
+        size, free[home] = room.used, room.disk
+        needed[home] += size
+        if volume in places.in_stores:
+            # The rollback copies the new version's data out of the store, and the old data into it.
+            needed[home] += size
+            stored, free_in_store = stored + size, room.beside
+    for home, size in needed.items():
+        if size + _SPARE > free[home]:
+            raise UpdateError(
+                f"{home} has only {format_size(free[home])} free, but the pre-update backup of "
+                f"{stack} needs {format_size(size + _SPARE)}; `{hint('volumes')}` lists old "
+                "copies that you may delete"
+            )
+    if stored > free_in_store:
+        raise UpdateError(
+            f"stacks.{stack}.failoverSize: the store has only {format_size(free_in_store)} "
+            f"free, but the rollback needs {format_size(stored)}; write a larger size, and run "
+            f"`{hint('up')}`"
+        )
+
+
+def check_room_for_rollback(
+    hosts: Mapping[str, Host], stack: str, update: Update, places: DataLocations
+) -> None:
+    """Raises NoRoomError unless the old data fits where hard links cannot bring it."""
+    replacing.check_room(
+        [
+            VolumeReplacement(
+                volume=volume,
+                stack=stack,
+                host=hosts[places.homes[volume]],
+                size=replacing.room(hosts[phone], copy_name(volume, update.began)).used,
+            )
+            for volume, phone in (sources(update, places) or {}).items()
+            if volume in places.in_stores or phone != places.homes[volume]
+        ]
+    )
+
+
+def cancel_rollback(hosts: Mapping[str, Host], update: Update, places: DataLocations) -> bool:
+    """Removes what an unfinished rollback has prepared, unless it may have replaced a volume's
+    files. Returns whether it could. A rollback copies these files before it replaces them."""
+    if places.in_stores and places.unreachable:
+        return False
+    copies = [
+        (volume, name, hosts[phone])
+        for volume in update.volumes
+        for name in [copy_name(volume, update.undone)]
+        for phone in places.holders.get(name, ())
+    ]
+    for volume, name, host in copies:
+        home = hosts[places.homes[volume]]
+        # This also waits for a replacement that a killed run has begun on the phone.
+        replacing.abandon(home, volume, lambda _: None)
+        if on_phones.checksum(host, name) != on_phones.checksum(home, volume):
+            return False
+    for _, name, host in copies:
+        drop(host, name)
+    return True
+
+
+def keep(host: Host, volume: str, name: str, stack: str, purpose: Purpose) -> None:
+    """Copies the volume into the backup volume ``name``. Any copy but the one before an update uses
+    hard links, because the volume's files are about to be replaced."""
+    link = purpose is not Purpose.BEFORE_UPDATE
+    _run(host, "keep", volume, name, stack, purpose.value, *["link"] * link)
+
+
+def free_disk(host: Host, volumes: Collection[str]) -> None:
+    """Makes room if a new version has filled the disk. Swarm's agent would miss the order to stop
+    its tasks, and never ask for it again."""
+    _run(host, "free", *volumes)
+
+
+def is_full(host: Host, volume: str) -> bool:
+    """Returns whether the phone's disk lacks the room that an update leaves for the services."""
+    return replacing.room(host, volume).disk < _SPARE
+
+
+def kept_copies(hosts: Mapping[str, Host]) -> list[KeptCopy]:
+    """Returns the copies that updates have made, on the phones that answer."""
+    printed = query_reachable(lambda host: on_phones.run(host, SCRIPT, "kept"), hosts)
+    return [
+        KeptCopy(name=name, phone=phone, purpose=purpose, stack=stack)
+        for phone, text in printed.items()
+        for name, purpose, stack in map(str.split, text.splitlines())
+    ]
+
+
+def put_back(name: str, source: Host, volume: str, stack: str, home: Host, mark: str) -> bool:
+    """Replaces the volume's files on the phone ``home`` with those of the backup volume ``name``.
+    The old files are kept in a volume named after ``mark``, the rollback's Unix time. The caller
+    checks the disk space, and stops the services. Returns False if it had to use hard links."""
+    target = VolumeReplacement(
+        volume=volume,
+        stack=stack,
+        host=home,
+        generation=on_phones.next_generation(),
+        kept_as=copy_name(volume, int(mark)),
+    )
+    link = False
+    if source.name == home.name:
+        # A failed migration may have filled the disk, and the old version needs room, too.
+        room = replacing.room(home, name)
+        link = room.disk < 2 * room.used + _SPARE
+        stage = partial(replacing.stage_copy, home, name, volume, link=link)
+    else:
+        stage = partial(replacing.stage_from, source, name, target)
+    # No output here: the update lists the set-aside copies when it ends.
+    replacing.replace([target], stage, lambda _: None)
+    _run(home, "mark", volume, mark)
+    return not link
+
+
+def await_standby(
+    hosts: Mapping[str, Host],
+    stack: str,
+    home: str,
+    marks: Mapping[str, str],
+    echo: Callable[[str], None],
+) -> None:
+    """Waits until the phone ``home`` has replicated the stack's rolled-back volumes to its standby
+    phone for failover, if it has one. ``marks`` maps each volume to the time of its rollback."""
+    echo(f"waiting until the standby of {stack} has the old data, too")
+    alone = Deadline(PAIRING_TIMEOUT_SECONDS)
+    for _ in poll(on_phones.FILES_SECONDS, every=2):
+        now = standby.ask(hosts, [stack])[stack]
+        record = now.record
+        if record.home != home or home not in now.reports:
+            raise UpdateError(f"{home} no longer serves {stack}")
+        if record.has_standby:
+            alone.restart()
+            if record.standby in now.reports:
+                standby_marks = _run(hosts[record.standby], "marks", stack, *marks).split()
+                if standby_marks == [*marks.values()]:
+                    return
+        elif alone.expired:
+            return
+    raise UpdateError(f"the standby of {stack} takes no snapshot; `{hint('status')}` says why")
+
+
+def drop(host: Host, name: str) -> None:
+    """Deletes an update's backup volume, even one that the phone is still writing."""
+    _run(host, "drop", name)
+
+
+def _run(host: Host, *arguments: str) -> str:
+    return on_phones.run(host, SCRIPT, *arguments, seconds=on_phones.FILES_SECONDS)

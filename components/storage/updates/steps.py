@@ -1,0 +1,294 @@
+"""The steps of an update and of its rollback. All their I/O goes through :class:`Lab`.
+
+    COPYING ──► TRYING ──► DONE
+       │         │  ▲        │ undo
+       │         ▼  │        │
+       │       RESTORING ◄───┘
+       ▼         │
+    RESTARTING ◄─┘
+
+Before a stage begins, it is written to the stack's journal. Each step can safely run twice. So
+after a kill or a power cut, the next run repeats that stage. In the stage TRYING, the rollouts of
+`up` start the new version.
+"""
+
+import time
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from enum import StrEnum
+from typing import Protocol
+
+from components.base.errors import CloudletError
+from components.images.versions.update_record import Stage, Update
+from components.project.program_terms import lab_source
+from components.storage.failover import stores
+from components.storage.volumes.scan_model import MOVED
+
+
+class UpdateError(CloudletError):
+    """A step of an update or of its rollback is impossible for now."""
+
+
+class Purpose(StrEnum):
+    """Why an update has made a copy of a volume. The phones store these values."""
+
+    BEFORE_UPDATE = "before-update"
+    FAILED_UPDATE = "failed-update"
+    UNDONE_UPDATE = "undone-update"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Rollback:
+    """An ended rollback. Unless it ``is_done``, a pre-update backup was missing, and the stack has
+    kept the new version. ``fault`` says why the old version is unhealthy, if it is."""
+
+    update: Update
+    is_done: bool = True
+    fault: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class DataLocations:
+    """The phones that store a stack's data. ``homes`` has the phone with each volume's current
+    data, ``holders`` the phones with each pre-update backup, and ``unreachable`` each unreachable
+    phone's error. ``in_stores`` names the volumes that may be replicated for failover."""
+
+    homes: Mapping[str, str]
+    holders: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
+    unreachable: Mapping[str, str] = field(default_factory=dict[str, str])
+    in_stores: Collection[str] = ()
+
+
+class Lab(Protocol):
+    """The interface through which an update acts on one stack. A failed step raises
+    CloudletError."""
+
+    def now(self) -> int: ...
+
+    def echo(self, line: str, /) -> None: ...
+
+    def record(self, update: Update) -> None:
+        """Writes the update into the stack's journal, atomically and durably."""
+
+    def close(self) -> None:
+        """Deletes the journal, because the update has ended."""
+
+    def locate(self, volumes: Collection[str]) -> DataLocations:
+        """Locates the volumes. Fails unless exactly one reachable phone serves each."""
+        ...
+
+    def stop(self) -> None:
+        """Stops the stack's services, and all others that mount the update's volumes."""
+
+    def keep(self, volume: str, name: str, phone: str, purpose: Purpose) -> None:
+        """Copies a volume into the backup volume ``name``. Except before an update, the volume's
+        files are about to be replaced, so the copy may use hard links."""
+
+    def kept(self, purpose: Purpose) -> Collection[tuple[str, str]]:
+        """Returns name and phone of the stack's copies with this purpose, on reachable phones."""
+        ...
+
+    def put_back(self, name: str, source: str, volume: str, home: str, mark: str) -> bool:
+        """Replaces the files of ``volume`` on the phone ``home`` with the backup volume ``name``
+        from the phone ``source``. ``mark``, the rollback's Unix time, is
+        stored with the volume, so that :meth:`await_standby` can recognize the restored data.
+        Returns False if it used hard links, so that the backup must go before a service starts."""
+        ...
+
+    def await_standby(self, volumes: Collection[str], home: str, mark: str) -> None:
+        """Waits until no standby phone can take over with data from before the rollback."""
+
+    def is_full(self, volume: str, phone: str) -> bool:
+        """Returns whether the disk of the volume's phone has no room for its services."""
+        ...
+
+    def drop(self, name: str, phone: str) -> None:
+        """Deletes an update's backup volume, if the phone has it."""
+
+    def start_old(self) -> str:
+        """Starts the services as they were before the update. Returns why they are unhealthy;
+        empty if they are healthy."""
+        ...
+
+    def start_present(self) -> None:
+        """Starts the stopped services with the definitions that they have now."""
+
+
+def copy_name(volume: str, moment: int) -> str:
+    """Returns the name of a volume's backup, ``NAME.moved-<time>``, as the phones write it."""
+    return f"{volume}{MOVED}{time.strftime('%Y%m%d-%H%M%S', time.gmtime(moment))}"
+
+
+def undoing(update: Update, now: int) -> Update:
+    """Returns the update advanced to the first stage of its rollback."""
+    if update.stage is Stage.COPYING:
+        return replace(update, stage=Stage.RESTARTING)
+    if update.stage in (Stage.TRYING, Stage.DONE):
+        return replace(update, stage=Stage.RESTORING, undone=max(now, update.began + 1))
+    return update
+
+
+def installed(update: Update) -> Update:
+    """Returns the update as ended with the new version, so that it can be undone."""
+    return replace(update, stage=Stage.DONE, is_undo=False, undone=0, set_aside={}, intact=())
+
+
+def sources(update: Update, places: DataLocations) -> dict[str, str] | None:
+    """Returns the phone with each volume's pre-update backup; ``None`` if one no longer exists.
+
+    Raises:
+        UpdateError: the phone of a backup is unreachable.
+    """
+    phones: dict[str, str] = {}
+    for volume in update.volumes:
+        name, phone = copy_name(volume, update.began), update.copies.get(volume, "")
+        if phone in places.unreachable:
+            raise UpdateError(
+                f"the old data of {volume} is on {phone}. {places.unreachable[phone]}. If it is "
+                f"permanently lost, remove it from {lab_source()}"
+            )
+        holders = places.holders.get(name, ())
+        if not phone or not holders:
+            return None
+        # The phone may have a new name.
+        phones[volume] = phone if phone in holders else holders[0]
+    return phones
+
+
+def back_up(update: Update, lab: Lab) -> None:
+    """Stops the stack, copies its volumes, and records the stage TRYING. After an error, call
+    :func:`roll_back` with the update that was last recorded."""
+    lab.record(update)
+    lab.stop()
+    update = replace(update, copies=lab.locate(update.volumes).homes)
+    # A rollback must find a copy that a killed run has left incomplete.
+    lab.record(update)
+    for volume, home in update.copies.items():
+        lab.echo(f"copying {volume} on {home}")
+        lab.keep(volume, copy_name(volume, update.began), home, Purpose.BEFORE_UPDATE)
+    lab.record(replace(update, stage=Stage.TRYING))
+
+
+def finish(update: Update, lab: Lab) -> None:
+    """Ends an update with the new version. Its backups replace those of the update before."""
+    lab.start_present()
+    lab.close()
+    if update.copies and not (update.is_downgrade or (update.old and update.only_adds)):
+        _drop_earlier(update, update.began, Purpose.BEFORE_UPDATE, lab)
+
+
+def roll_back(update: Update, lab: Lab) -> Rollback:
+    """Gives the stack its old version and data, from any stage. After an error, the journal stays,
+    and the next call goes on."""
+    # If a phone is off, this fails before anything stops.
+    if update.stage is Stage.TRYING and sources(update, lab.locate(update.volumes)) is None:
+        return _keep_new_version(update, lab)
+    update = undoing(update, lab.now())
+    lab.record(update)
+    if update.stage is Stage.RESTORING:
+        update = _restore(update, lab)
+        lab.record(update)
+    if update.stage is Stage.TRYING:
+        return _keep_new_version(update, lab)
+    return _restart(update, lab)
+
+
+def _keep_new_version(update: Update, lab: Lab) -> Rollback:
+    lab.start_present()
+    lab.close()
+    return Rollback(update=update, is_done=False)
+
+
+def _restore(update: Update, lab: Lab) -> Update:
+    lab.stop()
+    places = lab.locate(update.volumes)
+    source_phones = sources(update, places)
+    if source_phones is None:
+        for volume in update.volumes:
+            name = copy_name(volume, update.undone)
+            for phone in places.holders.get(name, ()):
+                lab.echo(
+                    f"{volume} may lack the new version's writes. {stores.kept_as(name, phone)}"
+                )
+        # The other copies may share their files with the volumes.
+        return replace(update, stage=Stage.TRYING, copies={})
+    mark, intact = str(update.undone), list[str]()
+    for volume, home in places.homes.items():
+        name = copy_name(volume, update.undone)
+        # An earlier run may have replaced the volume since it made this copy.
+        if home not in places.holders.get(name, ()):
+            lab.keep(volume, name, home, _purpose_of_new_data(update))
+        lab.echo(f"putting the old data back into {volume}")
+        if lab.put_back(copy_name(volume, update.began), source_phones[volume], volume, home, mark):
+            intact.append(volume)
+    for home in sorted({places.homes[volume] for volume in places.in_stores}):
+        lab.await_standby(
+            [volume for volume in places.in_stores if places.homes[volume] == home], home, mark
+        )
+    # A copy on the primary phone has become the volume. A copy on another phone stays.
+    used_up = {
+        volume: phone for volume, phone in source_phones.items() if phone == places.homes[volume]
+    }
+    return replace(
+        update, stage=Stage.RESTARTING, copies=used_up, set_aside=places.homes, intact=intact
+    )
+
+
+def _purpose_of_new_data(update: Update) -> Purpose:
+    may_have_users_writes = update.is_undo or update.may_have_served
+    return Purpose.UNDONE_UPDATE if may_have_users_writes else Purpose.FAILED_UPDATE
+
+
+def _restart(update: Update, lab: Lab) -> Rollback:
+    intact = {volume: phone for volume, phone in update.copies.items() if volume in update.intact}
+    _drop_backups(update, update.copies.keys() - intact.keys(), lab)
+    has_failed = _purpose_of_new_data(update) is Purpose.FAILED_UPDATE
+    lines = [_set_aside(update, volume, lab, may_drop=has_failed) for volume in update.set_aside]
+    lab.echo("starting the old version")
+    fault = lab.start_old()
+    for line in lines:
+        lab.echo(line)
+    if fault:
+        for volume, phone in intact.items():
+            lab.echo(stores.kept_as(copy_name(volume, update.began), phone))
+    else:
+        _drop_backups(update, intact, lab)
+    lab.close()
+    if update.set_aside and has_failed and not fault:
+        _drop_earlier(update, update.undone, Purpose.FAILED_UPDATE, lab)
+    return Rollback(update=update, fault=fault)
+
+
+def _set_aside(update: Update, volume: str, lab: Lab, *, may_drop: bool) -> str:
+    """Returns where the new version's data is. Deletes that of a failed version if it fills the
+    disk, on which the old version could not run."""
+    name, phone = copy_name(volume, update.undone), update.set_aside[volume]
+    lacks = f"{volume} lacks the new version's writes."
+    if not may_drop:
+        return f"{lacks} {stores.kept_as(name, phone)}"
+    with suppress(CloudletError):
+        if lab.is_full(volume, phone):
+            lab.drop(name, phone)
+            return f"{lacks} {phone} has no room to keep them"
+    return f"{lacks} {phone} keeps them in {name}, until another version fails"
+
+
+def _drop_backups(update: Update, volumes: Collection[str], lab: Lab) -> None:
+    for volume in sorted(volumes):
+        _drop(copy_name(volume, update.began), update.copies[volume], lab)
+
+
+def _drop_earlier(update: Update, moment: int, purpose: Purpose, lab: Lab) -> None:
+    """Deletes the copies that those of the time ``moment`` replace. A volume that the stack no
+    longer has keeps its copy."""
+    newest = {copy_name(volume, moment) for volume in update.volumes}
+    for name, phone in lab.kept(purpose):
+        if name not in newest and name.partition(MOVED)[0] in update.volumes:
+            _drop(name, phone, lab)
+
+
+def _drop(name: str, phone: str, lab: Lab) -> None:
+    # If this fails, the copy stays, and `volumes` lists it.
+    with suppress(CloudletError):
+        lab.drop(name, phone)

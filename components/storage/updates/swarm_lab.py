@@ -1,0 +1,133 @@
+"""Performs the steps of an update on the real swarm and phones."""
+
+import time
+from collections.abc import Callable, Collection, Mapping
+from contextlib import AbstractContextManager, suppress
+from dataclasses import dataclass, field, replace
+
+from components.images.versions.update_record import Stage, Update
+from components.remote.engine_api import Engine
+from components.remote.ssh import Host, PhoneError
+
+from . import data, journal, services
+from .journal import Journal
+from .steps import DataLocations, Purpose, Rollback, UpdateError
+
+
+@dataclass(frozen=True, kw_only=True)
+class Site:
+    """How to reach a swarm and its phones. ``echo`` prints a line, and ``show`` a status line.
+    ``now`` returns the Unix time."""
+
+    hosts: Mapping[str, Host]
+    manager: Callable[[], AbstractContextManager[Engine]]
+    echo: Callable[[str], None]
+    show: Callable[[str], None] = lambda _: None
+    now: Callable[[], int] = lambda: int(time.time())
+
+
+@dataclass(kw_only=True)
+class SwarmLab:
+    """Implements :class:`steps.Lab`. A ``journal`` without an owner is not stored yet.
+    ``before_old`` runs when the old data is back, and no service has started on it."""
+
+    site: Site
+    journal: Journal
+    before_old: list[Callable[[], None]] = field(default_factory=list[Callable[[], None]])
+
+    def now(self) -> int:
+        return self.site.now()
+
+    def echo(self, line: str) -> None:
+        self.site.echo(f"{self.journal.stack}: {line}")
+
+    def record(self, update: Update) -> None:
+        following = replace(self.journal, update=update)
+        with self.site.manager() as manager:
+            if following.owner:
+                journal.write(manager, following)
+            else:
+                following = journal.create(manager, following)
+        self.journal = following
+
+    def close(self) -> None:
+        with self.site.manager() as manager:
+            journal.delete(manager, self.journal)
+
+    def check_owner(self) -> None:
+        """Raises SupersededError if a later run has taken the update over."""
+        with self.site.manager() as manager:
+            journal.check_owner(manager, self.journal)
+
+    def locate(self, volumes: Collection[str]) -> DataLocations:
+        places = data.locate(self.site.hosts, self.site.manager, volumes)
+        if lost := sorted({*volumes} - places.homes.keys()):
+            raise UpdateError(f"no phone has {', '.join(lost)}")
+        return places
+
+    def stop(self) -> None:
+        self.echo("stopping its services")
+        update = self.journal.update
+        if update.stage is Stage.RESTORING:
+            for phone in {*update.copies.values()} & self.site.hosts.keys():
+                # The next step reports a phone that is off, once the services have stopped.
+                with suppress(PhoneError):
+                    data.free_disk(self.site.hosts[phone], update.volumes)
+        with self.site.manager() as manager:
+            services.stop(manager, self.journal)
+
+    def keep(self, volume: str, name: str, phone: str, purpose: Purpose) -> None:
+        self.check_owner()
+        data.keep(self.site.hosts[phone], volume, name, self.journal.stack, purpose)
+
+    def kept(self, purpose: Purpose) -> list[tuple[str, str]]:
+        return [
+            (copy.name, copy.phone)
+            for copy in data.kept_copies(self.site.hosts)
+            if (copy.stack, copy.purpose) == (self.journal.stack, purpose)
+        ]
+
+    def put_back(self, name: str, source: str, volume: str, home: str, mark: str) -> bool:
+        self.check_owner()
+        hosts = self.site.hosts
+        return data.put_back(name, hosts[source], volume, self.journal.stack, hosts[home], mark)
+
+    def await_standby(self, volumes: Collection[str], home: str, mark: str) -> None:
+        marks = dict.fromkeys(volumes, mark)
+        data.await_standby(self.site.hosts, self.journal.stack, home, marks, self.site.echo)
+
+    def is_full(self, volume: str, phone: str) -> bool:
+        return phone in self.site.hosts and data.is_full(self.site.hosts[phone], volume)
+
+    def drop(self, name: str, phone: str) -> None:
+        data.drop(self.site.hosts[phone], name)
+
+    def start_old(self) -> str:
+        self.check_owner()
+        for step in self.before_old:
+            step()
+        with self.site.manager() as manager:
+            services.revert(manager, self.journal)
+            return services.start_old(manager, self.journal, self.site.show)
+
+    def start_present(self) -> None:
+        self.check_owner()
+        with self.site.manager() as manager:
+            services.start(manager, self.journal, services.staying(manager, self.journal))
+
+
+def describe(stack: str, rollback: Rollback) -> str:
+    """Returns what a stack runs after a rollback."""
+    update = rollback.update
+    if not rollback.is_done:
+        return f"A pre-update backup is missing, so {stack} keeps the new version and its data"
+    names = sorted({old.name() for name, old in update.old.items() if old != update.new.get(name)})
+    data_words = (
+        ", with its data from before the update" if update.undone and update.volumes else ""
+    )
+    if not update.old:
+        return f"{stack} had no running version before, so it stays stopped{data_words}"
+    old = ", ".join(names) or "its old version"
+    if rollback.fault:
+        return f"{stack} has {old} again{data_words}, but is not healthy:\n{rollback.fault}"
+    return f"{stack} runs {old} again{data_words}"
