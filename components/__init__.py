@@ -4,7 +4,7 @@ Each folder has one subject's resources and helpers. A Pulumi run uses their mod
 
 phones/   roll_call; then for each phone: contact, docker_config, wifi, step, facts, condition
 images/   sent_images, registry
-storage/  swarm_storage, with copies and volume_homes of volumes/; later, gates
+storage/  swarm_storage, with backups/ and volumes/; later, gates
 members/  swarm_init, membership, known_managers, swarm_end, docker_host (ProxyCommand: dial.py)
 names/    proxy_site, floating_address
 stacks/   for each stack: stack_images, stack_checks, stack_objects, stack_services

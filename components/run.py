@@ -6,7 +6,7 @@ command's. So a module defines a small class for its state, and gets the run's i
 :func:`shared`. Each resource has its own thread, so that class must be thread-safe. A provider must
 not keep the instance in an attribute, because Pulumi pickles providers.
 
-No other module keeps state in a module variable (tests/unit/project/test_module_state.py).
+No other module keeps state in a module variable (tests/unit/repository/test_module_state.py).
 """
 
 from threading import Lock

@@ -8,11 +8,11 @@ from cloudlet.simulator import commands
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.topology import SimulatedLab
 from components.project.layout import current_layout
-from tests.lab.support.harness import NAME, ROOT
+from tests.support.lab.harness import NAME, ROOT
 
 
 def prepare_images():
-    """After a failure, tests/with_phones.py removes the lab."""
+    """After a failure, tests/support/with_phones.py removes the lab."""
     lab = SimulatedLab(name=NAME)
     commands.up(lab, ROOT / "lab_template/Pulumi.dev.yaml", phones=1, blank=True, closed=True)
     commands.down(lab, only_own=False, keep_images=True)

@@ -99,7 +99,9 @@ def _scan(code: bytes) -> tuple[bool, list[str]]:
             imports += [alias.name for alias in node.names]
         elif isinstance(node, ast.ImportFrom) and node.module:
             imports += [node.module, *(f"{node.module}.{alias.name}" for alias in node.names)]
-    return names_page, [name for name in imports if name.startswith("tests.lab.")]
+    return names_page, [
+        name for name in imports if name.startswith(("tests.lab.", "tests.support.lab"))
+    ]
 
 
 def _owner(file: Path) -> str | None:

@@ -66,7 +66,7 @@ FAST_OR_PROMISE = -m "promise or not (slow or integration)"
 # CI sets CLOUDLET_AS_USER to a command that gives up root.
 test: ruff #@ ruff, the fast tests, and one lab if this computer can run it
 	@$(CLOUDLET_AS_USER) $(SUBMAKE) fast-tests
-	@$(PYTHON) -m tests.with_phones $(SUBMAKE) smoke-test
+	@$(PYTHON) -m tests.support.with_phones $(SUBMAKE) smoke-test
 
 fast-tests: ready-packages
 	@$(UNIT_TESTS) tests/simulation $(FAST)

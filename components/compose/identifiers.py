@@ -50,7 +50,7 @@ RUN_LABEL = "cloudlet.run"
 ONE_OFF_LABEL = "cloudlet.one-off"
 # Marks a job whose runs cannot overlap, because it has a guard port and a pinned volume.
 GUARDED_LABEL = "cloudlet.schedule.guarded"
-# Tells monitoring that the service is healthy during its restart delay (services/specs/periodic.py).
+# Tells monitoring that the service is healthy during its restart delay (see periodic.py).
 PERIODIC_LABEL = "cloudlet.periodic"
 # Each service of a stack with `stopped: true` has this label.
 OWNER_STOPPED_LABEL = "cloudlet.stopped"

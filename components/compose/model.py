@@ -3,7 +3,7 @@
 Durations are whole nanoseconds and sizes whole bytes, as in the Docker API. ``None`` means that the
 file does not set the value, so Swarm's default applies.
 
-A new field needs a default. The hash that detects a changed service (``services/specs/fingerprints.py``)
+A new field needs a default. The hash that detects a changed service (``fingerprints.py``)
 omits fields that have their default value, so that upgrading cloudlet restarts no service.
 """
 

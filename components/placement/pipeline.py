@@ -2,7 +2,8 @@
 
 A service starts with the constraints of its compose file, and the steps only add to them. Swarm
 chooses among the phones that meet all constraints. Two rules are elsewhere: ``compose/storage.py``
-finds the data that is on one phone only, and ``storage/volumes/choosing.py`` chooses each volume's phone.
+finds the data that is on one phone only, and ``storage/volumes/choosing.py``
+chooses each volume's phone.
 """
 
 import zlib

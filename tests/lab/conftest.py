@@ -1,5 +1,5 @@
 """Each file of tests gets blank phones, so it runs alone and in any order. In the folder of a
-shared lab, conftest.py replaces the fixture `lab` (support/shared_lab.py)."""
+shared lab, conftest.py replaces the fixture `lab` (tests/support/lab/shared_lab.py)."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from collections.abc import Generator, Iterator
 
 import pytest
 
-from tests.lab.support import plugins, shared_lab
-from tests.lab.support.harness import Lab
-from tests.lab.support.monitoring import owner  # noqa: F401  (a fixture)
-from tests.lab.support.phones import docker_inventory, snapshot
+from tests.support.lab import plugins, shared_lab
+from tests.support.lab.harness import Lab
+from tests.support.lab.monitoring import owner  # noqa: F401  (a fixture)
+from tests.support.lab.phones import docker_inventory, snapshot
 
 # Users' folders have such names.
 FOLDER = "Jürgen M"

@@ -15,26 +15,26 @@ from pathlib import Path
 ROOT = Path(__file__).parents[2]
 # Each module with its direct tests in tests/unit. Slower tests would multiply the time.
 TESTS = {
-    "components/storage/failover/program/protocol.py": ["failover/test_protocol.py"],
-    "components/storage/volumes/decision.py": ["volumes/test_decision_steps.py"],
-    "components/storage/downgrades/version_check.py": ["volumes/test_version_check.py"],
-    "components/storage/downgrades/image_history.py": ["volumes/test_version_check.py"],
+    "components/storage/failover/program/protocol.py": ["storage/failover/test_protocol.py"],
+    "components/storage/volumes/decision.py": ["storage/volumes/test_decision_steps.py"],
+    "components/storage/downgrades/version_check.py": ["storage/downgrades/test_version_check.py"],
+    "components/storage/downgrades/image_history.py": ["storage/downgrades/test_version_check.py"],
 }
 # These also word messages. So only their logic is mutated, on request and without a goal.
 SUBJECTS = {
     "deletion": {
         "cloudlet/operations/lifecycle/removals.py": ["operations/lifecycle/test_removals.py"],
         "components/compose/folders/absent_files.py": [
-            "compose/test_absent_files.py",
-            "mounted_folders/test_mirror_plan.py",
-            "mounted_folders/test_releases.py",
+            "compose/folders/test_absent_files.py",
+            "storage/folders/test_mirror_plan.py",
+            "storage/folders/test_releases.py",
         ],
-        "components/storage/folders/kept_files.py": ["mounted_folders/test_mirror_plan.py"],
-        "components/storage/folders/mirror_plan.py": ["mounted_folders/test_mirror_plan.py"],
-        "components/storage/files/databases.py": ["mounted_folders/test_mirror_plan.py"],
+        "components/storage/folders/kept_files.py": ["storage/folders/test_mirror_plan.py"],
+        "components/storage/folders/mirror_plan.py": ["storage/folders/test_mirror_plan.py"],
+        "components/storage/files/databases.py": ["storage/folders/test_mirror_plan.py"],
         "components/storage/downgrades/abandoned.py": [
-            "volumes/test_abandoned.py",
-            "volumes/test_version_check.py",
+            "storage/downgrades/test_abandoned.py",
+            "storage/downgrades/test_version_check.py",
         ],
     },
     "restore": {
@@ -43,10 +43,10 @@ SUBJECTS = {
             "operations/backup/test_newer_data.py",
             "operations/backup/test_restore.py",
         ],
-        "components/storage/volumes/decision.py": ["volumes/test_decision_steps.py"],
+        "components/storage/volumes/decision.py": ["storage/volumes/test_decision_steps.py"],
     },
     "ownership": {
-        "components/storage/folders/steps.py": ["mounted_folders/test_steps.py"],
+        "components/storage/folders/steps.py": ["storage/folders/test_steps.py"],
         "components/state/identities.py": [
             "library/test_refactoring.py",
             "stacks/test_existing.py",
@@ -55,13 +55,13 @@ SUBJECTS = {
     },
     "secrecy": {
         "components/compose/secret_marks.py": [
-            "services/test_spec_secrets.py",
+            "services/specs/test_spec_secrets.py",
             "operations/plan/test_secret_sources.py",
         ],
-        "components/images/builds/build_secrets.py": ["images/test_build_secrets.py"],
-        "components/base/redaction.py": ["project/test_redaction.py"],
+        "components/images/builds/build_secrets.py": ["images/builds/test_build_secrets.py"],
+        "components/base/redaction.py": ["base/test_redaction.py"],
         "components/services/specs/spec_secrets.py": [
-            "services/test_spec_secrets.py",
+            "services/specs/test_spec_secrets.py",
             "operations/plan/test_secret_sources.py",
         ],
     },

@@ -19,12 +19,12 @@ from components.project.layout import Layout
 from components.services import holds
 from components.storage.failover import standby, switching
 from components.storage.failover.program.interfaces import FailoverError
-from tests.advised import advised, arguments
 from tests.simulation import search
 from tests.simulation.careless_owner import CarelessOwner
 from tests.simulation.computer import KilledError
 from tests.simulation.disk import STACK, VOLUME
 from tests.simulation.lab import Lab
+from tests.support.advised import advised, arguments
 
 pytestmark = pytest.mark.integration
 

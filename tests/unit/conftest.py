@@ -9,7 +9,6 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from fake_phone import SHELLS, FakePhone
 from pulumi.runtime.settings import SETTINGS
 
 from cloudlet.operations.configuration import use
@@ -21,8 +20,9 @@ from components.project.selection import SELECTION_FILE
 from components.remote import pace
 from components.run import begin_run
 from tests.conftest import COMPUTERS_VARIABLES
-from tests.unit.fake_clock import FakeClock
-from tests.unit.needed_programs import NO_PROGRAMS
+from tests.support.fake_clock import FakeClock
+from tests.support.fake_phone import SHELLS, FakePhone
+from tests.support.needed_programs import NO_PROGRAMS
 
 
 @pytest.fixture(autouse=True)

@@ -1,7 +1,7 @@
 """Lists the keys of a service that Swarm supports, ignores or refuses.
 
 A key may be ignored only if that exposes nothing; ``protections.py`` refuses the values that would.
-``tests/unit/compose/test_ignored_keys.py`` has the reason for each ignored key, at any depth.
+``tests/unit/compose/keys/test_ignored_keys.py`` has the reason for each ignored key, at any depth.
 """
 
 from components.compose.report import use_compose

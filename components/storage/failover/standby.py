@@ -105,7 +105,7 @@ def ask(
 
 
 def on(host: Host, stack: str, *words: object) -> None:
-    """Sends a request to the phone's failover program; see components/storage/failover/program/requests.py."""
+    """Sends a request to the phone's failover program; see ``program/requests.py``."""
     on_phones.run(host, SETUP, "on", stack, *map(str, words), seconds=on_phones.FILES_SECONDS)
 
 

@@ -1,6 +1,6 @@
 import pytest
 
-from tests.unit.scripted_lab import IMAGE, ScriptedLab
+from tests.support.scripted_lab import IMAGE, ScriptedLab
 
 
 @pytest.fixture

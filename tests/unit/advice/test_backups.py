@@ -4,9 +4,6 @@ import re
 import time
 
 import pytest
-from backup_phone import NAS, PLACE
-from compose_app import LARGE, chosen
-from file_trees import write
 
 from cloudlet.operations.backup import backup_status
 from cloudlet.operations.monitoring.service_problems import TaskFailure, of_services
@@ -16,9 +13,12 @@ from components.services import volume_data
 from components.storage.backups import backup_lineage
 from components.storage.folders import deployed_folders
 from components.storage.folders.receipts import Receipts
-from tests.advised import advised, arguments
-from tests.unit.scripted_lab import IMAGE, rows_in
-from tests.unit.swarm_answers import service, swarm, task
+from tests.support.advised import advised, arguments
+from tests.support.backup_phone import NAS, PLACE
+from tests.support.compose_app import LARGE, chosen
+from tests.support.file_trees import write
+from tests.support.scripted_lab import IMAGE, rows_in
+from tests.support.swarm_answers import service, swarm, task
 
 pytestmark = pytest.mark.integration
 

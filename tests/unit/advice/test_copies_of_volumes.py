@@ -5,7 +5,6 @@ from types import SimpleNamespace
 
 import pytest
 import yaml
-from catalogue_samples import FileLab
 
 from cloudlet.operations.configuration.remove import remove
 from components.placement import diagnostics, writers
@@ -13,8 +12,9 @@ from components.placement.constraints import Node
 from components.placement.pipeline import Ingress
 from components.storage.volumes import anonymous_volumes
 from components.storage.volumes.replacing import VolumeReplacement
-from tests.advised import advised
-from tests.unit.scripted_lab import IMAGE, rows_in
+from tests.support.advised import advised
+from tests.support.catalogue_samples import FileLab
+from tests.support.scripted_lab import IMAGE, rows_in
 
 pytestmark = pytest.mark.integration
 

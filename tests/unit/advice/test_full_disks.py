@@ -1,12 +1,12 @@
 """A step that has failed on a full disk is repeated once there is room."""
 
 import pytest
-from fake_phone import calling
 
 from components.remote import shell
 from components.remote.ssh import PhoneError
 from components.storage.failover import failover_package
-from tests.unit.scripted_lab import IMAGE
+from tests.support.fake_phone import calling
+from tests.support.scripted_lab import IMAGE
 
 pytestmark = pytest.mark.integration
 

@@ -12,7 +12,7 @@ from cloudlet.operations.plan.model import Plan
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.pulumi_run.environment import PASSPHRASES
 from components.project.layout import Layout
-from tests.advised import advised, arguments
+from tests.support.advised import advised, arguments
 
 
 def with_key(salt):

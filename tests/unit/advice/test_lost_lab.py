@@ -13,8 +13,8 @@ import pytest
 from cloudlet.operations.backup import inspection, lost_lab, restore, restore_plan
 from cloudlet.operations.backup.inspection import inspect_lab
 from cloudlet.operations.swarm import recover
-from tests.advised import advised, arguments
-from tests.unit.scripted_lab import IMAGE
+from tests.support.advised import advised, arguments
+from tests.support.scripted_lab import IMAGE
 
 pytestmark = pytest.mark.integration
 NO_SWARM = {"LocalNodeState": "inactive", "ControlAvailable": False}

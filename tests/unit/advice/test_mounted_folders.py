@@ -10,11 +10,6 @@ from unittest.mock import patch
 
 import pytest
 import yaml
-from compose_app import LARGE, chosen
-from fake_phone import ONE_ROUND
-from file_trees import write
-from mirrored_app import files_in, on_phone
-from needed_programs import needed
 
 from cloudlet import cli
 from cloudlet.cli import prepare
@@ -28,10 +23,15 @@ from components.project import run_options
 from components.remote.ssh import PhoneError
 from components.storage.folders import deployed_folders, last_deployment, mirror_undo, releases
 from components.storage.folders.review import review
-from tests.advised import advised, arguments
-from tests.unit import operations_samples
-from tests.unit.mounted_folders.test_releases import ReleasedApp
+from tests.support import operations_samples
+from tests.support.advised import advised, arguments
+from tests.support.compose_app import LARGE, chosen
+from tests.support.fake_phone import ONE_ROUND
+from tests.support.file_trees import write
+from tests.support.mirrored_app import files_in, on_phone
+from tests.support.needed_programs import needed
 from tests.unit.operations.phones.test_upgrade import Phones, with_swarm
+from tests.unit.storage.folders.test_releases import ReleasedApp
 
 pytestmark = [pytest.mark.integration, pytest.mark.parametrize("phone", ["busybox"], indirect=True)]
 PHOTOS = {f"d/media/{number} a.jpg": b"photo %d" % number for number in range(12)}

@@ -5,8 +5,8 @@ import time
 import pytest
 
 from components.storage.backups import backup_lineage
+from tests.support.scripted_lab import IMAGE
 from tests.unit.advice.test_backups import back_up
-from tests.unit.scripted_lab import IMAGE
 
 pytestmark = pytest.mark.integration
 

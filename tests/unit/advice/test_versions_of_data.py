@@ -6,8 +6,8 @@ import pytest
 import yaml
 
 from cloudlet.operations.monitoring import service_problems
-from tests.advised import advised
-from tests.unit.scripted_lab import IMAGE
+from tests.support.advised import advised
+from tests.support.scripted_lab import IMAGE
 
 pytestmark = pytest.mark.integration
 OLD, NEW = {"runs": 0, "migrated": False, "rows": 5}, {"runs": 1, "migrated": True, "rows": 8}

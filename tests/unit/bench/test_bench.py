@@ -20,7 +20,7 @@ from cloudlet.simulator.system import Completed
 from cloudlet.simulator.topology import SimulatedLab
 from components import compose, config
 from components.project.layout import Layout
-from tests.unit.lab_machine import Machine
+from tests.support.lab_machine import Machine
 
 PRINTED = (
     (0.1, " +  pulumi:pulumi:Stack cloudlet-dev creating (0s) "),

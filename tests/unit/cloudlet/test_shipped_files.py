@@ -3,7 +3,7 @@
 import pytest
 
 from cloudlet import cli, project, shipped_files, version
-from tests.lab.support.git_commits import commit
+from tests.support.lab.git_commits import commit
 
 NAME = "stacks/monitoring/measure.sh"
 OLD = b"echo old\n"

@@ -15,8 +15,8 @@ from hypothesis import strategies as st
 
 from components.compose import ComposeError, ComposeFile, StackSpec, load_files
 from components.compose.keys import supported_keys
-from tests.unit.compose_goldens import as_json
-from tests.unit.compose_strategies import (
+from tests.support.compose_goldens import as_json
+from tests.support.compose_strategies import (
     HALF,
     NUMBERS,
     SERVICE_PARTS,

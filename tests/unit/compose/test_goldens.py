@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from components.compose import StackSpec, load
-from tests.unit.compose_goldens import (
+from tests.support.compose_goldens import (
     GOLDEN,
     MISTAKES,
     VARIABLES,

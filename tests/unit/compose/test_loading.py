@@ -15,7 +15,7 @@ from components.compose import (
     load,
     load_files,
 )
-from tests.unit.compose_goldens import MISTAKES, lines, mistakes
+from tests.support.compose_goldens import MISTAKES, lines, mistakes
 
 SECRET = "x:9/%$ hunter2"
 

@@ -3,11 +3,11 @@
 from pathlib import Path
 
 import pytest
-from file_trees import write
 
 from components.compose import ComposeError, load
 from components.compose.units import SECOND
-from tests.unit.compose_comparison import ours
+from tests.support.compose_comparison import ours
+from tests.support.file_trees import write
 
 OVERRIDE = "compose.override.yaml"
 DAY = 86_400 * SECOND

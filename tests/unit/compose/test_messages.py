@@ -5,14 +5,14 @@ from dataclasses import replace
 import pulumi
 import pytest
 import yaml
-from catalogue_samples import FileLab
-from file_trees import write
 
 from components import compose
 from components.base.repeats import merged
 from components.dynamic import program_state
 from components.stacks import notes
 from components.stacks.placeholders import Placeholders
+from tests.support.catalogue_samples import FileLab
+from tests.support.file_trees import write
 
 PHONES = {
     "a": {"address": "192.168.8.11", "role": "manager"},

@@ -3,12 +3,12 @@
 from dataclasses import replace
 
 import pytest
-from compose_app import LARGE, ComposeApp, chosen
 
 from components.compose import ComposeError, load
 from components.images import lab_images
 from components.project import run_options
 from components.storage.folders.app_folder import AppFolder
+from tests.support.compose_app import LARGE, ComposeApp, chosen
 
 POINTER = b"version https://git-lfs.github.com/spec/v1\noid sha256:" + b"4d" * 32 + b"\nsize 9\n"
 LOCKED = b"\0GITCRYPT\0" + b"\xfe" * 30

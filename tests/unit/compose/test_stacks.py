@@ -11,7 +11,7 @@ from components.compose import (
     load,
     load_files,
 )
-from tests.unit.compose_goldens import STACKS, VARIABLES, loaded
+from tests.support.compose_goldens import STACKS, VARIABLES, loaded
 
 COFFEE = {"product", "counter", "barista", "kitchen", "proxy", "web"}
 PHONE = 2 * 1024**3

@@ -1,10 +1,10 @@
 """An encrypted path appears in no message, however the message spells it."""
 
 import pytest
-from catalogue_samples import FileLab, encrypted
 
 from cloudlet.operations import labs
 from components.compose import ComposeError
+from tests.support.catalogue_samples import FileLab, encrypted
 
 
 def lab_with(root, path):

@@ -12,7 +12,6 @@ import sys
 
 import pulumi
 import pytest
-import scripted_pulumi
 import yaml
 
 from cloudlet.operations import labs
@@ -21,7 +20,8 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.program import inputs
 from components.base.errors import CloudletError
 from components.project.run_log import CONFIG_FILE
-from tests.unit.needed_programs import NO_PROGRAMS
+from tests.support import scripted_pulumi
+from tests.support.needed_programs import NO_PROGRAMS
 from tools import schema
 
 # A message may shorten a value, change its case, or quote only a part.

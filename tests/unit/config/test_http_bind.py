@@ -5,12 +5,12 @@ from unittest.mock import Mock
 
 import pulumi
 import pytest
-from recorder import run
 
 from cloudlet.operations.configuration import lab_secrets
 from cloudlet.operations.errors import OperationError
 from components import Phone, Stack, Swarm, config
 from components.config.problems import ConfigError
+from tests.support.recorder import run
 
 NAME = "CLOUDLET_HTTP_BIND"
 PLACE = f"write it under the stack's variables, as in variables: {{{NAME}: 0.0.0.0}}"

@@ -8,11 +8,11 @@ from typing import Any, cast
 
 import pytest
 import yaml
-from config_mistakes_lab import LAB
-from config_mistakes_phones import PHONES
-from config_samples import ED25519, GONE, changed, handed, problems
 
 from components.config import ConfigError, LabConfig, load
+from tests.support.config_mistakes_lab import LAB
+from tests.support.config_mistakes_phones import PHONES
+from tests.support.config_samples import ED25519, GONE, changed, handed, problems
 
 CHECKOUT = Path(__file__).parents[3]
 MISTAKES = LAB | PHONES

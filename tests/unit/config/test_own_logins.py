@@ -1,11 +1,11 @@
 """A phone may have its own user, password and wifi."""
 
 import pytest
-from config_samples import GONE, changed, handed, problems
 
 from cloudlet.operations import labs
 from cloudlet.operations.configuration import lab_secrets
 from components.config import ConfigError, load
+from tests.support.config_samples import GONE, changed, handed, problems
 
 PI = {"address": "192.168.8.20", "role": "manager", "wifi": False, "ssh": {"user": "pi"}}
 

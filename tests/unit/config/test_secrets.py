@@ -8,11 +8,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from config_mistakes_lab import LAB
-from config_mistakes_phones import PHONES
-from config_samples import changed, handed
 
 from components.config import ConfigError, load
+from tests.support.config_mistakes_lab import LAB
+from tests.support.config_mistakes_phones import PHONES
+from tests.support.config_samples import changed, handed
 
 MARKER = "zQ7x"  # short, so that it fits into values that are wrong for being short
 SECRETS = {

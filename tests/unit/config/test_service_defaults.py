@@ -1,9 +1,9 @@
 """A stack's `limits` and the lab's `timezone` reach the services that have none of their own."""
 
 import pytest
-from catalogue_samples import FileLab
 
 from components.config import ConfigError
+from tests.support.catalogue_samples import FileLab
 
 FILE = """
 services:

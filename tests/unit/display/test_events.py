@@ -3,10 +3,10 @@
 import sys
 
 import pytest
-import scripted_pulumi
 
 from cloudlet import lifecycle
 from cloudlet.display import running, screen
+from tests.support import scripted_pulumi
 
 pytestmark = pytest.mark.integration
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.unit.rendered_screen import ROWS, rendered, run_at_terminal
+from tests.support.rendered_screen import ROWS, rendered, run_at_terminal
 
 pytestmark = pytest.mark.integration
 

@@ -4,12 +4,12 @@ import json
 import sys
 
 import pytest
-import scripted_pulumi
 
 from cloudlet import lifecycle
 from cloudlet.display import running
 from cloudlet.lab_file.lab_location import plain_state_file
 from cloudlet.operations.lifecycle import after_up
+from tests.support import scripted_pulumi
 
 pytestmark = pytest.mark.integration
 

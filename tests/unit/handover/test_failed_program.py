@@ -6,14 +6,14 @@ from unittest.mock import AsyncMock, Mock
 
 import pulumi
 import pytest
-from fake_registry import HOST
-from recorder import run
 
 from components.compose import load
 from components.compose.identifiers import NAMESPACE_LABEL
 from components.handover import networks
 from components.stacks import succession
 from components.unrecorded.verdict import Verdict
+from tests.support.fake_registry import HOST
+from tests.support.recorder import run
 
 BLOG = """
 services: {web: {image: web}}

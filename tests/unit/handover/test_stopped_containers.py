@@ -1,10 +1,10 @@
 """A successor starts only after the old container has ended, whatever Swarm's task list says."""
 
 import pytest
-from fake_manager import Manager
 
 from components.remote.ssh import PhoneError
 from components.services import stopping
+from tests.support.fake_manager import Manager
 
 SPEC = {"Name": "s_old", "TaskTemplate": {}}
 TASKS = [{"ID": "task", "NodeID": "n", "Status": {"State": "running"}}]

@@ -8,11 +8,11 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from fake_registry import BUILD, HOST, LIST, Registry
 
 from components.images import cached_image
 from components.images.cached_image import CachedImageProvider
 from components.remote.ssh import CommandResult, Host
+from tests.support.fake_registry import BUILD, HOST, LIST, Registry
 
 
 class Cache:

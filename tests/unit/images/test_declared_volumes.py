@@ -2,9 +2,8 @@
 
 import json
 
-from fake_registry import BUILD, Registry, digest_of
-
 from components.images.declared_volumes import DeclaredVolumes
+from tests.support.fake_registry import BUILD, Registry, digest_of
 
 
 def publish(registry, config):

@@ -6,14 +6,14 @@ import json
 from contextlib import nullcontext
 
 import pytest
-from fake_manager import ACCESS, Manager, talking
-from fake_registry import HOST
 
 from components.images import image, pull_errors
 from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
 from components.services.readiness.waiting import ServiceFailedError
 from components.stacks.rollouts import rollout, rollout_wait
+from tests.support.fake_manager import ACCESS, Manager, talking
+from tests.support.fake_registry import HOST
 
 LIMIT = "toomanyrequests: You have reached your unauthenticated pull rate limit"
 NO_NAME_SERVER = (

@@ -14,8 +14,6 @@ from typing import Any, cast
 
 import pytest
 import yaml
-from fake_registry import HOST
-from needed_programs import needed
 
 from components.images import registry
 from components.images.registry import RegistryProvider, container
@@ -24,6 +22,8 @@ from components.images.registry_place import RegistryPlace, repository
 from components.remote import shell
 from components.remote.engine_api import EngineError
 from components.remote.ssh import CommandResult, Host, PhoneError, Session, UnreachableError
+from tests.support.fake_registry import HOST
+from tests.support.needed_programs import needed
 
 PROPS: dict[str, Any] = {
     "name": "phone-1",

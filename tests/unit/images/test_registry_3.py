@@ -9,14 +9,13 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from fake_registry import HOST
-from needed_programs import needed
 
 from components.images import cached_image
 from components.remote import shell
 from components.remote.ssh import CommandResult
-from tests import registry_3
-from tests.unit import loopback
+from tests.support import loopback, registry_3
+from tests.support.fake_registry import HOST
+from tests.support.needed_programs import needed
 
 pytestmark = [pytest.mark.slow, pytest.mark.integration]
 

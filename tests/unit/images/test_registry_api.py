@@ -10,10 +10,10 @@ from types import SimpleNamespace
 from typing import Any, cast
 
 import pytest
-from fake_registry import BUILD, HOST, LIST, Registry, digest_of, nobody
 
 from components.images.registry_api import RegistryApi
 from components.remote.ssh import PhoneError, Session
+from tests.support.fake_registry import BUILD, HOST, LIST, Registry, digest_of, nobody
 
 
 def archive(folder: Path, platforms: int = 2) -> tuple[Path, str]:

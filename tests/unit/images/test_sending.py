@@ -11,7 +11,6 @@ from functools import partial
 from typing import Any
 
 import pytest
-from fake_registry import BUILD, HOST, LIST, Registry, digest_of
 
 from components import compose
 from components.images import arrivals, receiver, sending
@@ -23,6 +22,7 @@ from components.images.wanted import ImageTransfer, plan_transfers
 from components.placement.constraints import Node
 from components.remote.engine_api import EngineError
 from components.remote.ssh import Host, UnreachableError
+from tests.support.fake_registry import BUILD, HOST, LIST, Registry, digest_of
 
 MACHINES = {"one": "x86_64", "two": "x86_64", "three": "aarch64"}
 

@@ -9,7 +9,6 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from fake_registry import HOST
 
 from components.images import arrivals, sent_images
 from components.images.receiver import Receiver
@@ -17,6 +16,7 @@ from components.images.sent_images import SentImagesProvider
 from components.images.wanted import ImageTransfer
 from components.remote.ssh import CommandResult, Host
 from components.stacks.rollouts import rollout
+from tests.support.fake_registry import HOST
 
 WIFI = "192.168.8.50 dev wlan0 src 192.168.8.11 uid 0\n"
 

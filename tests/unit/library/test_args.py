@@ -7,8 +7,6 @@ from pathlib import Path
 
 import pulumi
 import pytest
-from phone_samples import phone_args
-from recorder import ANSWERS, run
 
 from components import compose
 from components.compose.storage import home_constraint
@@ -24,6 +22,8 @@ from components.stack import Stack, StackArgs
 from components.storage import planning
 from components.storage.folders.image_mounts import ImageMounts
 from components.swarm import Member, Swarm, SwarmArgs
+from tests.support.phone_samples import phone_args
+from tests.support.recorder import ANSWERS, run
 
 
 def load(services):

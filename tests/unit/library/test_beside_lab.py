@@ -8,12 +8,12 @@ from pathlib import Path
 import pulumi
 import pytest
 from pulumi.runtime.settings import SETTINGS
-from recorder import Recorder, run
 
 from cloudlet import Stack
 from cloudlet.program import deploy
 from components.names import certificates
 from components.run import begin_run
+from tests.support.recorder import Recorder, run
 
 SHOP = """
 services:

@@ -8,7 +8,6 @@ from unittest.mock import Mock
 
 import pulumi
 import pytest
-from recorder import HOST_KEY, run
 
 from cloudlet import Phone, Stack, Swarm
 from cloudlet.cli import main, own_program, prepare
@@ -26,7 +25,8 @@ from components.stacks.rollouts import rollout_plan
 from components.state import state_edits
 from components.state.phones import DeployedCondition
 from components.storage.downgrades import version_messages
-from tests import library_example
+from tests.support import library_example
+from tests.support.recorder import HOST_KEY, run
 
 STACK = PulumiStack(name="prod")
 

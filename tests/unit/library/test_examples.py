@@ -8,7 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from tests import library_example
+from tests.support import library_example
 
 
 def python(folder, *words, **variables):

@@ -6,7 +6,6 @@ from pathlib import Path
 
 import click
 import pytest
-from recorder import run
 
 from cloudlet import Phone
 from cloudlet.cli import prepare
@@ -19,6 +18,7 @@ from components.project.hints import LAB
 from components.project.own_program import Form, is_own_program, record_form
 from components.project.selection import is_simulated
 from components.run import begin_run
+from tests.support.recorder import run
 
 OWN = "config:\n  shop:phones: {one: {address: 192.168.8.11}}\n"
 SIMULATED = configuration.block(SimulatedLab(name="dev"), 1)

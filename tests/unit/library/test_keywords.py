@@ -8,9 +8,7 @@ from pathlib import Path
 import pulumi
 import pulumi_docker as docker
 import pytest
-from phone_samples import phone_args
 from pulumi.output import UNKNOWN
-from recorder import run
 
 from cloudlet.program import deploy
 from components import Phone, Stack, Swarm, Wifi, compose
@@ -22,6 +20,8 @@ from components.mocks import Mocks
 from components.phones.admission import Admission
 from components.storage import declared_stacks, planning
 from components.storage.folders.image_mounts import ImageMounts
+from tests.support.phone_samples import phone_args
+from tests.support.recorder import run
 
 DATABASE = "services: {db: {image: db, volumes: ['data:/d']}}\nvolumes: {data}"
 later = pulumi.Output.from_input

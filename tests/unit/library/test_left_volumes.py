@@ -6,10 +6,10 @@ from contextlib import suppress
 import pulumi
 import pytest
 from pulumi.runtime.stack import run_pulumi_func
-from recorder import run
 
 from components.dynamic import program_state
 from components.project import run_options
+from tests.support.recorder import run
 from tests.unit.library.test_keywords import DATABASE, folder, stack, swarm  # noqa: F401
 
 LEFT = ["the volume shop_data is no longer used; its data stays on one"]

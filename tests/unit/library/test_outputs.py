@@ -9,12 +9,12 @@ from google.protobuf.json_format import MessageToDict
 from pulumi.output import UNKNOWN
 from pulumi.runtime import rpc
 from pulumi.runtime.mocks import MockMonitor
-from recorder import ANSWERS, run
 
 from cloudlet.operations.plan import events
 from components import Phone, Stack, Swarm
 from components.stacks.placeholders import Placeholders
 from components.stacks.rollouts.rollout import RolloutProvider
+from tests.support.recorder import ANSWERS, run
 
 SHOP = """
 services:

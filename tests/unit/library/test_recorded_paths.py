@@ -6,8 +6,6 @@ from pathlib import Path
 
 import pulumi
 import pytest
-from file_trees import write
-from recorder import run
 
 from cloudlet import Phone, Stack, Swarm
 from cloudlet.cli import questions
@@ -20,6 +18,8 @@ from components.storage.folders.app_folder import AppFolder
 from components.storage.folders.last_deployment import NOTHING
 from components.storage.folders.stack_paths import StackPaths
 from components.storage.folders.stack_source import StackSource
+from tests.support.file_trees import write
+from tests.support.recorder import run
 
 SECRET = {"4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270"}
 SECRETS = {"PIN": "48151", "SWITCH": "false", "COMPOSE_WORD": "plum-jam", "VAULT": "vault-zq81"}

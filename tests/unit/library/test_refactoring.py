@@ -7,7 +7,6 @@ from unittest import mock
 
 import pulumi
 import pytest
-import recorder
 from pulumi.output import UNKNOWN
 from pulumi.runtime.mocks import MockMonitor
 
@@ -24,8 +23,9 @@ from components.state import identities
 from components.state.storage import DeployedVolumeLabels, DeployedVolumes
 from components.state.swarms import DeployedManagers, DeployedMember
 from components.storage.volumes.volume_homes import VolumesProvider
-from tests.lab.support.school import SCHOOL, UPGRADED
-from tests.lab.support.school_edits import NET
+from tests.support import recorder
+from tests.support.lab.school import SCHOOL, UPGRADED
+from tests.support.lab.school_edits import NET
 
 SAVED = json.loads(lzma.decompress((SCHOOL / UPGRADED).read_bytes()))["deployment"]["resources"]
 BY_NAME = {it["urn"].rpartition("::")[2]: it for it in SAVED}

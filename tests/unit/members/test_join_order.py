@@ -1,11 +1,10 @@
 """Pulumi runs memberships at the same time unless one depends on another."""
 
-from phone_samples import SETTINGS, phone_args
-from recorder import run
-
 from components import swarm
 from components.members.membership import Membership
 from components.phone import Phone
+from tests.support.phone_samples import SETTINGS, phone_args
+from tests.support.recorder import run
 
 ROLES = {"m1": "manager", "w1": "worker", "m2": "manager", "w2": "worker"}
 

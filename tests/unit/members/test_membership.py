@@ -8,16 +8,16 @@ from threading import Event
 from typing import Any
 from unittest.mock import Mock
 
-import fake_swarm
 import pytest
-from fake_swarm import Node, Swarm
-from membership_samples import PROVIDER, props, three_managers
 from pulumi.output import Unknown
 
 from components.members import joining, leaving, membership
 from components.remote.engine_api import EngineError, NoLeaderError
 from components.remote.ssh import NoAnswerError, PhoneError
 from components.run import shared
+from tests.support import fake_swarm
+from tests.support.fake_swarm import Node, Swarm
+from tests.support.membership_samples import PROVIDER, props, three_managers
 
 pytestmark = pytest.mark.usefixtures("clock")
 

@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from fake_swarm import Node, Swarm
-from membership_samples import PROVIDER, SWARM, host, props, three_managers
 
 from components.members import leaving, membership
 from components.members.swarm_init import SwarmInitProvider, SwarmSettings
 from components.remote import swarm_api as managers
 from components.remote.engine_api import NoLeaderError, NotManagerError
 from components.remote.ssh import NoAnswerError, PhoneError
+from tests.support.fake_swarm import Node, Swarm
+from tests.support.membership_samples import PROVIDER, SWARM, host, props, three_managers
 
 pytestmark = pytest.mark.usefixtures("clock")
 

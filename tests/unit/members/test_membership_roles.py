@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from fake_swarm import Swarm
-from membership_samples import PROVIDER, props, three_managers
 
 from components.members import leaving
 from components.members.leaving import DROP_OUT_TIMEOUT_SECONDS
 from components.remote.ssh import PhoneError
+from tests.support.fake_swarm import Swarm
+from tests.support.membership_samples import PROVIDER, props, three_managers
 
 pytestmark = pytest.mark.usefixtures("clock")
 

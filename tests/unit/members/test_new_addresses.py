@@ -5,8 +5,6 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
-from fake_swarm import SWARM, Node, Swarm
-from membership_samples import PROVIDER, host, props, three_managers
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.monitoring import phone_problems
@@ -18,7 +16,9 @@ from components.members.swarm_init import SwarmInitProvider, SwarmSettings
 from components.phones.survey import LocalNode, parse
 from components.remote.engine_api import NoLeaderError
 from components.remote.ssh import PhoneError, UnreachableError
-from tests.unit.operations_samples import lab, manager, node, phone, seen
+from tests.support.fake_swarm import SWARM, Node, Swarm
+from tests.support.membership_samples import PROVIDER, host, props, three_managers
+from tests.support.operations_samples import lab, manager, node, phone, seen
 
 pytestmark = pytest.mark.usefixtures("clock")
 

@@ -7,11 +7,11 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-from fake_swarm import SWARM, Engine, Node
 
 from components.members import node_certificates
 from components.members.node_certificates import Certificate
 from components.remote.ssh import Host, PhoneError, UnreachableError
+from tests.support.fake_swarm import SWARM, Engine, Node
 from tests.unit.members.test_swarm_init import PROVIDER, SETTINGS, props, swarm  # noqa: F401
 
 pytestmark = pytest.mark.usefixtures("clock")

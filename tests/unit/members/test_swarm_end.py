@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from fake_swarm import SWARM, Node, Swarm
-from membership_samples import host, props, three_managers
 
 from components.members.swarm_end import SwarmEndProvider
+from tests.support.fake_swarm import SWARM, Node, Swarm
+from tests.support.membership_samples import host, props, three_managers
 
 pytestmark = pytest.mark.usefixtures("clock")
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from fake_swarm import SWARM, Node, Swarm
 
 from components.members import swarm_init
 from components.members.swarm_init import SwarmInitProvider
 from components.remote.engine_api import NoLeaderError
 from components.remote.ssh import Host, NoAnswerError, PhoneError
+from tests.support.fake_swarm import SWARM, Node, Swarm
 
 pytestmark = pytest.mark.usefixtures("clock")
 

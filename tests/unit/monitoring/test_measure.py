@@ -9,7 +9,8 @@ import time
 from pathlib import Path
 
 import pytest
-from needed_programs import needed
+
+from tests.support.needed_programs import needed
 
 pytestmark = pytest.mark.integration
 

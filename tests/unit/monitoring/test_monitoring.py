@@ -8,7 +8,8 @@ from urllib.parse import quote_plus
 
 import pytest
 import yaml
-from needed_programs import needed
+
+from tests.support.needed_programs import needed
 
 pytestmark = pytest.mark.integration
 

@@ -8,12 +8,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from config_samples import handed
 
 from cloudlet.lab_file import lab_files
 from cloudlet.operations.monitoring import https_status
 from components import config
 from components.names import acme
+from tests.support.config_samples import handed
 
 DAY = 86400
 LAB = {

@@ -4,10 +4,10 @@ from contextlib import nullcontext
 from copy import deepcopy
 
 import pytest
-from fake_manager import Manager
 
 from components.services import holds
 from components.state import retired
+from tests.support.fake_manager import Manager
 
 PORTS = [
     {"Protocol": "tcp", "TargetPort": it, "PublishedPort": it, "PublishMode": "host"}

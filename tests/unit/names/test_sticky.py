@@ -13,7 +13,7 @@ import pytest
 
 from components.names import site
 from components.names.proxy import Route
-from tests.unit import loopback
+from tests.support import loopback
 
 pytestmark = [pytest.mark.slow, pytest.mark.integration]
 

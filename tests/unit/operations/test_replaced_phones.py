@@ -8,7 +8,7 @@ from cloudlet.operations.lifecycle import after_up
 from cloudlet.operations.recorded import RecordedState
 from components.remote import logins
 from components.remote.ssh import HostKeyError, UnreachableError
-from tests.unit.operations_samples import lab
+from tests.support.operations_samples import lab
 
 
 def test_up_fails_for_a_replaced_phone_but_not_for_one_that_is_off(tmp_path, monkeypatch):

@@ -7,14 +7,14 @@ from types import SimpleNamespace
 
 import pulumi
 import pytest
-from fake_phone import calling
-from needed_programs import needed
-from phone_samples import phone_args
-from recorder import HOST_KEY, run
 
 from components.phones import commands, wifi
 from components.remote import shell
 from components.remote.ssh import CommandResult, PhoneError, UnreachableError
+from tests.support.fake_phone import calling
+from tests.support.needed_programs import needed
+from tests.support.phone_samples import phone_args
+from tests.support.recorder import HOST_KEY, run
 
 pytestmark = pytest.mark.integration
 

@@ -8,11 +8,11 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from fake_registry import HOST
 
 from components.phones import docker_config
 from components.phones.docker_config import DockerConfigProvider
 from components.remote.ssh import Host, UnreachableError
+from tests.support.fake_registry import HOST
 
 KEYS = {"log-driver": "local", "registry-mirrors": ["http://10.0.0.1:5082"]}
 PROPS: dict[str, Any] = {"phone": HOST.to_inputs(), "keys": KEYS, "found": ""}

@@ -3,14 +3,14 @@
 import pulumi
 import pytest
 from pulumi.runtime.mocks import MockMonitor
-from recorder import run
 
 from cloudlet.operations.plan import lab_wide
 from cloudlet.operations.plan.events import PreviewStep
 from cloudlet.operations.plan.model import PlanAction
 from components import Phone, Swarm
 from components.members.swarm_init import SwarmSettings
-from tests.unit.home_lab import on_phones, read
+from tests.support.home_lab import on_phones, read
+from tests.support.recorder import run
 
 
 def own_program(**settings):

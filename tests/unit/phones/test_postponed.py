@@ -2,10 +2,10 @@
 
 import pulumi
 import pytest
-from phone_samples import phone_args
 
 from components.phones import postponed, step
 from components.remote.ssh import HostKeyError, UnreachableError
+from tests.support.phone_samples import phone_args
 
 HOST = phone_args("one").host
 PATH = "/run/cloudlet-steps/engine-new.sh"

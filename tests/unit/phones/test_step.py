@@ -6,13 +6,13 @@ from dataclasses import asdict
 from types import SimpleNamespace
 
 import pytest
-from fake_phone import calling
-from phone_samples import phone_args
 
 from components.phones import step
 from components.phones.step import Script, StepProvider
 from components.remote import shell
 from components.remote.ssh import LOST, CommandResult, PhoneError
+from tests.support.fake_phone import calling
+from tests.support.phone_samples import phone_args
 
 HOST = phone_args("one").host
 

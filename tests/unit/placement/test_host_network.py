@@ -5,7 +5,7 @@ import pytest
 
 from components.placement import pipeline
 from components.services.specs.fingerprints import spec_digest
-from tests.unit.home_lab import on_phones, read, spec_of, warned, web_of
+from tests.support.home_lab import on_phones, read, spec_of, warned, web_of
 
 HOST = "network_mode: host"
 ON_WORKER = "deploy: {placement: {constraints: [node.role == worker]}}"

@@ -1,11 +1,11 @@
 """Two stacks never write to the same files without a word, under ``file:`` and ``compose:``."""
 
 import pytest
-from catalogue_samples import FileLab
 
 from cloudlet.operations.configuration.add import add
 from cloudlet.operations.errors import OperationError
 from components.compose import ComposeError
+from tests.support.catalogue_samples import FileLab
 
 FIXED = "{name: notes}"
 EXTERNAL = "{name: notes, external: true}"

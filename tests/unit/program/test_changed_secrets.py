@@ -15,9 +15,6 @@ from pathlib import Path
 from unittest.mock import MagicMock
 
 import pytest
-from catalogue_samples import FileLab
-from fake_manager import Manager, talking
-from fake_swarm import Node, Swarm
 
 from cloudlet.operations.configuration import lab_secrets, stack_secrets
 from components.compose.units import whole_numbers
@@ -28,6 +25,9 @@ from components.remote import shell, ssh
 from components.remote.ssh import CommandResult, PhoneError
 from components.stacks.rollouts import rollout_wait
 from components.storage.backups import scheduled_backups
+from tests.support.catalogue_samples import FileLab
+from tests.support.fake_manager import Manager, talking
+from tests.support.fake_swarm import Node, Swarm
 from tests.unit.program.test_each_setting import (
     BACKUP,
     CHANGES,

@@ -3,12 +3,12 @@
 import json
 
 import pytest
-from catalogue_samples import FileLab, encrypted
 
 from cloudlet.operations import last_deployed
 from cloudlet.program import stack_files
 from components.compose import ComposeError
 from components.state.saved_state import UnreadableStateError
+from tests.support.catalogue_samples import FileLab, encrypted
 
 COMPOSE = """
 services:

@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pulumi
 import pytest
-from recorder import run
 
 from cloudlet.program import deploy
 from components.names import certificates
 from components.run import begin_run
+from tests.support.recorder import run
 from tools import schema
 
 NOW = datetime.now(UTC)

@@ -1,7 +1,8 @@
 """A wrong name under `hold` is reported by every command that checks the stacks."""
 
 import pytest
-from catalogue_samples import FileLab
+
+from tests.support.catalogue_samples import FileLab
 
 
 def warnings(folder, hold):

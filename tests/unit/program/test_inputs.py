@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pulumi
 import pytest
-from recorder import run
 
 from cloudlet.program import inputs, outputs, plan_guard
 from components.phone import Phone
 from components.stack import in_dependency_order
-from tests.unit.keys import private_key
+from tests.support.keys import private_key
+from tests.support.recorder import run
 
 VALUES = {
     "cloudlet:phones": json.dumps({"phone-1": {"address": "10.0.0.1", "role": "manager"}}),

@@ -4,9 +4,9 @@ import json
 import subprocess
 
 import pytest
-from keys import private_key
 
 from cloudlet.program import inputs
+from tests.support.keys import private_key
 
 pytestmark = pytest.mark.integration
 

@@ -1,7 +1,6 @@
 """A generated password that anyone can decrypt protects only what is on this computer."""
 
 import pytest
-from catalogue_samples import FileLab, encrypted, everything_in, write_template
 
 from cloudlet.operations import passphrase
 from cloudlet.operations.errors import OperationError
@@ -10,6 +9,7 @@ from components.compose.model import ImageVolumes
 from components.project import public_passphrase
 from components.storage.folders.image_mounts import ImageMounts
 from components.storage.folders.last_deployment import LastDeployment
+from tests.support.catalogue_samples import FileLab, encrypted, everything_in, write_template
 
 SIMULATED = {"a": {"address": "10.213.1.11", "role": "manager", "ssh": {"host": "127.0.0.1"}}}
 REAL = {"b": {"address": "192.168.1.20", "role": "manager"}}

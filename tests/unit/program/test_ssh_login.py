@@ -9,11 +9,11 @@ from typing import Any
 
 import pulumi
 import pytest
-from keys import agent, private_key, public_key
 
 from cloudlet.program import inputs
 from components.phone import PhoneArgs
 from components.phones.admission import Admission
+from tests.support.keys import agent, private_key, public_key
 
 
 @pytest.fixture

@@ -9,10 +9,10 @@ from pathlib import Path
 from unittest.mock import patch
 
 import pytest
-from file_trees import write
 
 from cloudlet.errors import SetupError
 from cloudlet.pulumi_run.checkpoint import restore
+from tests.support.file_trees import write
 
 WHOLE, NEWER = '{"version": 3, "checkpoint": {}}', '{"version": 4, "checkpoint": {}}'
 

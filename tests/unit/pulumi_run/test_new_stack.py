@@ -4,7 +4,6 @@ import subprocess
 from pathlib import Path
 
 import pytest
-import scripted_pulumi
 
 from cloudlet.errors import SetupError
 from cloudlet.lab_file.lab_location import plain_state_file
@@ -12,6 +11,7 @@ from cloudlet.pulumi_run.launch import Launch
 from cloudlet.pulumi_run.short_commands import PulumiCli
 from components.project import public_passphrase
 from components.state.saved_state import UnreadableStateError
+from tests.support import scripted_pulumi
 
 FILE = Path("Pulumi.school.yaml")
 

@@ -7,11 +7,11 @@ import subprocess
 import sys
 
 import pytest
-import scripted_pulumi
 
 from cloudlet.display.board import Board
 from cloudlet.pulumi_run.events import Diagnostic
 from cloudlet.pulumi_run.output_filter import OutputFilter
+from tests.support import scripted_pulumi
 
 pytestmark = pytest.mark.integration
 

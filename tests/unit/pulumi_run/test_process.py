@@ -7,10 +7,10 @@ import subprocess
 import sys
 
 import pytest
-import scripted_pulumi
 
 from cloudlet import lifecycle
 from cloudlet.operations.plan import preview
+from tests.support import scripted_pulumi
 
 pytestmark = pytest.mark.integration
 

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import paramiko
 import pytest
-from keys import agent, private_key
 
 from components.remote.ssh import PhoneError, load_key
+from tests.support.keys import agent, private_key
 
 pytestmark = pytest.mark.integration
 

@@ -12,13 +12,13 @@ from threading import Barrier
 
 import paramiko
 import pytest
-from fake_phone import wait_for
 
 from components.remote import logins, ssh
 from components.remote.ssh import Host, HostKeyError, PhoneError, Session, UnreachableError
-from tests.unit import ssh_server
-from tests.unit.keys import private_key
-from tests.unit.ssh_server import PASSWORD
+from tests.support import ssh_server
+from tests.support.fake_phone import wait_for
+from tests.support.keys import private_key
+from tests.support.ssh_server import PASSWORD
 
 
 @pytest.fixture

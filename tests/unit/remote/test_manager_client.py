@@ -20,7 +20,7 @@ from components.remote.swarm_api import (
 from components.run import begin_run
 from components.services import rollback
 from components.services.sending import update_service
-from tests.unit.unsteady_swarm import ACCESS, FAULTS, HOSTS, KINDS, UnsteadySwarm
+from tests.support.unsteady_swarm import ACCESS, FAULTS, HOSTS, KINDS, UnsteadySwarm
 
 SETTINGS = {"heartbeat": "5000000000", "certificate_expiry": "3600000000000"}
 

@@ -8,8 +8,8 @@ import pytest
 from components.project import ownership
 from components.remote import shell, ssh
 from components.state import swarms
-from tests.unit import ssh_server
-from tests.unit.keys import private_key
+from tests.support import ssh_server
+from tests.support.keys import private_key
 
 ROLL_CALL = {
     "type": "pulumi-python:dynamic/cloudlet:RollCall",

@@ -12,8 +12,8 @@ from components.remote.parallel import gather
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, NoAnswerError, PhoneError
 from components.run import shared
-from tests.unit.keys import private_key
-from tests.unit.ssh_server import PASSWORD, Answer, phone
+from tests.support.keys import private_key
+from tests.support.ssh_server import PASSWORD, Answer, phone
 
 pytestmark = pytest.mark.integration
 

@@ -11,13 +11,13 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from fake_phone import wait_for
-from needed_programs import needed
 
 from cloudlet.simulator import alpine_busybox
 from cloudlet.simulator.system import System
 from components.members import reaching
 from components.remote import shell, ssh
+from tests.support.fake_phone import wait_for
+from tests.support.needed_programs import needed
 
 SECONDS = 20
 

@@ -17,8 +17,8 @@ import pytest
 
 from components.remote import ssh
 from components.remote.ssh import AuthenticationError, Host, PhoneError, UnreachableError
-from tests.unit.keys import private_key
-from tests.unit.ssh_server import PASSWORD, Answer, phone, stalled_handshake
+from tests.support.keys import private_key
+from tests.support.ssh_server import PASSWORD, Answer, phone, stalled_handshake
 
 
 @pytest.fixture

@@ -10,11 +10,11 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from fake_registry import HOST, nobody
 
 import components.remote.tunnel
 from components.remote.ssh import Host, PhoneError, UnreachableError
 from components.remote.tunnel import tunnel
+from tests.support.fake_registry import HOST, nobody
 
 
 def echo() -> socket.socket:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import pytest
-from fake_phone import FakePhone
+
+from tests.support.fake_phone import FakePhone
 
 KEYS = "home/.ssh/authorized_keys"
 RULE = "etc/ssh/sshd_config.d/10-cloudlet.conf"

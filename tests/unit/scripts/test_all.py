@@ -8,9 +8,9 @@ import time
 from pathlib import Path
 
 import pytest
-from fake_phone import DAEMON_JSON, ENGINE, NETWORK, FakePhone
 
 from components.remote import shell
+from tests.support.fake_phone import DAEMON_JSON, ENGINE, NETWORK, FakePhone
 
 
 def test_a_user_without_a_home_has_no_place_for_the_key(phone: FakePhone) -> None:

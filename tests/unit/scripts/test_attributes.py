@@ -6,8 +6,9 @@ import struct
 import tarfile
 
 import pytest
-from fake_phone import SHELLS, FakePhone
-from needed_programs import needed
+
+from tests.support.fake_phone import SHELLS, FakePhone
+from tests.support.needed_programs import needed
 
 VOLUMES = "var/lib/docker/volumes"
 OWNER = f"{os.getuid()}:{os.getgid()}"

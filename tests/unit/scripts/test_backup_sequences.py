@@ -7,7 +7,6 @@ from contextlib import nullcontext
 from unittest.mock import Mock
 
 import pytest
-from backup_phone import EVERY, NAS, PLACE, BackupPhone
 
 from cloudlet.operations.backup import backup_status, scheduled_restore, volume_restore
 from cloudlet.operations.volumes.mounted import MountedVolume, PhoneVolume
@@ -15,6 +14,7 @@ from components.remote.ssh import PhoneError
 from components.storage.backups import backup_lineage, recovery
 from components.storage.backups.backup_destinations import READ_SCRIPT
 from components.storage.volumes import inventory, on_phones
+from tests.support.backup_phone import EVERY, NAS, PLACE, BackupPhone
 
 DATA = "app_data"
 

@@ -11,9 +11,6 @@ import sys
 from dataclasses import dataclass, field, replace
 
 import pytest
-from backup_phone import NAS, PLACE, BackupPhone
-from catalogue_samples import FileLab, encrypted
-from file_trees import write
 
 from cloudlet import lifecycle
 from cloudlet.cli import prepare, questions
@@ -26,6 +23,9 @@ from components.phones import installed
 from components.remote.ssh import Host, PhoneError, UnreachableError
 from components.storage.backups.password_changes import BackupPasswordsProvider
 from components.storage.backups.scheduled_backups import CopiesProvider
+from tests.support.backup_phone import NAS, PLACE, BackupPhone
+from tests.support.catalogue_samples import FileLab, encrypted
+from tests.support.file_trees import write
 
 PHOTOS, REMOVED = "app_photos", "gone_data"
 FILES = {"photo": b"photo"}

@@ -10,10 +10,10 @@ from dataclasses import dataclass
 from subprocess import Popen
 
 import pytest
-from fake_phone import FakePhone, wait_for
 
 from components.phones import battery
 from components.remote import shell
+from tests.support.fake_phone import FakePhone, wait_for
 
 SUPPLIES = "sys/class/power_supply"
 PROGRAM = shell.program("limit_charging.sh")

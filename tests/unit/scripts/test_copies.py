@@ -8,10 +8,10 @@ from datetime import datetime, timedelta
 from pathlib import Path
 
 import pytest
-from fake_phone import SHELLS, FakePhone, calling
 
 from components.remote import shell
 from components.storage.volumes import advice
+from tests.support.fake_phone import SHELLS, FakePhone, calling
 
 PROGRAM, SCRIPT = "programs/copies.sh", "read_copies.sh"
 HELD = "var/lib/cloudlet/copies"

@@ -1,11 +1,11 @@
 """A phone starts anew if a repository was damaged in its first backup, and only then."""
 
 import pytest
-from backup_phone import BackupPhone
-from fake_phone import calling
-from file_trees import write
 
 from components.remote import shell
+from tests.support.backup_phone import BackupPhone
+from tests.support.fake_phone import calling
+from tests.support.file_trees import write
 
 VOLUME = "app_data"
 KEY = f"keys/{'1' * 64}"

@@ -1,7 +1,8 @@
 """One phone's copy of the record of deployments."""
 
 import pytest
-from fake_phone import FakePhone
+
+from tests.support.fake_phone import FakePhone
 
 RECORD = "var/lib/cloudlet/deployments"
 

@@ -7,7 +7,8 @@ import stat
 from pathlib import Path
 
 import pytest
-from fake_phone import DAEMON_JSON, ENGINE, NETWORK, FakePhone, wait_for
+
+from tests.support.fake_phone import DAEMON_JSON, ENGINE, NETWORK, FakePhone, wait_for
 
 CHANGES_DOCKER = {
     f"{words} docker" if words.startswith("systemctl") else f"rc-service docker {words}"

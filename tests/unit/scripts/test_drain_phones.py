@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import pytest
-from fake_phone import DAEMON_JSON, FakePhone
 
 from components.remote import shell
+from tests.support.fake_phone import DAEMON_JSON, FakePhone
 
 PROGRAM = shell.program("drain_phones.sh")
 BATTERY = "sys/class/power_supply/battery"

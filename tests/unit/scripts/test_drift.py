@@ -5,7 +5,6 @@ from dataclasses import asdict
 from types import SimpleNamespace
 
 import pytest
-from fake_phone import ADDRESS, ENGINE
 
 from components.phones import installed, step
 from components.phones.step import Script, StepProvider
@@ -13,6 +12,7 @@ from components.remote import shell
 from components.remote.ssh import Host
 from components.storage.backups import scheduled_backups
 from components.storage.backups.scheduled_backups import CopiesProvider
+from tests.support.fake_phone import ADDRESS, ENGINE
 
 PHONE = Host(name="phone-2", host="h", port=22, user="cloudlet", key_file="k").to_inputs()
 FOLDER = "var/lib/cloudlet"

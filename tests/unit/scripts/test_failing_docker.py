@@ -4,10 +4,10 @@ import itertools
 import shutil
 
 import pytest
-from fake_phone import calling
-from volume_phone import DOCKER, VOLUMES
 
 from components.remote import shell
+from tests.support.fake_phone import calling
+from tests.support.volume_phone import DOCKER, VOLUMES
 
 pytestmark = pytest.mark.parametrize("phone", ["busybox"], indirect=True)
 # The call with the number in `failing` fails, as do the later ones if `lasting` exists.

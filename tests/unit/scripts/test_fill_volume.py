@@ -10,13 +10,13 @@ from collections.abc import Mapping
 from pathlib import Path
 
 import pytest
-from sqlite_files import count_rows, log_rows, write_database
 
 from components.compose.folders.filler import WRITTEN
 from components.compose.folders.listing import content
 from components.compose.folders.packing import pack
 from components.storage.folders.app_folder import AppFolder
-from tests.unit.needed_programs import needed
+from tests.support.needed_programs import needed
+from tests.support.sqlite_files import count_rows, log_rows, write_database
 
 SCRIPT = Path(__file__).parents[3] / "components" / "scripts" / "fill_volume.sh"
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import pytest
-from fake_phone import ADDRESS, FakePhone
+
+from tests.support.fake_phone import ADDRESS, FakePhone
 
 SCRIPT = "floating_address.sh"
 HOLD = (SCRIPT, "hold", "192.168.8.250", ADDRESS, "254", "swarm-id", "192.168.8.13", "192.168.8.14")

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import pytest
-from fake_phone import FakePhone
 
 from components.remote import shell
+from tests.support.fake_phone import FakePhone
 
 LIGHT = "sys/class/leds/green:status"
 SCREEN_LIGHT = "sys/class/backlight/panel"

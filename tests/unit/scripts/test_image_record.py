@@ -3,7 +3,8 @@
 import shutil
 
 import pytest
-from fake_phone import SHELLS, FakePhone
+
+from tests.support.fake_phone import SHELLS, FakePhone
 
 SCRIPT = "image_record.sh"
 VOLUMES = "var/lib/docker/volumes"

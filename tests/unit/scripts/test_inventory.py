@@ -3,12 +3,12 @@
 import os
 
 import pytest
-from fake_phone import FakePhone, calling
 
 from components.remote import shell
 from components.storage.failover.program.record import Record
 from components.storage.volumes import inventory
 from components.storage.volumes.scan_model import Awaited, Kind
+from tests.support.fake_phone import FakePhone, calling
 
 VOLUMES, STORE = "var/lib/docker/volumes", "run/cloudlet-failover/s/store"
 NOW = 2_000_000_000

@@ -4,13 +4,13 @@ import os
 import subprocess
 
 import pytest
-from file_trees import write
 
 from components.compose.folders.filler import read_script
 from components.compose.folders.listing import content
 from components.compose.folders.packing import pack
 from components.storage.folders.app_folder import AppFolder
-from tests.unit.needed_programs import needed
+from tests.support.file_trees import write
+from tests.support.needed_programs import needed
 
 OLD, NEW = "0000000a", "0000000b"
 

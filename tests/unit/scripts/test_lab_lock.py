@@ -7,7 +7,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from fake_phone import FakePhone
+
+from tests.support.fake_phone import FakePhone
 
 LOCK, STAMP = "run/cloudlet-lock", "var/lib/cloudlet/last-change"
 

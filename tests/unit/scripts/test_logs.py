@@ -1,9 +1,9 @@
 """The script behind `logs`."""
 
 import pytest
-from fake_phone import calling
 
 from components.remote import shell
+from tests.support.fake_phone import calling
 
 
 @pytest.mark.parametrize(("gone", "status"), [("old:gone", 0), ("gone", 1)])

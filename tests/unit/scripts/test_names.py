@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import pytest
-from fake_phone import ADDRESS, FakePhone
+
+from tests.support.fake_phone import ADDRESS, FakePhone
 
 SCRIPT = "names.sh"
 PLACE = (ADDRESS, "192.168.8.250")

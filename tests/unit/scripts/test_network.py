@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import pytest
-from fake_phone import FORWARDED, NETWORK, PORT, FakePhone, calling
 
 from components.remote import shell
+from tests.support.fake_phone import FORWARDED, NETWORK, PORT, FakePhone, calling
 
 
 def test_the_swarm_is_let_in_from_the_labs_network_and_lies_in_a_file(phone: FakePhone) -> None:

@@ -3,10 +3,10 @@
 from pathlib import Path
 
 import pytest
-from fake_phone import calling
 
 from cloudlet import simulator
 from components.remote import shell
+from tests.support.fake_phone import calling
 
 STAND_IN = (
     Path(simulator.__file__).parent / "phone/rootfs/usr/local/lib/phone/kinds/apk/usr/sbin/apk"

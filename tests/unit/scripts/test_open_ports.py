@@ -1,6 +1,6 @@
 """The firewall's rules for services in the phone's own network."""
 
-from fake_phone import ADDRESS, NETWORK
+from tests.support.fake_phone import ADDRESS, NETWORK
 
 
 def call(phone, action, ports="8123/tcp 5000-5010/udp", name="phone-2"):

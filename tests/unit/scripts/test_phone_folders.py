@@ -1,8 +1,7 @@
 """A phone says which sources of bind mounts it has."""
 
-from fake_phone import FakePhone
-
 from components.remote import shell
+from tests.support.fake_phone import FakePhone
 
 
 def test_each_path_is_missing_empty_or_filled(phone: FakePhone) -> None:

@@ -9,10 +9,10 @@ import subprocess
 import sys
 
 import pytest
-from fake_phone import DAEMON_JSON, ONE_ROUND, FakePhone, calling, wait_for
 
 from components.phones.battery import CHARGES_IN_FULL
 from components.remote import shell
+from tests.support.fake_phone import DAEMON_JSON, ONE_ROUND, FakePhone, calling, wait_for
 
 PROGRAM = shell.program("exchange_names.sh")
 WATCHDOG = shell.program("watchdog.sh")

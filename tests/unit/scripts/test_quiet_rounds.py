@@ -8,10 +8,10 @@ from collections import Counter
 from collections.abc import Callable
 
 import pytest
-from fake_phone import DAEMON_JSON, FakePhone, calling
-from watched_phone import WATCHDOG, restarts, running_daemons
 
 from components.remote import shell
+from tests.support.fake_phone import DAEMON_JSON, FakePhone, calling
+from tests.support.watched_phone import WATCHDOG, restarts, running_daemons
 
 BATTERY = "sys/class/power_supply/battery"
 # Puts a function that logs the call in front of each program that a script names.

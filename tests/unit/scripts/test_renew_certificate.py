@@ -8,10 +8,10 @@ from functools import cache
 from itertools import pairwise
 
 import pytest
-from fake_phone import FakePhone
 
 from components.names import certificates
 from components.remote import shell
+from tests.support.fake_phone import FakePhone
 
 SCRIPT = "programs/renew_certificate.sh"
 ID = "cloudlet-acme-1"

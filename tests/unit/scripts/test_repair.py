@@ -5,8 +5,9 @@ from __future__ import annotations
 from itertools import pairwise
 
 import pytest
-from fake_phone import FakePhone, calling
-from watched_phone import WATCHDOG, restarts, running_daemons
+
+from tests.support.fake_phone import FakePhone, calling
+from tests.support.watched_phone import WATCHDOG, restarts, running_daemons
 
 
 @pytest.fixture(autouse=True)

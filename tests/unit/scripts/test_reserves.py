@@ -1,9 +1,9 @@
 """The memory and the disk that a phone keeps from its services."""
 
 import pytest
-from fake_phone import ONE_ROUND, calling
 
 from components.remote import shell
+from tests.support.fake_phone import ONE_ROUND, calling
 
 RESERVE = "var/lib/docker/cloudlet-reserve"
 GROUP = "sys/fs/cgroup/docker"

@@ -1,8 +1,9 @@
 """A lab gets backups without asking, so they must not fill the disk of another phone's services."""
 
 import pytest
-from backup_phone import PHONES, BackupPhone
-from file_trees import write
+
+from tests.support.backup_phone import PHONES, BackupPhone
+from tests.support.file_trees import write
 
 VOLUME, MB = "app_data", 1024
 

@@ -3,11 +3,11 @@
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from fake_phone import calling
 
 from components.compose import cron
 from components.compose.model import Schedule
 from components.remote import shell
+from tests.support.fake_phone import calling
 
 PROGRAM = shell.program("run_jobs.sh")
 NOW = 1_800_000_000

@@ -8,16 +8,16 @@ import time
 from datetime import UTC, datetime
 
 import pytest
-from arm_emulation import ArmPhone
 from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding
-from fake_phone import calling
-from volume_phone import DOCKER, VOLUMES
 
 from components.remote import shell
 from components.storage.files.on_phone import unwrap_time
 from components.storage.volumes import inventory
+from tests.support.arm_emulation import ArmPhone
+from tests.support.fake_phone import calling
+from tests.support.volume_phone import DOCKER, VOLUMES
 
 pytestmark = pytest.mark.slow
 

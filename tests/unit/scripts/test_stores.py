@@ -1,11 +1,11 @@
 """Data leaves a protected stack's store whole, and only if the phone's disk has room for it."""
 
 import pytest
-from fake_phone import SHELLS, FakePhone, calling
-from volume_phone import HOST, with_volumes
 
 from components.remote import shell
 from components.storage.volumes import on_phones
+from tests.support.fake_phone import SHELLS, FakePhone, calling
+from tests.support.volume_phone import HOST, with_volumes
 
 VOLUMES = "var/lib/docker/volumes"
 FREE_KB = 1024

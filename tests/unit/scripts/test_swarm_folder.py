@@ -9,7 +9,8 @@ import tarfile
 from pathlib import Path
 
 import pytest
-from fake_phone import SHELLS, FakePhone
+
+from tests.support.fake_phone import SHELLS, FakePhone
 
 SCRIPT = "swarm_folder.sh"
 _DOCKER = """

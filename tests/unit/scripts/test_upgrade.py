@@ -6,7 +6,8 @@ import shutil
 import time
 
 import pytest
-from fake_phone import FakePhone
+
+from tests.support.fake_phone import FakePhone
 
 _APK = """
 case $* in

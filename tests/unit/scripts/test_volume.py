@@ -9,9 +9,9 @@ import tarfile
 from pathlib import Path
 
 import pytest
-from fake_phone import SHELLS, FakePhone, calling, wait_for
 
 from components.remote import shell
+from tests.support.fake_phone import SHELLS, FakePhone, calling, wait_for
 
 SCRIPT = "volume.sh"
 VOLUME = "shop_data"

@@ -1,7 +1,8 @@
 """The copy of an update is complete or hidden, and the rollback needs no room on the disk."""
 
 import pytest
-from fake_phone import SHELLS, FakePhone
+
+from tests.support.fake_phone import SHELLS, FakePhone
 
 SCRIPT = "volume_update.sh"
 VOLUMES = "var/lib/docker/volumes"

@@ -12,10 +12,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from fake_nmcli import PROGRAM, PSK, Nmcli
-from fake_phone import SHELLS, FakePhone, calling
 
 from components.remote import shell
+from tests.support.fake_nmcli import PROGRAM, PSK, Nmcli
+from tests.support.fake_phone import SHELLS, FakePhone, calling
 
 PASSWORD = "my-secure-password"
 OLD: dict[str, Any] = {

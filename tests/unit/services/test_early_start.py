@@ -7,7 +7,6 @@ from threading import Event
 from typing import Any
 
 import pytest
-from fake_manager import Manager
 
 from components.compose import ComposeFile, load_files
 from components.remote.engine_api import EngineError
@@ -15,6 +14,7 @@ from components.remote.ssh import PhoneError
 from components.services import early_start
 from components.services.early_start import may_start_early, start
 from components.services.specs.drift import changed_keys
+from tests.support.fake_manager import Manager
 
 SPEC = {"Name": "web", "TaskTemplate": {"ContainerSpec": {"Image": "web:1"}}}
 PROPS = {"spec": SPEC, "login": "me"}

@@ -22,8 +22,8 @@ from components.services.specs import idle
 from components.services.specs.drift import changed_keys
 from components.services.specs.spec_settings import settings
 from components.storage.volumes import in_swarm
-from tests.unit.home_lab import on_phones, read, spec_of, warned, web_of
-from tests.unit.swarm_answers import NOW, service, swarm, task, time
+from tests.support.home_lab import on_phones, read, spec_of, warned, web_of
+from tests.support.swarm_answers import NOW, service, swarm, task, time
 
 HOURLY = "x-cloudlet-schedule: '0 * * * *'"
 RESTS = "deploy: {restart_policy: {delay: 1h}}"

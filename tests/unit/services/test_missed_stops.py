@@ -4,7 +4,6 @@ from contextlib import nullcontext
 from types import SimpleNamespace
 
 import pytest
-from fake_manager import Manager
 
 from cloudlet.operations.volumes import downtime
 from components.handover.services import ServiceHandover
@@ -14,6 +13,7 @@ from components.services.holds import Hold
 from components.services.specs import one_time
 from components.stacks.rollouts import rollout_wait
 from components.storage.downgrades import downgrade_holds
+from tests.support.fake_manager import Manager
 
 pytestmark = pytest.mark.usefixtures("clock")
 

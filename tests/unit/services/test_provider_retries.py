@@ -11,7 +11,7 @@ from components.compose.identifiers import NAMESPACE_LABEL
 from components.remote.ssh import PhoneError
 from components.services import stopping
 from components.services.provider_retries import MAX_ATTEMPTS, prepare_retry, refuse_reset
-from tests.unit.unsteady_swarm import ACCESS, ELECTION_SECONDS, KINDS, UnsteadySwarm
+from tests.support.unsteady_swarm import ACCESS, ELECTION_SECONDS, KINDS, UnsteadySwarm
 
 DAEMON = "Error response from daemon: "
 TIMEOUT = f"{DAEMON}rpc error: code = DeadlineExceeded desc = context deadline exceeded"

@@ -1,10 +1,10 @@
 """What `up` says about the old version after a rollback, and how long it waits for it."""
 
 import pytest
-import swarm_answers
-from fake_manager import Manager
 
 from components.services import rollback
+from tests.support import swarm_answers
+from tests.support.fake_manager import Manager
 
 NAME = "shop_web"
 REPLICATED, GLOBAL = {"Replicated": {"Replicas": 1}}, {"Global": {}}

@@ -3,7 +3,6 @@
 from copy import deepcopy
 
 import pytest
-from catalogue_samples import FileLab
 
 from cloudlet.operations.configuration.stopped import set_stopped
 from cloudlet.operations.errors import OperationError
@@ -16,8 +15,9 @@ from components.services import holds, jobs
 from components.services.holds import Hold
 from components.services.specs.docker_spec import constraints_of
 from components.services.specs.spec_settings import settings
-from tests.unit.home_lab import read, spec_of
-from tests.unit.swarm_answers import service, swarm
+from tests.support.catalogue_samples import FileLab
+from tests.support.home_lab import read, spec_of
+from tests.support.swarm_answers import service, swarm
 
 STOPPED = {"stopped": True}
 MODES = ("replicated", "replicated-job", "global", "global-job")

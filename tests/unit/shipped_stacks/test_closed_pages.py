@@ -13,7 +13,7 @@ from components.compose.model import services_by_name
 from components.config.keys import SECRET_KEYS
 from components.services.specs.fingerprints import spec_digest
 from components.stacks.rollouts import rollout_restarts
-from tests.unit.compose_goldens import STACKS
+from tests.support.compose_goldens import STACKS
 from tests.unit.names.test_lab_names import SSH, preview  # noqa: F401  (a fixture)
 
 # Pages that exist for visitors. They have no login, and show nothing about the lab's management.

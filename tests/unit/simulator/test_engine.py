@@ -10,7 +10,7 @@ import pytest
 from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.system import TIMED_OUT, Completed
-from tests.unit.lab_machine import Answer, Machine
+from tests.support.lab_machine import Answer, Machine
 
 DEBIAN = {"/etc/os-release": 'ID=debian\nVERSION_ID="13"\n'}
 UBUNTU = {"/etc/os-release": "ID=ubuntu\nID_LIKE=debian\n"}

@@ -12,7 +12,7 @@ from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.field import WifiNetwork
 from cloudlet.simulator.system import Completed
-from tests.unit.lab_machine import Machine
+from tests.support.lab_machine import Machine
 
 
 class Phone(Machine):

@@ -25,7 +25,7 @@ from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.lifecycle import Lifecycle
 from cloudlet.simulator.system import Completed
 from cloudlet.simulator.topology import SimulatedLab
-from tests.unit.lab_machine import Machine
+from tests.support.lab_machine import Machine
 
 LAB = SimulatedLab(name="unit")
 READS = {"version", "ps", "ls", "inspect", "info"}

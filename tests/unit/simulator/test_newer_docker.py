@@ -11,7 +11,7 @@ from cloudlet.simulator import newer_docker
 from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.errors import LabError
 from cloudlet.simulator.system import Completed
-from tests.unit.lab_machine import Machine
+from tests.support.lab_machine import Machine
 
 
 class Compiler(Machine):

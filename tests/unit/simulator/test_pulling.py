@@ -18,7 +18,7 @@ from cloudlet.toolchain import download
 from components.images.upstream import NoResponseError, Upstream
 from components.project import downloads
 from components.project.layout import Layout
-from tests.unit.lab_machine import Machine
+from tests.support.lab_machine import Machine
 
 LAB = SimulatedLab(name="unit")
 POSTGRES = IMAGES[1]

@@ -12,7 +12,6 @@ from pathlib import Path
 
 import pytest
 import yaml
-from lab_machine import Machine as Computer
 
 from cloudlet.simulator.base import KEYRING
 from cloudlet.simulator.errors import LabError
@@ -28,6 +27,7 @@ from cloudlet.simulator.virtual.place import (
     configuration,
 )
 from cloudlet.simulator.virtual.qemu import Machine
+from tests.support.lab_machine import Machine as Computer
 
 PLACE = Endpoints(lab=SimulatedLab(name="attic"))
 

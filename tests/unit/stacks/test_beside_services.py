@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from fake_manager import ACCESS, Manager, talking
 
 from components.images import image
 from components.remote.engine_api import EngineError
@@ -14,6 +13,7 @@ from components.remote.ssh import PhoneError
 from components.stacks import external
 from components.stacks.rollouts import rollout
 from components.state import retired
+from tests.support.fake_manager import ACCESS, Manager, talking
 
 DIGEST = f"sha256:{'a' * 64}"
 DIGEST_A, DIGEST_B = "a" * 16, "b" * 16

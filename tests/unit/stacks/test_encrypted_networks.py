@@ -3,8 +3,6 @@
 import gzip
 
 import pytest
-import recorder
-from phone_samples import SETTINGS, phone_args
 
 from components import compose
 from components.members.docker_host import provider
@@ -13,6 +11,8 @@ from components.phones import survey
 from components.stack import Stack, StackArgs
 from components.stacks.compatibility import problems
 from components.swarm import Member, Swarm, SwarmArgs
+from tests.support import recorder
+from tests.support.phone_samples import SETTINGS, phone_args
 
 STACK = """
 services:

@@ -9,8 +9,6 @@ from typing import Any
 
 import pulumi
 import pytest
-from phone_samples import SETTINGS, phone_args
-from recorder import Recorder, run
 
 from components import compose
 from components.images.builds.build_context import Context
@@ -20,6 +18,8 @@ from components.members.docker_host import provider
 from components.phone import Phone
 from components.stack import Stack, StackArgs
 from components.swarm import Member, Swarm, SwarmArgs
+from tests.support.phone_samples import SETTINGS, phone_args
+from tests.support.recorder import Recorder, run
 
 TOKEN = "secret-token"
 CONTEXT = Context(

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import pytest
-from phone_samples import SETTINGS, phone_args
-from recorder import Recorder, run
 
 from components import compose
 from components.members.docker_host import provider
@@ -13,6 +11,8 @@ from components.services.stack_order import arrange
 from components.stack import Stack, StackArgs
 from components.stacks.stack_links import StackLinks
 from components.swarm import Member, Swarm, SwarmArgs
+from tests.support.phone_samples import SETTINGS, phone_args
+from tests.support.recorder import Recorder, run
 
 FILES = {
     "app": """

@@ -7,7 +7,7 @@ import pytest
 from components.compose.model import IMAGE_CHECK
 from components.services.specs.docker_spec import health_spec
 from components.stacks.rollouts.rollout import RolloutProvider
-from tests.unit.stacks.test_rollout_upgrade import OLD, manager  # noqa: F401
+from tests.unit.stacks.rollouts.test_rollout_upgrade import OLD, manager  # noqa: F401
 
 CHECKS = {"file": {}, "compose": health_spec(IMAGE_CHECK, str)}
 

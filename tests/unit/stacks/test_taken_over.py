@@ -6,7 +6,6 @@ from contextlib import nullcontext
 from typing import Any
 
 import pytest
-from fake_manager import ACCESS, Manager
 
 from components.base.errors import CloudletError
 from components.compose import Network
@@ -16,6 +15,7 @@ from components.remote.swarm_api import NoManagerError
 from components.services.specs.adoption import can_adopt, keep_equivalent_parts, network_spec
 from components.stacks import taken_over, templated_content
 from components.stacks.taken_over import TakenOverProvider
+from tests.support.fake_manager import ACCESS, Manager
 
 LABELS = {NAMESPACE_LABEL: "shop"}
 NETWORK = network_spec(Network(name="shop_default", labels=LABELS), str)

@@ -10,8 +10,8 @@ from components.state import migration
 from components.state.phones import PhoneComponent
 from components.state.saved_state import resources_in
 from components.state.stacks import DeployedService, StackComponent
-from tests.unit import recorded_states
-from tests.unit.recorded_states import ENCRYPTED
+from tests.support import recorded_states
+from tests.support.recorded_states import ENCRYPTED
 
 each_release = pytest.mark.parametrize("name", recorded_states.NAMES)
 

@@ -9,9 +9,9 @@ from components.state.raw import Always, MissingValueError, dynamic
 from components.state.records import Record
 from components.state.saved_state import resources_in
 from components.state.stacks import DeployedService
-from tests.unit import recorded_states
-from tests.unit.project.test_stored_names import PROVIDERS
-from tests.unit.recorded_states import ENCRYPTED, SECRET
+from tests.support import recorded_states
+from tests.support.recorded_states import ENCRYPTED, SECRET
+from tests.unit.state.test_stored_names import PROVIDERS
 
 KINDS = {
     kind

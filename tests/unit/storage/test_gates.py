@@ -8,8 +8,6 @@ from types import SimpleNamespace
 
 import pulumi
 import pytest
-from phone_samples import SETTINGS, phone_args
-from recorder import ANSWERS, Recorder, run
 
 from cloudlet.program import resources
 from components import compose, pulumi_compat
@@ -25,6 +23,8 @@ from components.storage.folders.importer import Importer
 from components.storage.swarm_storage import StorageArgs
 from components.storage.updates.admission import Admission, Decision
 from components.swarm import Member, Swarm, SwarmArgs
+from tests.support.phone_samples import SETTINGS, phone_args
+from tests.support.recorder import ANSWERS, Recorder, run
 
 pytestmark = pytest.mark.integration
 

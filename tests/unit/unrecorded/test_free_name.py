@@ -7,7 +7,6 @@ from contextlib import contextmanager
 from typing import Any
 
 import pytest
-from fake_manager import ACCESS
 
 from components.compose.identifiers import MARK_LABEL, NAMESPACE_LABEL
 from components.remote.engine_api import EngineError
@@ -15,6 +14,7 @@ from components.remote.ssh import PhoneError
 from components.services import leftovers
 from components.services.early_start import EARLY_LABEL
 from components.unrecorded import free_name
+from tests.support.fake_manager import ACCESS
 
 
 class Manager:

@@ -9,11 +9,11 @@ import shutil
 
 import pytest
 import yaml
-from file_trees import facts, write
 
-from tests.lab.support import copies, nas, volume_data
-from tests.lab.support.harness import LOOPBACK
-from tests.lab.support.installing import KEY, laptop, wheel
+from tests.support.file_trees import facts, write
+from tests.support.lab import copies, nas, volume_data
+from tests.support.lab.harness import LOOPBACK
+from tests.support.lab.installing import KEY, laptop, wheel
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 

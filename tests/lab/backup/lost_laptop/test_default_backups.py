@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.lab.support import copies, own_name, small_swarm
+from tests.support.lab import copies, own_name, small_swarm
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
 

@@ -4,10 +4,10 @@ import shutil
 
 import pytest
 
-from tests.lab.support import real_programs
-from tests.lab.support.harness import BACKUP_PASSPHRASE
-from tests.lab.support.https import CATALOGUE, container
-from tests.lab.support.installing import KEY, laptop, wheel
+from tests.support.lab import real_programs
+from tests.support.lab.harness import BACKUP_PASSPHRASE
+from tests.support.lab.https import CATALOGUE, container
+from tests.support.lab.installing import KEY, laptop, wheel
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1), pytest.mark.promise("lost-laptop")]
 

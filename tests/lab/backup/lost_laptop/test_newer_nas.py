@@ -11,11 +11,11 @@ import shutil
 
 import pytest
 import yaml
-from file_trees import write
 
-from tests.lab.support import copies, nas, orders
-from tests.lab.support.harness import BACKUP_PASSPHRASE
-from tests.lab.support.installing import KEY, laptop, wheel
+from tests.support.file_trees import write
+from tests.support.lab import copies, nas, orders
+from tests.support.lab.harness import BACKUP_PASSPHRASE
+from tests.support.lab.installing import KEY, laptop, wheel
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 

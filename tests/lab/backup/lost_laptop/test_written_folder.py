@@ -2,10 +2,10 @@
 
 import pytest
 import yaml
-from file_trees import write
 
-from tests.lab.support import copies, nas
-from tests.lab.support.harness import ROOT, Lab
+from tests.support.file_trees import write
+from tests.support.lab import copies, nas
+from tests.support.lab.harness import ROOT, Lab
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1), pytest.mark.promise("written-folders")]
 

@@ -5,10 +5,10 @@ phone-4 is no member. It is for scenarios that lose the only phone of a lab.
 
 import pytest
 
-from tests.lab.support import copies, orders, small_swarm, volume_data
-from tests.lab.support.harness import Lab
-from tests.lab.support.lost_images import LostImages
-from tests.lab.support.shared_lab import shared
+from tests.support.lab import copies, orders, small_swarm, volume_data
+from tests.support.lab.harness import Lab
+from tests.support.lab.lost_images import LostImages
+from tests.support.lab.shared_lab import shared
 
 SPARE = "phone-4"
 

@@ -5,15 +5,15 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from types import SimpleNamespace
 
-import file_trees
 import pytest
 
-from tests.lab.support import built_images, copies, lost_images, small_swarm, volume_data
-from tests.lab.support.copies import HOLDER, KEEPER, MOVED, VOLUME, note, write
-from tests.lab.support.harness import BACKUP_PASSPHRASE, command_lines, wait_for
-from tests.lab.support.orders import DATABASE, STORAGE, order, orders
-from tests.lab.support.power import FAULTS
-from tests.lab.support.shared_lab import change_settings
+from tests.support import file_trees
+from tests.support.lab import built_images, copies, lost_images, small_swarm, volume_data
+from tests.support.lab.copies import HOLDER, KEEPER, MOVED, VOLUME, note, write
+from tests.support.lab.harness import BACKUP_PASSPHRASE, command_lines, wait_for
+from tests.support.lab.orders import DATABASE, STORAGE, order, orders
+from tests.support.lab.power import FAULTS
+from tests.support.lab.shared_lab import change_settings
 
 CHANGES = """for number in $(seq 1000); do
   [ ! -e /run/enough ] || break

@@ -2,10 +2,10 @@
 
 import pytest
 
-from tests.lab.support import copies
-from tests.lab.support.copies import COPIES_DIR, HOLDER, KEEPER, KEPT, PASSWORD
-from tests.lab.support.harness import LOOPBACK, command_lines
-from tests.lab.support.orders import CUSTOMER, DATABASE, STORAGE, order, orders
+from tests.support.lab import copies
+from tests.support.lab.copies import COPIES_DIR, HOLDER, KEEPER, KEPT, PASSWORD
+from tests.support.lab.harness import LOOPBACK, command_lines
+from tests.support.lab.orders import CUSTOMER, DATABASE, STORAGE, order, orders
 
 
 @pytest.mark.promise("copies")

@@ -8,8 +8,8 @@ from contextlib import ExitStack, contextmanager
 import pytest
 
 from components.remote import shell
-from tests.lab.support import phones
-from tests.lab.support.copies import (
+from tests.support.lab import phones
+from tests.support.lab.copies import (
     BESIDE,
     BOTH,
     COPIES_DIR,
@@ -28,10 +28,10 @@ from tests.lab.support.copies import (
     restore,
     write,
 )
-from tests.lab.support.harness import wait_for
-from tests.lab.support.orders import CONTAINER, DATABASE, STORAGE
-from tests.lab.support.power import FAULTS
-from tests.lab.support.volume_data import VOLUMES
+from tests.support.lab.harness import wait_for
+from tests.support.lab.orders import CONTAINER, DATABASE, STORAGE
+from tests.support.lab.power import FAULTS
+from tests.support.lab.volume_data import VOLUMES
 
 pytestmark = pytest.mark.slow
 

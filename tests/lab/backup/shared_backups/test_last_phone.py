@@ -1,12 +1,12 @@
 """A phone dies with its volume, and the last phone of the lab restores the copy that it keeps."""
 
 import pytest
-from file_trees import facts, write
 
-from tests.lab.support import copies, volume_data
-from tests.lab.support.copies import HOLDER, KEEPER
-from tests.lab.support.orders import DATABASE, STORAGE, order, orders
-from tests.lab.support.shared_lab import change_settings
+from tests.support.file_trees import facts, write
+from tests.support.lab import copies, volume_data
+from tests.support.lab.copies import HOLDER, KEEPER
+from tests.support.lab.orders import DATABASE, STORAGE, order, orders
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -6,12 +6,12 @@ import shutil
 import subprocess
 
 import pytest
-from file_trees import awkward, facts, write
 
-from tests.lab.support import copies, nas, phones, volume_data
-from tests.lab.support.harness import LOOPBACK, wait_for
-from tests.lab.support.nas import NAMES, SERVER, SFTP, on_server
-from tests.lab.support.shared_lab import change_settings
+from tests.support.file_trees import awkward, facts, write
+from tests.support.lab import copies, nas, phones, volume_data
+from tests.support.lab.harness import LOOPBACK, wait_for
+from tests.support.lab.nas import NAMES, SERVER, SFTP, on_server
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -4,9 +4,9 @@ import shutil
 
 import pytest
 
-from tests.lab.support import copies, released, small_swarm, volume_data
-from tests.lab.support.lost_images import versions
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import copies, released, small_swarm, volume_data
+from tests.support.lab.lost_images import versions
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -16,9 +16,9 @@ from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.images import build
 from cloudlet.simulator.images.needed import CADDY
 from cloudlet.simulator.template_images import miniflux
-from tests.lab.support.harness import ROOT, wait_for
-from tests.lab.support.https import FILES, LAPTOP
-from tests.lab.support.installing import wheel, with_our_packages
+from tests.support.lab.harness import ROOT, wait_for
+from tests.support.lab.https import FILES, LAPTOP
+from tests.support.lab.installing import wheel, with_our_packages
 
 pytestmark = pytest.mark.slow
 

@@ -6,10 +6,10 @@ import socket
 import pytest
 
 from cloudlet.operations.lifecycle.summary import summary
-from tests.lab.support import real_programs
-from tests.lab.support.harness import wait_for
-from tests.lab.support.https import Visitor, container, make_authority, phones_of
-from tests.lab.support.recommended import VISITS
+from tests.support.lab import real_programs
+from tests.support.lab.harness import wait_for
+from tests.support.lab.https import Visitor, container, make_authority, phones_of
+from tests.support.lab.recommended import VISITS
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
 

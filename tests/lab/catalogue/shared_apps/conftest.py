@@ -1,6 +1,6 @@
 """One phone without stacks. Its scenarios run one at a time, so they may publish the same ports."""
 
-from tests.lab.support.shared_lab import shared
+from tests.support.lab.shared_lab import shared
 
 
 def deploy(lab):

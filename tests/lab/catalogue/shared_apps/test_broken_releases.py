@@ -7,11 +7,11 @@ from contextlib import contextmanager
 
 import pytest
 
-from tests.lab.support import real_programs
-from tests.lab.support.flask_app import SYNTAX_ERROR, FlaskApp
-from tests.lab.support.harness import wait_for
-from tests.lab.support.https import make_authority
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import real_programs
+from tests.support.lab.flask_app import SYNTAX_ERROR, FlaskApp
+from tests.support.lab.harness import wait_for
+from tests.support.lab.https import make_authority
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -6,10 +6,10 @@ import re
 import pytest
 
 from cloudlet.operations.lifecycle.summary import summary
-from tests.lab.support import real_programs
-from tests.lab.support.harness import wait_for
-from tests.lab.support.https import CATALOGUE, Visitor, make_authority
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import real_programs
+from tests.support.lab.harness import wait_for
+from tests.support.lab.https import CATALOGUE, Visitor, make_authority
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -10,14 +10,14 @@ from pathlib import Path
 
 import pytest
 import yaml
-from file_trees import NAMES, awkward, facts, write
 
 from bench import network
 from cloudlet.simulator.docker import DockerCli
 from components.remote import shell
 from components.storage.files import on_phone
-from tests.lab.support.harness import NAME, ROOT, LabNames, wait_for
-from tests.lab.support.volume_data import VOLUMES
+from tests.support.file_trees import NAMES, awkward, facts, write
+from tests.support.lab.harness import NAME, ROOT, LabNames, wait_for
+from tests.support.lab.volume_data import VOLUMES
 
 pytestmark = pytest.mark.slow
 

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from tests.lab.support import versioned_app as app
-from tests.lab.support.own_app import PHONE, OwnApp
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import versioned_app as app
+from tests.support.lab.own_app import PHONE, OwnApp
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -8,12 +8,12 @@ from types import SimpleNamespace
 
 import pytest
 import yaml
-from compose_app import chosen
 
-from tests.lab.support import sqlite_app as app
-from tests.lab.support.harness import wait_for
-from tests.lab.support.shared_lab import change_settings
-from tests.lab.support.versioned_app import VOLUMES, new_repository, set_aside
+from tests.support.compose_app import chosen
+from tests.support.lab import sqlite_app as app
+from tests.support.lab.harness import wait_for
+from tests.support.lab.shared_lab import change_settings
+from tests.support.lab.versioned_app import VOLUMES, new_repository, set_aside
 
 pytestmark = pytest.mark.slow
 

@@ -5,15 +5,15 @@ import shutil
 
 import pytest
 import yaml
-from file_trees import write
 
 from bench.site import write_site
 from cloudlet.simulator.topology import SimulatedLab
 from load_test.owner.releases import publish
-from tests.lab.support.daily_stack import problems
-from tests.lab.support.harness import NAME, wait_for
-from tests.lab.support.https import container
-from tests.lab.support.versioned_app import new_repository
+from tests.support.file_trees import write
+from tests.support.lab.daily_stack import problems
+from tests.support.lab.harness import NAME, wait_for
+from tests.support.lab.https import container
+from tests.support.lab.versioned_app import new_repository
 
 pytestmark = pytest.mark.slow
 

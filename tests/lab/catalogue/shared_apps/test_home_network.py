@@ -7,10 +7,10 @@ import pytest
 from cloudlet.simulator.arguments import closed_dns
 from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.images import build
-from tests.lab.support import real_programs
-from tests.lab.support.harness import NAME, wait_for
-from tests.lab.support.https import ADDRESS, NAMES, container, make_authority
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import real_programs
+from tests.support.lab.harness import NAME, wait_for
+from tests.support.lab.https import ADDRESS, NAMES, container, make_authority
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

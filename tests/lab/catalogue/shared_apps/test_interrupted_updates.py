@@ -4,12 +4,12 @@ import os
 
 import pytest
 
-from tests.lab.support import power
-from tests.lab.support import versioned_app as app
-from tests.lab.support.daily_stack import problems
-from tests.lab.support.harness import wait_for
-from tests.lab.support.own_app import PHONE, OwnApp
-from tests.lab.support.protected_stack import read
+from tests.support.lab import power
+from tests.support.lab import versioned_app as app
+from tests.support.lab.daily_stack import problems
+from tests.support.lab.harness import wait_for
+from tests.support.lab.own_app import PHONE, OwnApp
+from tests.support.lab.protected_stack import read
 
 pytestmark = pytest.mark.slow
 

@@ -2,10 +2,10 @@
 
 import pytest
 import yaml
-from file_trees import write
 
-from tests.lab.support import released
-from tests.lab.support.https import container
+from tests.support.file_trees import write
+from tests.support.lab import released
+from tests.support.lab.https import container
 
 pytestmark = pytest.mark.slow
 

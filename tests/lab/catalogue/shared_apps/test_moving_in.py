@@ -14,13 +14,13 @@ from pathlib import Path
 
 import pytest
 import yaml
-from file_trees import awkward, facts, write
 
-from tests.lab.support import compose_runs
-from tests.lab.support import sqlite_app as app
-from tests.lab.support.harness import LOOPBACK, NAME, wait_for
-from tests.lab.support.https import container
-from tests.lab.support.versioned_app import VOLUMES, new_repository, set_aside
+from tests.support.file_trees import awkward, facts, write
+from tests.support.lab import compose_runs
+from tests.support.lab import sqlite_app as app
+from tests.support.lab.harness import LOOPBACK, NAME, wait_for
+from tests.support.lab.https import container
+from tests.support.lab.versioned_app import VOLUMES, new_repository, set_aside
 
 pytestmark = pytest.mark.slow
 

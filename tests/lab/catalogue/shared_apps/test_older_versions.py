@@ -2,10 +2,10 @@
 
 import pytest
 
-from tests.lab.support import versioned_app as app
-from tests.lab.support.harness import wait_for
-from tests.lab.support.next_steps import follow
-from tests.lab.support.own_app import PHONE, OwnApp
+from tests.support.lab import versioned_app as app
+from tests.support.lab.harness import wait_for
+from tests.support.lab.next_steps import follow
+from tests.support.lab.own_app import PHONE, OwnApp
 
 pytestmark = pytest.mark.slow
 

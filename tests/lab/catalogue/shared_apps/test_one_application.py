@@ -4,8 +4,8 @@ import shutil
 
 import pytest
 
-from tests.lab.support import built_images
-from tests.lab.support.harness import http
+from tests.support.lab import built_images
+from tests.support.lab.harness import http
 
 COMPOSE = """
 services:

@@ -2,10 +2,10 @@
 
 import pytest
 
-from tests.lab.support.harness import wait_for
-from tests.lab.support.https import CATALOGUE, make_authority, reaches
-from tests.lab.support.shared_lab import change_settings
-from tests.lab.support.small_swarm import PAGE_IN_VOLUME
+from tests.support.lab.harness import wait_for
+from tests.support.lab.https import CATALOGUE, make_authority, reaches
+from tests.support.lab.shared_lab import change_settings
+from tests.support.lab.small_swarm import PAGE_IN_VOLUME
 
 pytestmark = pytest.mark.ci
 

@@ -5,7 +5,7 @@ import time
 import pytest
 import yaml
 
-from tests.lab.support import self_repair
+from tests.support.lab import self_repair
 
 pytestmark = pytest.mark.slow
 

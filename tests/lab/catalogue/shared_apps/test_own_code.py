@@ -8,10 +8,10 @@ from contextlib import contextmanager
 
 import pytest
 
-from tests.lab.support import built_images, real_programs
-from tests.lab.support.harness import ROOT, wait_for
-from tests.lab.support.https import container, make_authority
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import built_images, real_programs
+from tests.support.lab.harness import ROOT, wait_for
+from tests.support.lab.https import container, make_authority
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

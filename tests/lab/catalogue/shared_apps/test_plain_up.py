@@ -5,10 +5,10 @@ import re
 
 import pytest
 
-from tests.lab.support import versioned_app as app
-from tests.lab.support.daily_stack import problems
-from tests.lab.support.own_app import PHONE, OwnApp
-from tests.lab.support.shared_lab import OwnStack
+from tests.support.lab import versioned_app as app
+from tests.support.lab.daily_stack import problems
+from tests.support.lab.own_app import PHONE, OwnApp
+from tests.support.lab.shared_lab import OwnStack
 
 MIGRATED = ["2:ada", "2:bob", "2:zoe"]
 IDLE = {"image": "busybox:1", "command": "sleep 1d", "init": True}

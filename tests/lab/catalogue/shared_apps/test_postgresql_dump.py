@@ -6,7 +6,7 @@ import subprocess
 import pytest
 import yaml
 
-from tests.lab.support.harness import ROOT, wait_for
+from tests.support.lab.harness import ROOT, wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -11,11 +11,11 @@ from playwright.sync_api import sync_playwright
 from cloudlet.simulator import registry
 from cloudlet.simulator.docker import DockerCli
 from cloudlet.simulator.images import build as build_images
-from tests.lab.support import built_images, real_programs, versioned_app
-from tests.lab.support.harness import LOOPBACK, NAME, LabNames, http, wait_for
-from tests.lab.support.https import container
-from tests.lab.support.own_app import start_without_lock_file
-from tests.lab.support.versioned_app import update
+from tests.support.lab import built_images, real_programs, versioned_app
+from tests.support.lab.harness import LOOPBACK, NAME, LabNames, http, wait_for
+from tests.support.lab.https import container
+from tests.support.lab.own_app import start_without_lock_file
+from tests.support.lab.versioned_app import update
 
 pytestmark = pytest.mark.slow
 

@@ -8,11 +8,11 @@ import pytest
 from cloudlet.simulator import registry
 from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.images import IMAGES, build
-from tests.lab.support import built_images, versioned_app
-from tests.lab.support.harness import NAME, LabNames, wait_for
-from tests.lab.support.https import container
-from tests.lab.support.own_app import PHONE, start_without_lock_file
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import built_images, versioned_app
+from tests.support.lab.harness import NAME, LabNames, wait_for
+from tests.support.lab.https import container
+from tests.support.lab.own_app import PHONE, start_without_lock_file
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -3,9 +3,9 @@
 import pytest
 import yaml
 
-from tests.advised import advised, arguments
-from tests.lab.support.shared_lab import change_settings
-from tests.lab.support.versioned_app import VOLUMES
+from tests.support.advised import advised, arguments
+from tests.support.lab.shared_lab import change_settings
+from tests.support.lab.versioned_app import VOLUMES
 
 pytestmark = pytest.mark.slow
 

@@ -5,10 +5,10 @@ import time
 
 import pytest
 
-from tests.lab.support import advice, versioned_app
-from tests.lab.support.harness import wait_for
-from tests.lab.support.own_app import OwnApp
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import advice, versioned_app
+from tests.support.lab.harness import wait_for
+from tests.support.lab.own_app import OwnApp
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

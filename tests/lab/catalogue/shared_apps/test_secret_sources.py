@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.lab.support.shared_lab import OwnStack
+from tests.support.lab.shared_lab import OwnStack
 
 SERVICE = """
 services:

@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.lab.support.daily_stack import becomes_well, problems
-from tests.lab.support.https import container
+from tests.support.lab.daily_stack import becomes_well, problems
+from tests.support.lab.https import container
 
 pytestmark = pytest.mark.slow
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.lab.support.https import make_authority
-from tests.lab.support.shared_lab import change_settings
-from tests.lab.support.small_swarm import PAGE_IN_VOLUME
+from tests.support.lab.https import make_authority
+from tests.support.lab.shared_lab import change_settings
+from tests.support.lab.small_swarm import PAGE_IN_VOLUME
 
 pytestmark = pytest.mark.slow
 

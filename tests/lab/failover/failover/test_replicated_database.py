@@ -15,9 +15,9 @@ from itertools import pairwise
 
 import pytest
 
-from tests.lab.support import built_images
-from tests.lab.support.harness import NAME, ROOT, Lab, coffee, http, wait_for
-from tests.lab.support.power import FAULTS
+from tests.support.lab import built_images
+from tests.support.lab.harness import NAME, ROOT, Lab, coffee, http, wait_for
+from tests.support.lab.power import FAULTS
 
 pytestmark = pytest.mark.slow
 

@@ -1,11 +1,11 @@
-"""Four phones with short failover timers. support/failover_lab.py has their stacks."""
+"""Four phones with short failover timers. tests/support/lab/failover_lab.py has their stacks."""
 
 import pytest
 
-from tests.lab.support import failover_lab, own_name
-from tests.lab.support.harness import KINDS
-from tests.lab.support.marker_stack import TICK, WORKER
-from tests.lab.support.shared_lab import shared
+from tests.support.lab import failover_lab, own_name
+from tests.support.lab.harness import KINDS
+from tests.support.lab.marker_stack import TICK, WORKER
+from tests.support.lab.shared_lab import shared
 
 # Not dev, because a scenario runs `cloudlet up`.
 STACK = "home"

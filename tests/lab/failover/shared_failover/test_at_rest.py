@@ -6,8 +6,8 @@ import pytest
 
 from bench.failover import memory_megabytes
 from components.remote.shell import parse_facts
-from tests.lab.support.harness import wait_for
-from tests.lab.support.marker_stack import (
+from tests.support.lab.harness import wait_for
+from tests.support.lab.marker_stack import (
     PERIOD,
     PROGRAM,
     TICK,
@@ -20,7 +20,7 @@ from tests.lab.support.marker_stack import (
     write,
     write_to_both,
 )
-from tests.lab.support.protected_stack import FAULTS
+from tests.support.lab.protected_stack import FAULTS
 
 pytestmark = pytest.mark.slow
 

@@ -4,9 +4,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.lab.support import failover_lab
-from tests.lab.support.failover_lab import MANAGERS, ON_MANAGERS
-from tests.lab.support.marker_stack import (
+from tests.support.lab import failover_lab
+from tests.support.lab.failover_lab import MANAGERS, ON_MANAGERS
+from tests.support.lab.marker_stack import (
     PROGRAM,
     WORKER,
     await_standby,
@@ -16,7 +16,7 @@ from tests.lab.support.marker_stack import (
     until,
     write,
 )
-from tests.lab.support.protected_stack import read
+from tests.support.lab.protected_stack import read
 
 pytestmark = pytest.mark.slow
 

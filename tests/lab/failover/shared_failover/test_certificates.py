@@ -6,8 +6,8 @@ import pytest
 from cryptography import x509
 
 from components.storage.backups import scheduled_backups
-from tests.lab.support import marker_stack, small_swarm
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import marker_stack, small_swarm
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -5,10 +5,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.lab.support import failover_lab
-from tests.lab.support.failover_lab import set_protected
-from tests.lab.support.marker_stack import await_standby, markers, refused, service, write
-from tests.lab.support.protected_stack import VOLUMES, read
+from tests.support.lab import failover_lab
+from tests.support.lab.failover_lab import set_protected
+from tests.support.lab.marker_stack import await_standby, markers, refused, service, write
+from tests.support.lab.protected_stack import VOLUMES, read
 
 pytestmark = pytest.mark.slow
 

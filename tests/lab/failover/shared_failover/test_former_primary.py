@@ -8,10 +8,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.lab.support import failover_lab, marker_stack
-from tests.lab.support.daily_stack import becomes_well
-from tests.lab.support.failover_lab import make_primary, set_aside
-from tests.lab.support.marker_stack import (
+from tests.support.lab import failover_lab, marker_stack
+from tests.support.lab.daily_stack import becomes_well
+from tests.support.lab.failover_lab import make_primary, set_aside
+from tests.support.lab.marker_stack import (
     PERIOD,
     VOLUME,
     WORKER,
@@ -24,7 +24,7 @@ from tests.lab.support.marker_stack import (
     write,
     write_to_both,
 )
-from tests.lab.support.protected_stack import VOLUMES, read
+from tests.support.lab.protected_stack import VOLUMES, read
 
 pytestmark = pytest.mark.slow
 

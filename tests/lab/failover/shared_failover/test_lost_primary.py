@@ -6,15 +6,15 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.lab.support import advice, marker_stack
-from tests.lab.support.failover_lab import (
+from tests.support.lab import advice, marker_stack
+from tests.support.lab.failover_lab import (
     ON_MANAGERS,
     make_primary,
     only_on,
     set_protected,
     set_stack,
 )
-from tests.lab.support.marker_stack import (
+from tests.support.lab.marker_stack import (
     PROGRAM,
     WORKER,
     await_standby,
@@ -27,7 +27,7 @@ from tests.lab.support.marker_stack import (
     until,
     write,
 )
-from tests.lab.support.protected_stack import read
+from tests.support.lab.protected_stack import read
 
 pytestmark = pytest.mark.slow
 

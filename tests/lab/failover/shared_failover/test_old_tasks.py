@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.lab.support import marker_stack
-from tests.lab.support.failover_lab import make_primary
-from tests.lab.support.marker_stack import VOLUME, WORKER, containers, markers, serving, until
+from tests.support.lab import marker_stack
+from tests.support.lab.failover_lab import make_primary
+from tests.support.lab.marker_stack import VOLUME, WORKER, containers, markers, serving, until
 
 pytestmark = pytest.mark.slow
 

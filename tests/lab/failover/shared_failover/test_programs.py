@@ -4,11 +4,11 @@ from contextlib import ExitStack, contextmanager
 
 import pytest
 
-from tests.lab.support import advice
-from tests.lab.support.daily_stack import becomes_well
-from tests.lab.support.failover_lab import without_fence
-from tests.lab.support.harness import wait_for
-from tests.lab.support.marker_stack import (
+from tests.support.lab import advice
+from tests.support.lab.daily_stack import becomes_well
+from tests.support.lab.failover_lab import without_fence
+from tests.support.lab.harness import wait_for
+from tests.support.lab.marker_stack import (
     PERIOD,
     PROGRAM,
     await_standby,
@@ -17,7 +17,7 @@ from tests.lab.support.marker_stack import (
     switch_service,
     until,
 )
-from tests.lab.support.protected_stack import read
+from tests.support.lab.protected_stack import read
 
 pytestmark = pytest.mark.slow
 

@@ -4,12 +4,12 @@ import shutil
 
 import pytest
 import yaml
-from file_trees import write
 
-from tests.lab.support import versioned_app
-from tests.lab.support.failover_lab import PROTECTED
-from tests.lab.support.marker_stack import await_standby, in_service, serving, until
-from tests.lab.support.shared_lab import change_settings
+from tests.support.file_trees import write
+from tests.support.lab import versioned_app
+from tests.support.lab.failover_lab import PROTECTED
+from tests.support.lab.marker_stack import await_standby, in_service, serving, until
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

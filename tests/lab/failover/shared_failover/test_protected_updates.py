@@ -5,10 +5,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.lab.support import versioned_app as app
-from tests.lab.support.daily_stack import becomes_well
-from tests.lab.support.failover_lab import PROTECTED, only_on, set_aside
-from tests.lab.support.marker_stack import (
+from tests.support.lab import versioned_app as app
+from tests.support.lab.daily_stack import becomes_well
+from tests.support.lab.failover_lab import PROTECTED, only_on, set_aside
+from tests.support.lab.marker_stack import (
     WORKER,
     await_standby,
     in_snapshot,
@@ -16,8 +16,8 @@ from tests.lab.support.marker_stack import (
     switched_off,
     until,
 )
-from tests.lab.support.protected_stack import read
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab.protected_stack import read
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -4,9 +4,9 @@ import re
 
 import pytest
 
-from tests.lab.support import floating_address, marker_stack
-from tests.lab.support.pulumi_lab import apply
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import floating_address, marker_stack
+from tests.support.lab.pulumi_lab import apply
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("unused_ports")]
 

@@ -8,17 +8,11 @@ from datetime import datetime
 
 import pytest
 
-from tests.lab.support import protected_stack
-from tests.lab.support.daily_stack import becomes_well
-from tests.lab.support.failover_lab import (
-    MANAGERS,
-    make_primary,
-    only_on,
-    set_aside,
-    set_protected,
-)
-from tests.lab.support.harness import PHONES
-from tests.lab.support.marker_stack import (
+from tests.support.lab import protected_stack
+from tests.support.lab.daily_stack import becomes_well
+from tests.support.lab.failover_lab import MANAGERS, make_primary, only_on, set_aside, set_protected
+from tests.support.lab.harness import PHONES
+from tests.support.lab.marker_stack import (
     WORKER,
     await_standby,
     markers,
@@ -28,7 +22,7 @@ from tests.lab.support.marker_stack import (
     until,
     write,
 )
-from tests.lab.support.protected_stack import FAULTS, VOLUMES, read
+from tests.support.lab.protected_stack import FAULTS, VOLUMES, read
 
 pytestmark = pytest.mark.slow
 

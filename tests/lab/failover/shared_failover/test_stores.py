@@ -6,10 +6,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.lab.support import advice, busy_postgres, daily_stack
-from tests.lab.support.failover_lab import STORES, only_on, set_aside, set_protected
-from tests.lab.support.harness import wait_for
-from tests.lab.support.marker_stack import (
+from tests.support.lab import advice, busy_postgres, daily_stack
+from tests.support.lab.failover_lab import STORES, only_on, set_aside, set_protected
+from tests.support.lab.harness import wait_for
+from tests.support.lab.marker_stack import (
     WORKER,
     await_standby,
     in_service,
@@ -22,7 +22,7 @@ from tests.lab.support.marker_stack import (
     write,
     write_to_both,
 )
-from tests.lab.support.protected_stack import FAULTS, VOLUMES, read
+from tests.support.lab.protected_stack import FAULTS, VOLUMES, read
 
 pytestmark = pytest.mark.slow
 

@@ -8,11 +8,11 @@ from types import SimpleNamespace
 
 import pytest
 import yaml
-from file_trees import awkward, facts
 
-from tests.lab.support.daily_stack import problems
-from tests.lab.support.failover_lab import PROTECTED
-from tests.lab.support.marker_stack import (
+from tests.support.file_trees import awkward, facts
+from tests.support.lab.daily_stack import problems
+from tests.support.lab.failover_lab import PROTECTED
+from tests.support.lab.marker_stack import (
     await_standby,
     containers,
     in_snapshot,
@@ -22,8 +22,8 @@ from tests.lab.support.marker_stack import (
     until,
     write,
 )
-from tests.lab.support.protected_stack import read
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab.protected_stack import read
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

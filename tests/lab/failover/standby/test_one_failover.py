@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.lab.support import protected_stack, small_swarm, volume_data
-from tests.lab.support.protected_stack import await_standby, pair, poll, read
+from tests.support.lab import protected_stack, small_swarm, volume_data
+from tests.support.lab.protected_stack import await_standby, pair, poll, read
 
 pytestmark = [pytest.mark.ci, pytest.mark.phones(3)]
 

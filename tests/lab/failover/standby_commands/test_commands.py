@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.support import (
+from tests.support.lab import (
     advice,
     database_stack,
     newer_packages,
@@ -15,8 +15,8 @@ from tests.lab.support import (
     small_swarm,
     volume_data,
 )
-from tests.lab.support.harness import PHONES, wait_for
-from tests.lab.support.protected_stack import (
+from tests.support.lab.harness import PHONES, wait_for
+from tests.support.lab.protected_stack import (
     VOLUMES,
     await_standby,
     await_writes,

@@ -8,9 +8,9 @@ from itertools import pairwise
 
 import pytest
 
-from tests.lab.support import protected_stack
-from tests.lab.support.harness import PHONES
-from tests.lab.support.protected_stack import (
+from tests.support.lab import protected_stack
+from tests.support.lab.harness import PHONES
+from tests.support.lab.protected_stack import (
     FAULTS,
     await_recovery,
     await_standby,

@@ -5,8 +5,8 @@ import time
 
 import pytest
 
-from tests.lab.support import protected_stack
-from tests.lab.support.protected_stack import (
+from tests.support.lab import protected_stack
+from tests.support.lab.protected_stack import (
     await_standby,
     await_writes,
     leader,

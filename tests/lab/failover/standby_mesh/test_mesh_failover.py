@@ -9,10 +9,10 @@ from types import SimpleNamespace
 import pytest
 
 from components.storage.failover.program.record import Record
-from tests.lab.support import protected_stack, virtual_pair, virtual_trio
-from tests.lab.support.harness import LOOPBACK, Lab, wait_for
-from tests.lab.support.virtual_pair import on
-from tests.lab.support.virtual_trio import PHONES
+from tests.support.lab import protected_stack, virtual_pair, virtual_trio
+from tests.support.lab.harness import LOOPBACK, Lab, wait_for
+from tests.support.lab.virtual_pair import on
+from tests.support.lab.virtual_trio import PHONES
 
 pytestmark = pytest.mark.slow
 

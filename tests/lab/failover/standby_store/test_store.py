@@ -14,10 +14,10 @@ from hypothesis import Phase, example, given, settings
 from hypothesis import strategies as st
 
 from components.storage.failover import failover_package
-from tests.lab.support import marker_stack, released
-from tests.lab.support.harness import NAME, ROOT, wait_for
-from tests.lab.support.protected_stack import read, record
 from tests.simulation import contract, imitated_rig
+from tests.support.lab import marker_stack, released
+from tests.support.lab.harness import NAME, ROOT, wait_for
+from tests.support.lab.protected_stack import read, record
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 

@@ -7,8 +7,8 @@ import time
 import pytest
 from playwright.sync_api import Error, sync_playwright
 
-from tests.lab.support import built_images, https, protected_stack
-from tests.lab.support.harness import ROOT, wait_for
+from tests.support.lab import built_images, https, protected_stack
+from tests.support.lab.harness import ROOT, wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -2,9 +2,9 @@
 
 import os
 
-from tests.lab.support import built_images, small_swarm
-from tests.lab.support.built_page import HOLDER
-from tests.lab.support.shared_lab import shared
+from tests.support.lab import built_images, small_swarm
+from tests.support.lab.built_page import HOLDER
+from tests.support.lab.shared_lab import shared
 
 
 def deploy(lab):

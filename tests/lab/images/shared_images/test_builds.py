@@ -4,9 +4,9 @@ import re
 
 import pytest
 
-from tests.lab.support import built_images, built_page
-from tests.lab.support.built_page import HOLDER, STACK, Page, registry_on
-from tests.lab.support.deployments import tiny_images
+from tests.support.lab import built_images, built_page
+from tests.support.lab.built_page import HOLDER, STACK, Page, registry_on
+from tests.support.lab.deployments import tiny_images
 
 pytestmark = pytest.mark.slow
 

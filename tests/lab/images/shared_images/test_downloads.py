@@ -6,11 +6,11 @@ import pytest
 import yaml
 
 from components.images.registry_container import CONTAINER
-from tests import registry_3
-from tests.lab.support import built_images
-from tests.lab.support.built_page import HOLDER
-from tests.lab.support.deployments import tiny_images
-from tests.lab.support.harness import NAME, wait_for
+from tests.support import registry_3
+from tests.support.lab import built_images
+from tests.support.lab.built_page import HOLDER
+from tests.support.lab.deployments import tiny_images
+from tests.support.lab.harness import NAME, wait_for
 
 pytestmark = pytest.mark.slow
 

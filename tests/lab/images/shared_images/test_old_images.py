@@ -6,10 +6,10 @@ import pytest
 import yaml
 
 from cloudlet.simulator import registry
-from tests.lab.support.built_page import HOLDER, Page
-from tests.lab.support.deployments import tiny_images
-from tests.lab.support.harness import NAME, LabNames, wait_for
-from tests.lab.support.shared_lab import OwnStack, change_settings
+from tests.support.lab.built_page import HOLDER, Page
+from tests.support.lab.deployments import tiny_images
+from tests.support.lab.harness import NAME, LabNames, wait_for
+from tests.support.lab.shared_lab import OwnStack, change_settings
 
 pytestmark = pytest.mark.slow
 

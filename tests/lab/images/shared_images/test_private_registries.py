@@ -5,10 +5,10 @@ from concurrent.futures import ThreadPoolExecutor
 import bcrypt
 import pytest
 
-from tests.lab.support import deployments
-from tests.lab.support.deployments import tasks_of
-from tests.lab.support.harness import command_lines
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import deployments
+from tests.support.lab.deployments import tasks_of
+from tests.support.lab.harness import command_lines
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -2,10 +2,10 @@
 
 import pytest
 
-from tests.lab.support.built_page import HOLDER, STACK, Page, registry_on
-from tests.lab.support.harness import wait_for
-from tests.lab.support.shared_lab import change_settings
-from tests.lab.support.small_swarm import switch_off
+from tests.support.lab.built_page import HOLDER, STACK, Page, registry_on
+from tests.support.lab.harness import wait_for
+from tests.support.lab.shared_lab import change_settings
+from tests.support.lab.small_swarm import switch_off
 
 pytestmark = pytest.mark.slow
 

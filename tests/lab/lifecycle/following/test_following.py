@@ -13,9 +13,9 @@ from operator import itemgetter
 import pytest
 import yaml
 
-from tests.lab.support import small_swarm
-from tests.lab.support.following import APPS, GUIDE, FollowedLab
-from tests.lab.support.harness import wait_for
+from tests.support.lab import small_swarm
+from tests.support.lab.following import APPS, GUIDE, FollowedLab
+from tests.support.lab.harness import wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.lab.support.installing import ODD_NAME, wheel, with_our_packages
-from tests.lab.support.own_project import Project
+from tests.support.lab.installing import ODD_NAME, wheel, with_our_packages
+from tests.support.lab.own_project import Project
 
 
 @pytest.fixture(scope="module")

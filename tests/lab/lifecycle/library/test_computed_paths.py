@@ -5,10 +5,10 @@ import shutil
 
 import pytest
 
-from tests.lab.support.harness import cloudlet
-from tests.lab.support.installing import ODD_NAME
-from tests.lab.support.own_project import Project, inside, phones
-from tests.lab.support.released import lend_pulumi
+from tests.support.lab.harness import cloudlet
+from tests.support.lab.installing import ODD_NAME
+from tests.support.lab.own_project import Project, inside, phones
+from tests.support.lab.released import lend_pulumi
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 

@@ -5,11 +5,11 @@ import shutil
 
 import pytest
 
-from tests.lab.support import small_disks
-from tests.lab.support import versioned_app as app
-from tests.lab.support.installing import ODD_NAME
-from tests.lab.support.own_project import Team
-from tests.lab.support.released import lend_pulumi
+from tests.support.lab import small_disks
+from tests.support.lab import versioned_app as app
+from tests.support.lab.installing import ODD_NAME
+from tests.support.lab.own_project import Team
+from tests.support.lab.released import lend_pulumi
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 

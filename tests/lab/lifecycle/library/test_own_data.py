@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.lab.support.own_project import inside, phones
-from tests.lab.support.released import lend_pulumi
+from tests.support.lab.own_project import inside, phones
+from tests.support.lab.released import lend_pulumi
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 

@@ -7,10 +7,10 @@ from datetime import UTC, datetime
 import pytest
 
 from components.names import certificates
-from tests import library_example
-from tests.lab.support.harness import wait_for
-from tests.lab.support.own_project import SECRET, inside, login, phones
-from tests.lab.support.released import lend_pulumi
+from tests.support import library_example
+from tests.support.lab.harness import wait_for
+from tests.support.lab.own_project import SECRET, inside, login, phones
+from tests.support.lab.released import lend_pulumi
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
 

@@ -5,9 +5,9 @@ import re
 
 import pytest
 
-from tests import library_example
-from tests.lab.support.harness import wait_for
-from tests.lab.support.own_project import inside, phones
+from tests.support import library_example
+from tests.support.lab.harness import wait_for
+from tests.support.lab.own_project import inside, phones
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
 UP = "up --yes --skip-preview"

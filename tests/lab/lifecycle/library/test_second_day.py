@@ -5,12 +5,12 @@ import shutil
 
 import pytest
 
-from tests import library_example
-from tests.advised import advised
-from tests.lab.support.harness import wait_for
-from tests.lab.support.installing import ODD_NAME
-from tests.lab.support.own_project import SECRET, Team, inside
-from tests.lab.support.released import lend_pulumi
+from tests.support import library_example
+from tests.support.advised import advised
+from tests.support.lab.harness import wait_for
+from tests.support.lab.installing import ODD_NAME
+from tests.support.lab.own_project import SECRET, Team, inside
+from tests.support.lab.released import lend_pulumi
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
 

@@ -3,11 +3,11 @@
 import pytest
 import yaml
 
-from tests import library_example
-from tests.lab.support import copies
-from tests.lab.support.harness import wait_for
-from tests.lab.support.installing import ODD_NAME
-from tests.lab.support.own_project import SECRET, Project, inside, phones
+from tests.support import library_example
+from tests.support.lab import copies
+from tests.support.lab.harness import wait_for
+from tests.support.lab.installing import ODD_NAME
+from tests.support.lab.own_project import SECRET, Project, inside, phones
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
 

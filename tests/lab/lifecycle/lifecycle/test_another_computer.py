@@ -17,7 +17,7 @@ from cloudlet.simulator.topology import SimulatedLab as LabNames
 from cloudlet.simulator.virtual.phone import VirtualPhone
 from cloudlet.simulator.virtual.place import CABLE_PORT
 from components.remote import shell
-from tests.lab.support.harness import LOOPBACK, NAME, ROOT, Lab
+from tests.support.lab.harness import LOOPBACK, NAME, ROOT, Lab
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.lab.support.harness import NAME, ROOT, Lab
+from tests.support.lab.harness import NAME, ROOT, Lab
 
 
 @pytest.mark.promise("preview")

@@ -7,9 +7,9 @@ import subprocess
 
 import pytest
 
-from tests.lab.support import own_name
-from tests.lab.support.harness import ROOT, Lab
-from tests.lab.support.terminal import Terminal
+from tests.support.lab import own_name
+from tests.support.lab.harness import ROOT, Lab
+from tests.support.lab.terminal import Terminal
 
 
 @pytest.mark.ci

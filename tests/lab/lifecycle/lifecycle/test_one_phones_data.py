@@ -3,8 +3,8 @@
 import pytest
 import yaml
 
-from tests.lab.support import own_name, small_swarm
-from tests.lab.support.harness import wait_for
+from tests.support.lab import own_name, small_swarm
+from tests.support.lab.harness import wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.lab.support.harness import Lab
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab.harness import Lab
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.promise("mistakes")
 

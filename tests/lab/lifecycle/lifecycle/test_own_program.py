@@ -10,7 +10,7 @@ import yaml
 
 from cloudlet.pulumi_run.environment import pulumi_environment
 from components.project.layout import current_layout
-from tests.lab.support.harness import ROOT, SECONDS, wait_for
+from tests.support.lab.harness import ROOT, SECONDS, wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.promise("plain-pulumi")]
 

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.support import recipes
-from tests.lab.support.access import cable, documented, listening, logs_in, wifi
-from tests.lab.support.harness import (
+from tests.support.lab import recipes
+from tests.support.lab.access import cable, documented, listening, logs_in, wifi
+from tests.support.lab.harness import (
     LOOPBACK,
     PHONES,
     Lab,
@@ -20,7 +20,7 @@ from tests.lab.support.harness import (
     http,
     wait_for,
 )
-from tests.lab.support.phones import started_at_boot
+from tests.support.lab.phones import started_at_boot
 
 SECRETS = ("my-secure-password", "coffee-for-everyone", "postgres-for-coffee")
 

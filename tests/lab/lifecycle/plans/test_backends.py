@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.lab.support import state_server
-from tests.lab.support.small_project import UP, SmallProject
+from tests.support.lab import state_server
+from tests.support.lab.small_project import UP, SmallProject
 
 pytestmark = pytest.mark.slow
 

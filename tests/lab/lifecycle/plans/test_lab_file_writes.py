@@ -6,8 +6,8 @@ import sys
 
 import pytest
 
-from tests.lab.support.harness import ROOT
-from tests.lab.support.small_project import UP, SmallProject
+from tests.support.lab.harness import ROOT
+from tests.support.lab.small_project import UP, SmallProject
 
 pytestmark = pytest.mark.ci
 ODD = ("TAG: 1.10", "UMASK: 022", "DAY: 2026-01-02", "BIG: 1e3", "FLAG: True")

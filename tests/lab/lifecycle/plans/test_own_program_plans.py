@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.lab.support.git_commits import commit
-from tests.lab.support.old_states import OWN_PROGRAM, SEVENTH
-from tests.lab.support.recorded_project import RecordedProject
+from tests.support.lab.git_commits import commit
+from tests.support.lab.old_states import OWN_PROGRAM, SEVENTH
+from tests.support.lab.recorded_project import RecordedProject
 
 pytestmark = pytest.mark.slow
 ALIAS = 'opts=pulumi.ResourceOptions(aliases=[pulumi.Alias(name="shop")])'

@@ -6,9 +6,9 @@ import re
 import pytest
 
 from cloudlet.operations.plan import comparison
-from tests.lab.support import school_edits
-from tests.lab.support.school import RELEASED, SECRETS, UPGRADED, School
-from tests.lab.support.school_edits import EDITS, creation, live, plan_of, recorded, state_of
+from tests.support.lab import school_edits
+from tests.support.lab.school import RELEASED, SECRETS, UPGRADED, School
+from tests.support.lab.school_edits import EDITS, creation, live, plan_of, recorded, state_of
 
 EXAMPLE = "older_database_and_more_memory"
 

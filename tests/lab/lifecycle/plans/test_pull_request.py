@@ -10,10 +10,10 @@ import pytest
 import yaml
 
 from cloudlet.project import WORKFLOW
-from tests.lab.support import released
-from tests.lab.support.git_commits import commit
-from tests.lab.support.harness import ROOT
-from tests.lab.support.installing import wheel, with_our_packages
+from tests.support.lab import released
+from tests.support.lab.git_commits import commit
+from tests.support.lab.harness import ROOT
+from tests.support.lab.installing import wheel, with_our_packages
 
 pytestmark = pytest.mark.slow
 PASSPHRASE = (ROOT / "lab/passphrase").read_text().strip()

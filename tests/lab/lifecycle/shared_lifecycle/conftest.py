@@ -1,10 +1,10 @@
-"""Three managers with the stacks `shop` and `blog` (support/admins.py)."""
+"""Three managers with the stacks `shop` and `blog` (tests/support/lab/admins.py)."""
 
 import pytest
 
-from tests.lab.support import admins, built_images, own_name, spare_phones
-from tests.lab.support.harness import Lab, command_lines
-from tests.lab.support.shared_lab import shared
+from tests.support.lab import admins, built_images, own_name, spare_phones
+from tests.support.lab.harness import Lab, command_lines
+from tests.support.lab.shared_lab import shared
 
 
 def deploy(lab):

@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.lab.support import released, small_swarm
-from tests.lab.support.admins import listed, tasks
-from tests.lab.support.spare_phones import FIRST as PHONE
+from tests.support.lab import released, small_swarm
+from tests.support.lab.admins import listed, tasks
+from tests.support.lab.spare_phones import FIRST as PHONE
 
 pytestmark = pytest.mark.slow
 

@@ -2,13 +2,13 @@
 
 import pytest
 
-from tests.lab.support import admins
-from tests.lab.support.admins import service_processes, tasks
-from tests.lab.support.copies import COPIES, COPIES_DIR, KEPT
-from tests.lab.support.harness import LOOPBACK, wait_for
-from tests.lab.support.https import ADDRESS
-from tests.lab.support.phones import runs, snapshot, switch
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import admins
+from tests.support.lab.admins import service_processes, tasks
+from tests.support.lab.copies import COPIES, COPIES_DIR, KEPT
+from tests.support.lab.harness import LOOPBACK, wait_for
+from tests.support.lab.https import ADDRESS
+from tests.support.lab.phones import runs, snapshot, switch
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -6,9 +6,9 @@ import signal
 import pytest
 import yaml
 
-from tests.lab.support import admins, own_name, small_swarm
-from tests.lab.support.harness import NAME, wait_for
-from tests.lab.support.spare_phones import FIRST as PHONE
+from tests.support.lab import admins, own_name, small_swarm
+from tests.support.lab.harness import NAME, wait_for
+from tests.support.lab.spare_phones import FIRST as PHONE
 
 pytestmark = pytest.mark.slow
 

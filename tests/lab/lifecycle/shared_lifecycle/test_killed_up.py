@@ -4,9 +4,9 @@ import os
 
 import pytest
 
-from tests.lab.support.admins import assert_matches_its_file
-from tests.lab.support.harness import own_configuration
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab.admins import assert_matches_its_file
+from tests.support.lab.harness import own_configuration
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

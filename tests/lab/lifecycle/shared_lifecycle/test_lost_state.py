@@ -8,8 +8,8 @@ import signal
 
 import pytest
 
-from tests.lab.support import admins
-from tests.lab.support.admins import (
+from tests.support.lab import admins
+from tests.support.lab.admins import (
     KEEPER,
     MARKER,
     OLD_STATE,
@@ -21,7 +21,7 @@ from tests.lab.support.admins import (
     local_processes,
     tasks,
 )
-from tests.lab.support.harness import wait_for
+from tests.support.lab.harness import wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -5,10 +5,10 @@ import shlex
 
 import pytest
 
-from tests.lab.support import admins, deployments, spare_phones
-from tests.lab.support.admins import environment, listed, tasks
-from tests.lab.support.harness import own_configuration, wait_for
-from tests.lab.support.phones import switch
+from tests.support.lab import admins, deployments, spare_phones
+from tests.support.lab.admins import environment, listed, tasks
+from tests.support.lab.harness import own_configuration, wait_for
+from tests.support.lab.phones import switch
 
 pytestmark = pytest.mark.slow
 

@@ -5,8 +5,8 @@ import re
 import pytest
 import yaml
 
-from tests.lab.support.harness import NAME, PLUGIN_ON_PATH, ROOT, cloudlet, own_configuration
-from tests.lab.support.spare_phones import FIRST as PHONE
+from tests.support.lab.harness import NAME, PLUGIN_ON_PATH, ROOT, cloudlet, own_configuration
+from tests.support.lab.spare_phones import FIRST as PHONE
 
 pytestmark = pytest.mark.slow
 

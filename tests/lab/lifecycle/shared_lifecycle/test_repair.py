@@ -4,9 +4,9 @@ import re
 
 import pytest
 
-from tests.lab.support import admins
-from tests.lab.support.admins import service_processes, tasks
-from tests.lab.support.phones import runs, snapshot, switch
+from tests.support.lab import admins
+from tests.support.lab.admins import service_processes, tasks
+from tests.support.lab.phones import runs, snapshot, switch
 
 pytestmark = pytest.mark.slow
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.lab.support.admins import environment
+from tests.support.lab.admins import environment
 
 pytestmark = pytest.mark.slow
 

@@ -7,8 +7,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.lab.support import admins, small_swarm
-from tests.lab.support.admins import (
+from tests.support.lab import admins, small_swarm
+from tests.support.lab.admins import (
     KEEPER,
     OLD_STATE,
     SHOP,
@@ -17,9 +17,9 @@ from tests.lab.support.admins import (
     listed,
     tasks,
 )
-from tests.lab.support.daily_stack import problems
-from tests.lab.support.harness import wait_for
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab.daily_stack import problems
+from tests.support.lab.harness import wait_for
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

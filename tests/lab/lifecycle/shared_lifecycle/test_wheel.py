@@ -7,10 +7,10 @@ from functools import partial
 
 import pytest
 
-from tests.lab.support import small_swarm
-from tests.lab.support.harness import NAME, ROOT
-from tests.lab.support.installing import wheel, with_our_packages
-from tests.lab.support.spare_phones import FIRST as PHONE
+from tests.support.lab import small_swarm
+from tests.support.lab.harness import NAME, ROOT
+from tests.support.lab.installing import wheel, with_our_packages
+from tests.support.lab.spare_phones import FIRST as PHONE
 
 pytestmark = pytest.mark.promise("wheel")
 

@@ -1,11 +1,11 @@
-"""A manager and a worker (support/pulumi_lab.py), deployed from a plan of a different computer."""
+"""A manager and a worker (see pulumi_lab.py), deployed from a plan of a different computer."""
 
 import tempfile
 from pathlib import Path
 
-from tests.lab.support import built_images, own_name, pulumi_lab
-from tests.lab.support.https import make_authority
-from tests.lab.support.shared_lab import shared
+from tests.support.lab import built_images, own_name, pulumi_lab
+from tests.support.lab.https import make_authority
+from tests.support.lab.shared_lab import shared
 
 
 def deploy(lab):

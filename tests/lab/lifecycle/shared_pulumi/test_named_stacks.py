@@ -6,10 +6,10 @@ from contextlib import contextmanager
 import pytest
 import yaml
 
-from tests.lab.support import pulumi_lab
-from tests.lab.support.admins import listed, tasks
-from tests.lab.support.pulumi_lab import WORKER, write_stack
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import pulumi_lab
+from tests.support.lab.admins import listed, tasks
+from tests.support.lab.pulumi_lab import WORKER, write_stack
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -4,9 +4,9 @@ import re
 
 import pytest
 
-from tests.lab.support.admins import environment, tasks
-from tests.lab.support.pulumi_lab import APP, WORKER, Clone, apply, resources, write_stack
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab.admins import environment, tasks
+from tests.support.lab.pulumi_lab import APP, WORKER, Clone, apply, resources, write_stack
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -4,10 +4,10 @@ import shutil
 
 import pytest
 
-from tests.lab.support import admins, pulumi_lab, released, state_server
-from tests.lab.support.harness import ROOT
-from tests.lab.support.pulumi_lab import STACK
-from tests.lab.support.small_project import shell
+from tests.support.lab import admins, pulumi_lab, released, state_server
+from tests.support.lab.harness import ROOT
+from tests.support.lab.pulumi_lab import STACK
+from tests.support.lab.small_project import shell
 
 pytestmark = pytest.mark.slow
 

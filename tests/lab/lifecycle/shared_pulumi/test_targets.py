@@ -4,10 +4,10 @@ import re
 
 import pytest
 
-from tests.lab.support import pulumi_lab
-from tests.lab.support.admins import listed, tasks
-from tests.lab.support.pulumi_lab import WORKER, Clone, replace, resources
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import pulumi_lab
+from tests.support.lab.admins import listed, tasks
+from tests.support.lab.pulumi_lab import WORKER, Clone, replace, resources
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

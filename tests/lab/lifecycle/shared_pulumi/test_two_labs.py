@@ -6,10 +6,10 @@ import shutil
 import pytest
 
 from components.state import state_edits
-from tests.lab.support import admins, own_name, pulumi_lab
-from tests.lab.support.admins import at_terminal, tasks
-from tests.lab.support.harness import Lab
-from tests.lab.support.pulumi_lab import STACK, WORKER
+from tests.support.lab import admins, own_name, pulumi_lab
+from tests.support.lab.admins import at_terminal, tasks
+from tests.support.lab.harness import Lab
+from tests.support.lab.pulumi_lab import STACK, WORKER
 
 pytestmark = pytest.mark.slow
 

@@ -5,9 +5,9 @@ import re
 import pytest
 import yaml
 
-from tests.lab.support import own_name, small_swarm
-from tests.lab.support.harness import http, wait_for
-from tests.lab.support.phones import docker_inventory, snapshot
+from tests.support.lab import own_name, small_swarm
+from tests.support.lab.harness import http, wait_for
+from tests.support.lab.phones import docker_inventory, snapshot
 
 pytestmark = pytest.mark.phones(3)
 

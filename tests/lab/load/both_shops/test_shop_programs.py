@@ -17,9 +17,9 @@ from cloudlet.simulator.images.catalogue import GOLANG, Image
 from cloudlet.simulator.registry import mirror_name
 from components.images.builds.builder import Buildah, BuildRequest, TunnelPorts
 from load_test.shop import ask, is_original
-from tests.lab.support import built_images, shops
-from tests.lab.support.harness import wait_for
-from tests.lab.support.shops import (
+from tests.support.lab import built_images, shops
+from tests.support.lab.harness import wait_for
+from tests.support.lab.shops import (
     ORIGINAL,
     OURS,
     PREFIX,

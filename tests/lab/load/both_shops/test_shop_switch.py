@@ -12,9 +12,9 @@ import yaml
 
 from cloudlet.simulator import registry
 from cloudlet.simulator.docker import DockerCli
-from tests.lab.support import built_images, shops
-from tests.lab.support.harness import LOOPBACK, NAME, Lab, LabNames
-from tests.lab.support.shops import ORIGINAL, OURS, PROGRAMS, Customer
+from tests.support.lab import built_images, shops
+from tests.support.lab.harness import LOOPBACK, NAME, Lab, LabNames
+from tests.support.lab.shops import ORIGINAL, OURS, PROGRAMS, Customer
 
 pytestmark = pytest.mark.slow
 

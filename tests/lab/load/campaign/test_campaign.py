@@ -8,8 +8,8 @@ import pytest
 
 from cloudlet.operations.pulumi_cli import PulumiStack
 from load_test.campaign_lab import CampaignLab
-from tests.lab.support.harness import KINDS, NAME, PHONES, Lab, wait_for
-from tests.lab.support.power import FAULTS
+from tests.support.lab.harness import KINDS, NAME, PHONES, Lab, wait_for
+from tests.support.lab.power import FAULTS
 
 pytestmark = pytest.mark.slow
 

@@ -24,9 +24,9 @@ from load_test import record
 from load_test.accounting import book
 from load_test.run import Load, locust
 from load_test.shop import ask
-from tests.lab.support.deployments import tiny_images
-from tests.lab.support.harness import LOOPBACK, NAME, PHONES, Lab, python_on
-from tests.lab.support.power import FAULTS
+from tests.support.lab.deployments import tiny_images
+from tests.support.lab.harness import LOOPBACK, NAME, PHONES, Lab, python_on
+from tests.support.lab.power import FAULTS
 
 pytestmark = pytest.mark.slow
 

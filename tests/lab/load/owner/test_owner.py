@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.support.harness import NAME, ROOT, cloudlet
+from tests.support.lab.harness import NAME, ROOT, cloudlet
 
 pytestmark = pytest.mark.slow
 

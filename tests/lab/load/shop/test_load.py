@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.support import built_images, small_swarm
-from tests.lab.support.harness import NAME, ROOT, Lab, LabNames, own_configuration
+from tests.support.lab import built_images, small_swarm
+from tests.support.lab.harness import NAME, ROOT, Lab, LabNames, own_configuration
 
 pytestmark = pytest.mark.slow
 

@@ -9,8 +9,8 @@ from dataclasses import replace
 
 import pytest
 
-from tests.lab.support import copies, recipes, small_swarm
-from tests.lab.support.harness import NAME, ROOT, Lab, own_configuration, wait_for
+from tests.support.lab import copies, recipes, small_swarm
+from tests.support.lab.harness import NAME, ROOT, Lab, own_configuration, wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
 

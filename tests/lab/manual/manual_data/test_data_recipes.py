@@ -7,10 +7,10 @@ from dataclasses import replace
 
 import pytest
 
-from tests.lab.support import recipes, small_swarm
-from tests.lab.support import versioned_app as app
-from tests.lab.support.harness import NAME
-from tests.lab.support.small_swarm import KEEPER
+from tests.support.lab import recipes, small_swarm
+from tests.support.lab import versioned_app as app
+from tests.support.lab.harness import NAME
+from tests.support.lab.small_swarm import KEEPER
 
 pytestmark = [pytest.mark.slow, pytest.mark.promise("recipes")]
 

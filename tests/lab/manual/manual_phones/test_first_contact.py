@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.lab.support import recipes
-from tests.lab.support.harness import NAME, PHONES, ROOT, Lab, own_configuration
+from tests.support.lab import recipes
+from tests.support.lab.harness import NAME, PHONES, ROOT, Lab, own_configuration
 
 
 @pytest.mark.slow

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.lab.support import recipes
+from tests.support.lab import recipes
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("removed_at_the_end")]
 

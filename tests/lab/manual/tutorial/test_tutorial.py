@@ -12,9 +12,9 @@ from contextlib import contextmanager
 import pytest
 import yaml
 
-from tests.lab.support import real_programs, recipes
-from tests.lab.support.access import cable, logs_in
-from tests.lab.support.harness import (
+from tests.support.lab import real_programs, recipes
+from tests.support.lab.access import cable, logs_in
+from tests.support.lab.harness import (
     NAME,
     PLUGIN_ON_PATH,
     ROOT,
@@ -22,8 +22,8 @@ from tests.lab.support.harness import (
     own_configuration,
     wait_for,
 )
-from tests.lab.support.https import CATALOGUE, NAMES, Visitor
-from tests.lab.support.terminal import running
+from tests.support.lab.https import CATALOGUE, NAMES, Visitor
+from tests.support.lab.terminal import running
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1), pytest.mark.promise("tutorial")]
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.lab.support import monitoring, self_repair, watched_lab
-from tests.lab.support.advice import follow
-from tests.lab.support.shared_lab import shared
+from tests.support.lab import monitoring, self_repair, watched_lab
+from tests.support.lab.advice import follow
+from tests.support.lab.shared_lab import shared
 
 
 def deploy(lab):

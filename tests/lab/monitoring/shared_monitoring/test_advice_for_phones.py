@@ -5,14 +5,14 @@ import re
 import pytest
 import yaml
 
-from tests.lab.support import self_repair
-from tests.lab.support.advice import fix, follow
-from tests.lab.support.copies import COPIES_DIR
-from tests.lab.support.daily_stack import named
-from tests.lab.support.harness import wait_for
-from tests.lab.support.monitoring import BATTERY
-from tests.lab.support.phones import switch
-from tests.lab.support.small_swarm import node_id
+from tests.support.lab import self_repair
+from tests.support.lab.advice import fix, follow
+from tests.support.lab.copies import COPIES_DIR
+from tests.support.lab.daily_stack import named
+from tests.support.lab.harness import wait_for
+from tests.support.lab.monitoring import BATTERY
+from tests.support.lab.phones import switch
+from tests.support.lab.small_swarm import node_id
 
 pytestmark = pytest.mark.slow
 

@@ -9,10 +9,10 @@ import pytest
 import yaml
 
 from components.names import certificates
-from tests.lab.support.advice import fix
-from tests.lab.support.daily_stack import end_of_up, named, problems
-from tests.lab.support.self_repair import service
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab.advice import fix
+from tests.support.lab.daily_stack import end_of_up, named, problems
+from tests.support.lab.self_repair import service
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -12,11 +12,11 @@ from urllib.parse import quote
 import pytest
 import yaml
 
-from tests.lab.support.copies import COPIES_DIR
-from tests.lab.support.harness import PHONES, ROOT, Lab, http, python_on, wait_for
-from tests.lab.support.monitoring import BATTERY, FLASH
-from tests.lab.support.phones import switch
-from tests.lab.support.watched_lab import CALM_SECONDS, MESSAGE_SECONDS, MINUTE, holder
+from tests.support.lab.copies import COPIES_DIR
+from tests.support.lab.harness import PHONES, ROOT, Lab, http, python_on, wait_for
+from tests.support.lab.monitoring import BATTERY, FLASH
+from tests.support.lab.phones import switch
+from tests.support.lab.watched_lab import CALM_SECONDS, MESSAGE_SECONDS, MINUTE, holder
 
 pytestmark = pytest.mark.slow
 

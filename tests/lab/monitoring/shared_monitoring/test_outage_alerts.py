@@ -2,14 +2,14 @@
 
 import pytest
 
-from tests.lab.support.advice import fix
-from tests.lab.support.daily_stack import becomes_well, named
-from tests.lab.support.harness import PHONES, wait_for
-from tests.lab.support.monitoring import BATTERY, FLASH
-from tests.lab.support.power import FAULTS
-from tests.lab.support.self_repair import daemons
-from tests.lab.support.shared_lab import change_settings
-from tests.lab.support.watched_lab import MESSAGE_SECONDS
+from tests.support.lab.advice import fix
+from tests.support.lab.daily_stack import becomes_well, named
+from tests.support.lab.harness import PHONES, wait_for
+from tests.support.lab.monitoring import BATTERY, FLASH
+from tests.support.lab.power import FAULTS
+from tests.support.lab.self_repair import daemons
+from tests.support.lab.shared_lab import change_settings
+from tests.support.lab.watched_lab import MESSAGE_SECONDS
 
 GOSSIP = """
 for way in INPUT OUTPUT; do

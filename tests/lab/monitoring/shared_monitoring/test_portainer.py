@@ -8,12 +8,12 @@ from urllib.error import HTTPError
 
 import pytest
 
-from tests.lab.support import small_swarm
-from tests.lab.support.advice import follow
-from tests.lab.support.daily_stack import named, problems
-from tests.lab.support.harness import ROOT, wait_for
-from tests.lab.support.portainer import SECRET, Portainer, log_in, provide_reset_helper
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import small_swarm
+from tests.support.lab.advice import follow
+from tests.support.lab.daily_stack import named, problems
+from tests.support.lab.harness import ROOT, wait_for
+from tests.support.lab.portainer import SECRET, Portainer, log_in, provide_reset_helper
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -6,9 +6,9 @@ import re
 import pytest
 import yaml
 
-from tests.lab.support.daily_stack import SERVICES, end_of_up, named, problems
-from tests.lab.support.harness import wait_for
-from tests.lab.support.self_repair import service
+from tests.support.lab.daily_stack import SERVICES, end_of_up, named, problems
+from tests.support.lab.harness import wait_for
+from tests.support.lab.self_repair import service
 
 pytestmark = pytest.mark.slow
 

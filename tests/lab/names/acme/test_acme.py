@@ -11,9 +11,9 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.lab.support.acme import AT, LONG, PEER, SECONDS, SHORT, Internet, settings
-from tests.lab.support.harness import PHONES, Lab, command_lines, wait_for
-from tests.lab.support.https import ADDRESS, Visitor, configure, make_authority
+from tests.support.lab.acme import AT, LONG, PEER, SECONDS, SHORT, Internet, settings
+from tests.support.lab.harness import PHONES, Lab, command_lines, wait_for
+from tests.support.lab.https import ADDRESS, Visitor, configure, make_authority
 
 pytestmark = pytest.mark.slow
 

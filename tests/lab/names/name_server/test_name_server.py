@@ -8,9 +8,9 @@ import subprocess
 
 import pytest
 
-from tests.lab.support import real_programs, released
-from tests.lab.support.harness import ROOT, python_on, wait_for
-from tests.lab.support.https import ADDRESS, NAMES, container, make_authority, phones_of
+from tests.support.lab import real_programs, released
+from tests.support.lab.harness import ROOT, python_on, wait_for
+from tests.support.lab.https import ADDRESS, NAMES, container, make_authority, phones_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
 

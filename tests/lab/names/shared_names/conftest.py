@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.lab.support import public_lab, rented_server
-from tests.lab.support.https import Visitor, make_authority, provide_app
-from tests.lab.support.shared_lab import shared
+from tests.support.lab import public_lab, rented_server
+from tests.support.lab.https import Visitor, make_authority, provide_app
+from tests.support.lab.shared_lab import shared
 
 
 def deploy(lab):

@@ -10,12 +10,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.lab.support.acme import AT, LONG, PEER, SECONDS, SHORT, Internet, settings
-from tests.lab.support.harness import wait_for
-from tests.lab.support.https import ADDRESS, NAMES
-from tests.lab.support.public_lab import DOMAIN, MANAGERS, NOTES, WIKI, resolve, trust_the_lab
-from tests.lab.support.pulumi_lab import replace
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab.acme import AT, LONG, PEER, SECONDS, SHORT, Internet, settings
+from tests.support.lab.harness import wait_for
+from tests.support.lab.https import ADDRESS, NAMES
+from tests.support.lab.public_lab import DOMAIN, MANAGERS, NOTES, WIKI, resolve, trust_the_lab
+from tests.support.lab.pulumi_lab import replace
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -5,12 +5,12 @@ With -s, it prints the proxy's memory, and how long each fault interrupts HTTPS.
 
 import pytest
 
-from tests.lab.support import public_lab, rented_server
-from tests.lab.support.deployments import tasks_of
-from tests.lab.support.harness import PHONES, command_lines, wait_for
-from tests.lab.support.https import ADDRESS, configure, container, make_authority, reaches
-from tests.lab.support.public_lab import DOMAIN, MANAGERS
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import public_lab, rented_server
+from tests.support.lab.deployments import tasks_of
+from tests.support.lab.harness import PHONES, command_lines, wait_for
+from tests.support.lab.https import ADDRESS, configure, container, make_authority, reaches
+from tests.support.lab.public_lab import DOMAIN, MANAGERS
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

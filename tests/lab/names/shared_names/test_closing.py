@@ -7,10 +7,10 @@ import sys
 
 import pytest
 
-from tests.lab.support.harness import ROOT, wait_for
-from tests.lab.support.https import ADDRESS, make_authority, reaches
-from tests.lab.support.public_lab import DOMAIN, HOSTNAMES, NOTES
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab.harness import ROOT, wait_for
+from tests.support.lab.https import ADDRESS, make_authority, reaches
+from tests.support.lab.public_lab import DOMAIN, HOSTNAMES, NOTES
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.support.harness import ROOT, wait_for
-from tests.lab.support.https import ADDRESS, container, make_authority
-from tests.lab.support.public_lab import DOMAIN, HOSTNAMES, NOTES, PUBLIC
-from tests.lab.support.rented_server import SERVER
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab.harness import ROOT, wait_for
+from tests.support.lab.https import ADDRESS, container, make_authority
+from tests.support.lab.public_lab import DOMAIN, HOSTNAMES, NOTES, PUBLIC
+from tests.support.lab.rented_server import SERVER
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

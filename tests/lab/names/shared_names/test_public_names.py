@@ -5,11 +5,11 @@ import re
 
 import pytest
 
-from tests.lab.support import rented_server
-from tests.lab.support.harness import wait_for
-from tests.lab.support.https import ADDRESS, NAMES, container, phones_of, reaches
-from tests.lab.support.public_lab import MANAGERS, PRIVATE, PUBLISHED, WIKI, go_outside
-from tests.lab.support.rented_server import SERVER
+from tests.support.lab import rented_server
+from tests.support.lab.harness import wait_for
+from tests.support.lab.https import ADDRESS, NAMES, container, phones_of, reaches
+from tests.support.lab.public_lab import MANAGERS, PRIVATE, PUBLISHED, WIKI, go_outside
+from tests.support.lab.rented_server import SERVER
 
 pytestmark = pytest.mark.slow
 

@@ -5,20 +5,13 @@ from contextlib import ExitStack
 
 import pytest
 
-from tests.lab.support import rented_server
-from tests.lab.support.daily_stack import becomes_well
-from tests.lab.support.harness import PHONES, wait_for
-from tests.lab.support.https import ADDRESS, phones_of
-from tests.lab.support.power import FAULTS
-from tests.lab.support.public_lab import (
-    DOMAIN,
-    HOSTNAMES,
-    WIKI,
-    go_outside,
-    key_file,
-    stacks,
-)
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import rented_server
+from tests.support.lab.daily_stack import becomes_well
+from tests.support.lab.harness import PHONES, wait_for
+from tests.support.lab.https import ADDRESS, phones_of
+from tests.support.lab.power import FAULTS
+from tests.support.lab.public_lab import DOMAIN, HOSTNAMES, WIKI, go_outside, key_file, stacks
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -7,11 +7,11 @@ import time
 
 import pytest
 
-from tests.lab.support import self_repair
-from tests.lab.support.harness import PHONES, wait_for
-from tests.lab.support.phones import switch
-from tests.lab.support.power import FAULTS
-from tests.lab.support.self_repair import daemons, repairs, unreached
+from tests.support.lab import self_repair
+from tests.support.lab.harness import PHONES, wait_for
+from tests.support.lab.phones import switch
+from tests.support.lab.power import FAULTS
+from tests.support.lab.self_repair import daemons, repairs, unreached
 
 pytestmark = pytest.mark.slow
 

@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 import yaml
-from keys import agent, private_key, public_key
 
 from cloudlet.simulator.ssh import answers
-from tests.lab.support.access import (
+from tests.support.keys import agent, private_key, public_key
+from tests.support.lab.access import (
     CABLE,
     LINK_LOCAL,
     cable,
@@ -23,8 +23,8 @@ from tests.lab.support.access import (
     port_for,
     wifi,
 )
-from tests.lab.support.harness import LOOPBACK, NAME, ROOT, Lab, own_configuration, wait_for
-from tests.lab.support.phones import snapshot
+from tests.support.lab.harness import LOOPBACK, NAME, ROOT, Lab, own_configuration, wait_for
+from tests.support.lab.phones import snapshot
 
 pytestmark = pytest.mark.slow
 

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.support.access import PASSWORD, cable, link, logs_in, port_for, wifi
-from tests.lab.support.harness import LOOPBACK, NAME, ROOT, Lab, own_configuration
+from tests.support.lab.access import PASSWORD, cable, link, logs_in, port_for, wifi
+from tests.support.lab.harness import LOOPBACK, NAME, ROOT, Lab, own_configuration
 
 pytestmark = pytest.mark.slow
 

@@ -5,9 +5,9 @@ import subprocess
 
 import pytest
 
-from tests.lab.support import small_swarm
-from tests.lab.support.harness import NAME, ROOT, Lab, LabNames, wait_for
-from tests.lab.support.phones import runs
+from tests.support.lab import small_swarm
+from tests.support.lab.harness import NAME, ROOT, Lab, LabNames, wait_for
+from tests.support.lab.phones import runs
 
 pytestmark = pytest.mark.slow
 

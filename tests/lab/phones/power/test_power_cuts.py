@@ -12,9 +12,9 @@ import time
 
 import pytest
 
-from tests.lab.support.asking import WIFI_PASSWORD, ready
-from tests.lab.support.harness import PHONES, Lab, wait_for
-from tests.lab.support.power import (
+from tests.support.lab.asking import WIFI_PASSWORD, ready
+from tests.support.lab.harness import PHONES, Lab, wait_for
+from tests.support.lab.power import (
     PROMISED_SECONDS,
     cut_power,
     deploy,

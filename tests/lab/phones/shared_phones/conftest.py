@@ -3,13 +3,12 @@
 import shutil
 import subprocess
 
-from keys import private_key, public_key
-
 from cloudlet.pulumi_run.environment import pulumi_environment
 from components.project.layout import current_layout
-from tests.lab.support.harness import ROOT
-from tests.lab.support.shared_lab import shared
-from tests.lab.support.small_disks import ensure_small_disks
+from tests.support.keys import private_key, public_key
+from tests.support.lab.harness import ROOT
+from tests.support.lab.shared_lab import shared
+from tests.support.lab.small_disks import ensure_small_disks
 
 
 def up_with_plain_pulumi(lab):

@@ -5,8 +5,8 @@ import ipaddress
 import pytest
 
 from cloudlet.simulator.ssh import answers
-from tests.lab.support.access import cable, link, logs_in, wifi
-from tests.lab.support.harness import KINDS, LOOPBACK, PHONES
+from tests.support.lab.access import cable, link, logs_in, wifi
+from tests.support.lab.harness import KINDS, LOOPBACK, PHONES
 
 FIREWALLED = [phone for phone in PHONES if "firewall" in KINDS[phone]]
 CONNECT = """python3 -c 'import socket

@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.lab.support.harness import wait_for
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab.harness import wait_for
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

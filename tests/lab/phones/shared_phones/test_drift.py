@@ -6,9 +6,9 @@ import pytest
 
 from components.phones.docker_config import put_keys
 from components.remote.ssh import PhoneError
-from tests.lab.support.asking import changed, host_of, join, ready, whole
-from tests.lab.support.harness import PHONES, wait_for
-from tests.lab.support.phones import switch
+from tests.support.lab.asking import changed, host_of, join, ready, whole
+from tests.support.lab.harness import PHONES, wait_for
+from tests.support.lab.phones import switch
 
 REFRESH_UP = ("up", "--refresh", "--yes", "--skip-preview")
 DRIFT = (

@@ -11,10 +11,10 @@ import yaml
 from cloudlet.simulator import registry
 from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.images import IMAGES, build
-from tests.lab.support.asking import ready
-from tests.lab.support.harness import NAME, ROOT, LabNames, wait_for
-from tests.lab.support.https import make_authority
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab.asking import ready
+from tests.support.lab.harness import NAME, ROOT, LabNames, wait_for
+from tests.support.lab.https import make_authority
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

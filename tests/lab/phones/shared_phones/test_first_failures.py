@@ -10,10 +10,10 @@ from datetime import UTC, datetime
 import pytest
 
 from components.names import certificates
-from tests.lab.support.harness import LOOPBACK, ROOT, Lab, own_configuration, wait_for
-from tests.lab.support.phones import snapshot
-from tests.lab.support.power import FAULTS
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab.harness import LOOPBACK, ROOT, Lab, own_configuration, wait_for
+from tests.support.lab.phones import snapshot
+from tests.support.lab.power import FAULTS
+from tests.support.lab.shared_lab import change_settings
 
 PHONE = "phone-5"
 WIFI = "Jürgen's Dachboden 7"

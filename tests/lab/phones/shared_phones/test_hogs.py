@@ -9,10 +9,10 @@ from functools import partial
 import pytest
 import yaml
 
-from tests.lab.support.asking import ready
-from tests.lab.support.deployments import tiny_images
-from tests.lab.support.harness import wait_for
-from tests.lab.support.small_disks import HOGGED, ensure_small_disks, fill
+from tests.support.lab.asking import ready
+from tests.support.lab.deployments import tiny_images
+from tests.support.lab.harness import wait_for
+from tests.support.lab.small_disks import HOGGED, ensure_small_disks, fill
 
 pytestmark = pytest.mark.slow
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.lab.support.asking import ready
-from tests.lab.support.harness import wait_for
+from tests.support.lab.asking import ready
+from tests.support.lab.harness import wait_for
 
 STACK = """
 services:

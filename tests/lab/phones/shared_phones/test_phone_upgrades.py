@@ -10,11 +10,11 @@ from threading import Event, Thread
 
 import pytest
 
-from tests.lab.support.deployments import tiny_images
-from tests.lab.support.harness import PHONES, Lab, Run, wait_for
-from tests.lab.support.newer_packages import offer
-from tests.lab.support.shared_lab import change_settings
-from tests.lab.support.small_swarm import ask
+from tests.support.lab.deployments import tiny_images
+from tests.support.lab.harness import PHONES, Lab, Run, wait_for
+from tests.support.lab.newer_packages import offer
+from tests.support.lab.shared_lab import change_settings
+from tests.support.lab.small_swarm import ask
 
 pytestmark = pytest.mark.slow
 

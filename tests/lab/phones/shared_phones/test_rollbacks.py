@@ -8,7 +8,7 @@ import pytest
 
 from components.phones.docker_config import put_keys
 from components.remote.ssh import PhoneError
-from tests.lab.support.asking import (
+from tests.support.lab.asking import (
     WIFI_PASSWORD,
     container,
     host_of,
@@ -17,7 +17,7 @@ from tests.lab.support.asking import (
     rules_by_chain,
     whole,
 )
-from tests.lab.support.harness import PHONES, wait_for
+from tests.support.lab.harness import PHONES, wait_for
 
 pytestmark = pytest.mark.slow
 

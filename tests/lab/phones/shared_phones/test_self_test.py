@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.lab.support.harness import wait_for
+from tests.support.lab.harness import wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -6,13 +6,13 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from keys import public_key
 
 from components.phones.survey import survey
 from components.remote import shell
-from tests.lab.support.asking import WIFI_PASSWORD, changed, container, host_of, whole
-from tests.lab.support.harness import KINDS, PHONES, ROOT, own_configuration
-from tests.lab.support.shared_lab import change_settings
+from tests.support.keys import public_key
+from tests.support.lab.asking import WIFI_PASSWORD, changed, container, host_of, whole
+from tests.support.lab.harness import KINDS, PHONES, ROOT, own_configuration
+from tests.support.lab.shared_lab import change_settings
 
 SCRIPTS = {
     "contact.sh": ["PHONE", "cloudlet", "NOW"],

@@ -2,11 +2,11 @@
 
 import pytest
 
-from tests.lab.support.harness import PHONES, wait_for
-from tests.lab.support.monitoring import BATTERY
-from tests.lab.support.phones import runs, switch
-from tests.lab.support.power import FAULTS, PROMISED_SECONDS, cut_power, first_fault, switch_on
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab.harness import PHONES, wait_for
+from tests.support.lab.monitoring import BATTERY
+from tests.support.lab.phones import runs, switch
+from tests.support.lab.power import FAULTS, PROMISED_SECONDS, cut_power, first_fault, switch_on
+from tests.support.lab.shared_lab import change_settings
 
 STACK = """
 x-web: &web {image: "busybox:1", command: httpd -f -h /etc, stop_signal: SIGKILL}

@@ -5,8 +5,8 @@ import time
 
 import pytest
 
-from tests.lab.support import protected_stack, self_repair, small_swarm
-from tests.lab.support.harness import KINDS, LAB_TESTS, Lab
+from tests.support.lab import protected_stack, self_repair, small_swarm
+from tests.support.lab.harness import KINDS, LAB_TESTS, Lab
 
 pytestmark = pytest.mark.slow
 

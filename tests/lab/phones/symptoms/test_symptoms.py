@@ -6,12 +6,12 @@ from html import unescape
 
 import pytest
 
-from tests.lab.support import self_repair
-from tests.lab.support.daily_stack import becomes_well, named
-from tests.lab.support.harness import KINDS, PHONES, wait_for
-from tests.lab.support.phones import switch
-from tests.lab.support.power import FAULTS
-from tests.lab.support.self_repair import daemons, in_overlay, order, repairs, unreached
+from tests.support.lab import self_repair
+from tests.support.lab.daily_stack import becomes_well, named
+from tests.support.lab.harness import KINDS, PHONES, wait_for
+from tests.support.lab.phones import switch
+from tests.support.lab.power import FAULTS
+from tests.support.lab.self_repair import daemons, in_overlay, order, repairs, unreached
 
 pytestmark = pytest.mark.slow
 

@@ -14,8 +14,8 @@ import pytest
 from cloudlet.simulator import kinds
 from cloudlet.simulator.commands import locked
 from cloudlet.simulator.topology import SimulatedLab as LabNames
-from tests.lab.support.harness import KINDS, NAME, Lab, Run, cloudlet, command_lines
-from tests.lab.support.terminal import Terminal, running
+from tests.support.lab.harness import KINDS, NAME, Lab, Run, cloudlet, command_lines
+from tests.support.lab.terminal import Terminal, running
 
 pytestmark = pytest.mark.slow
 

@@ -6,9 +6,9 @@ import time
 import pytest
 
 from cloudlet.simulator.virtual import zram
-from tests.lab.support import virtual_pair
-from tests.lab.support.harness import Lab, wait_for
-from tests.lab.support.virtual_pair import on
+from tests.support.lab import virtual_pair
+from tests.support.lab.harness import Lab, wait_for
+from tests.support.lab.virtual_pair import on
 
 pytestmark = pytest.mark.slow
 

@@ -7,9 +7,9 @@ import yaml
 
 from cloudlet.simulator.topology import SimulatedLab
 from load_test.owner.releases import publish
-from tests.lab.support import released, small_swarm
-from tests.lab.support.harness import NAME
-from tests.lab.support.versioned_app import new_repository
+from tests.support.lab import released, small_swarm
+from tests.support.lab.harness import NAME
+from tests.support.lab.versioned_app import new_repository
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(3)]
 

@@ -17,10 +17,10 @@ from typing import Any
 
 import pytest
 
-from tests.lab.support import marker_stack, released
-from tests.lab.support.harness import ROOT, Lab
-from tests.lab.support.phones import docker_inventory, snapshot
-from tests.lab.support.released import KINDS
+from tests.support.lab import marker_stack, released
+from tests.support.lab.harness import ROOT, Lab
+from tests.support.lab.phones import docker_inventory, snapshot
+from tests.support.lab.released import KINDS
 
 pytestmark = pytest.mark.slow
 

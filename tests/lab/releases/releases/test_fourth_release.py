@@ -5,10 +5,10 @@ from contextlib import ExitStack, contextmanager
 
 import pytest
 
-from tests.lab.support import marker_stack, released
-from tests.lab.support.harness import ROOT
-from tests.lab.support.marker_stack import PROGRAM, await_standby, containers, markers, record
-from tests.lab.support.protected_stack import FAULTS, read
+from tests.support.lab import marker_stack, released
+from tests.support.lab.harness import ROOT
+from tests.support.lab.marker_stack import PROGRAM, await_standby, containers, markers, record
+from tests.support.lab.protected_stack import FAULTS, read
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(3)]
 

@@ -13,10 +13,10 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.lab.support import harness, released
-from tests.lab.support.deployments import tasks_of
-from tests.lab.support.harness import NAME, ROOT, Lab, Run, coffee, http, wait_for
-from tests.lab.support.installing import Installed, wheel, with_our_packages
+from tests.support.lab import harness, released
+from tests.support.lab.deployments import tasks_of
+from tests.support.lab.harness import NAME, ROOT, Lab, Run, coffee, http, wait_for
+from tests.support.lab.installing import Installed, wheel, with_our_packages
 
 pytestmark = pytest.mark.slow
 

@@ -4,10 +4,10 @@ import shutil
 
 import pytest
 
-from tests.lab.support import marker_stack, released, versioned_app
-from tests.lab.support import sqlite_app as app
-from tests.lab.support.harness import http, wait_for
-from tests.lab.support.notes_lab import FROM_FILE, PHONE, TOKEN, configure, sql, variables, wiki
+from tests.support.lab import marker_stack, released, versioned_app
+from tests.support.lab import sqlite_app as app
+from tests.support.lab.harness import http, wait_for
+from tests.support.lab.notes_lab import FROM_FILE, PHONE, TOKEN, configure, sql, variables, wiki
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1), pytest.mark.promise("last-release")]
 

@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 
 from components.phones import admission, stock_pin
-from tests.lab.support import released, small_swarm
-from tests.lab.support.access import cable, logs_in, wifi
-from tests.lab.support.harness import ROOT
+from tests.support.lab import released, small_swarm
+from tests.support.lab.access import cable, logs_in, wifi
+from tests.support.lab.harness import ROOT
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1), pytest.mark.promise("last-release")]
 

@@ -15,11 +15,11 @@ import pytest
 from pulumi.dynamic.dynamic import serialize_provider
 
 from cloudlet.operations.backup import archive
-from tests.lab.support import harness, old_states
-from tests.lab.support.harness import BACKUP_PASSPHRASE, Lab
-from tests.lab.support.recorded_project import RecordedProject
-from tests.lab.support.released import RECORDED
-from tests.lab.support.school import RELEASED, School
+from tests.support.lab import harness, old_states
+from tests.support.lab.harness import BACKUP_PASSPHRASE, Lab
+from tests.support.lab.recorded_project import RecordedProject
+from tests.support.lab.released import RECORDED
+from tests.support.lab.school import RELEASED, School
 
 # What only looked something up, and is not needed with a lock or with this release.
 LOOKED_UP = ("cloudlet:Scale::", "cloudlet:Image::", "cloudlet:KeptNetwork::")

@@ -6,12 +6,12 @@ import shutil
 
 import pytest
 import yaml
-from compose_app import chosen
-from file_trees import write
 
-from tests.lab.support import marker_stack, own_name, released, terminal
-from tests.lab.support.harness import NAME, ROOT
-from tests.lab.support.versioned_app import VOLUMES
+from tests.support.compose_app import chosen
+from tests.support.file_trees import write
+from tests.support.lab import marker_stack, own_name, released, terminal
+from tests.support.lab.harness import NAME, ROOT
+from tests.support.lab.versioned_app import VOLUMES
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1), pytest.mark.promise("folders")]
 

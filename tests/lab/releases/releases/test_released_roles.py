@@ -5,12 +5,12 @@ import re
 
 import pytest
 import yaml
-from compose_app import chosen
-from file_trees import write
 
 from components.members.swarm_init import TASK_HISTORY
-from tests.lab.support import released
-from tests.lab.support.versioned_app import VOLUMES
+from tests.support.compose_app import chosen
+from tests.support.file_trees import write
+from tests.support.lab import released
+from tests.support.lab.versioned_app import VOLUMES
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1), pytest.mark.promise("folder-roles")]
 

@@ -6,12 +6,12 @@ import sys
 import pytest
 
 from components.remote import shell
-from tests.lab.support import floating_address, released, small_swarm, upgraded_page
-from tests.lab.support.floating_address import ADDRESS, holders
-from tests.lab.support.harness import NAME, http, wait_for
-from tests.lab.support.installing import wheel, with_our_packages
-from tests.lab.support.phones import runs
-from tests.lab.support.upgraded_page import configure, containers
+from tests.support.lab import floating_address, released, small_swarm, upgraded_page
+from tests.support.lab.floating_address import ADDRESS, holders
+from tests.support.lab.harness import NAME, http, wait_for
+from tests.support.lab.installing import wheel, with_our_packages
+from tests.support.lab.phones import runs
+from tests.support.lab.upgraded_page import configure, containers
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(3)]
 

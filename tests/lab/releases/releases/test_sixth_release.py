@@ -9,12 +9,12 @@ import subprocess
 import pytest
 
 from load_test.owner.releases import publish
-from tests.lab.support import marker_stack, released, versioned_app
-from tests.lab.support import sqlite_app as app
-from tests.lab.support.daily_stack import end_of_up
-from tests.lab.support.harness import wait_for
-from tests.lab.support.https import NAMES, container
-from tests.lab.support.notes_lab import (
+from tests.support.lab import marker_stack, released, versioned_app
+from tests.support.lab import sqlite_app as app
+from tests.support.lab.daily_stack import end_of_up
+from tests.support.lab.harness import wait_for
+from tests.support.lab.https import NAMES, container
+from tests.support.lab.notes_lab import (
     FROM_FILE,
     LOGIN,
     PHONE,
@@ -25,8 +25,8 @@ from tests.lab.support.notes_lab import (
     variables,
     wiki,
 )
-from tests.lab.support.shared_lab import change_settings
-from tests.lab.support.versioned_app import VOLUMES, update
+from tests.support.lab.shared_lab import change_settings
+from tests.support.lab.versioned_app import VOLUMES, update
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1), pytest.mark.promise("last-release")]
 

@@ -8,13 +8,13 @@ from pathlib import Path
 
 import pytest
 import yaml
-from keys import agent, private_key, public_key
 
 from cloudlet.operations.backup import archive
-from tests.lab.support import own_name, pulumi_lab, released, small_swarm
-from tests.lab.support.access import logs_in, wifi
-from tests.lab.support.harness import BACKUP_PASSPHRASE, NAME, ROOT
-from tests.lab.support.shared_lab import change_settings
+from tests.support.keys import agent, private_key, public_key
+from tests.support.lab import own_name, pulumi_lab, released, small_swarm
+from tests.support.lab.access import logs_in, wifi
+from tests.support.lab.harness import BACKUP_PASSPHRASE, NAME, ROOT
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
 

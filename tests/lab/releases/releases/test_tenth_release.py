@@ -7,10 +7,10 @@ import json
 
 import pytest
 
-from tests.lab.support import own_name, released, small_swarm, stranger
-from tests.lab.support.access import cable, logs_in, wifi
-from tests.lab.support.harness import NAME
-from tests.lab.support.https import reaches
+from tests.support.lab import own_name, released, small_swarm, stranger
+from tests.support.lab.access import cable, logs_in, wifi
+from tests.support.lab.harness import NAME
+from tests.support.lab.https import reaches
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2), pytest.mark.promise("last-release")]
 

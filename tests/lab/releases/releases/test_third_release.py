@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from tests.lab.support import compose_runs, released, upgraded_page
-from tests.lab.support.asking import changed
-from tests.lab.support.compose_runs import App, ends, stays
-from tests.lab.support.small_apps import DONE, check
+from tests.support.lab import compose_runs, released, upgraded_page
+from tests.support.lab.asking import changed
+from tests.support.lab.compose_runs import App, ends, stays
+from tests.support.lab.small_apps import DONE, check
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 

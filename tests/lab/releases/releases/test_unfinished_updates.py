@@ -4,10 +4,10 @@ import shutil
 
 import pytest
 
-from tests.lab.support import marker_stack, released, versioned_app
-from tests.lab.support import sqlite_app as app
-from tests.lab.support.harness import ROOT
-from tests.lab.support.versioned_app import lock_file, refusals, update
+from tests.support.lab import marker_stack, released, versioned_app
+from tests.support.lab import sqlite_app as app
+from tests.support.lab.harness import ROOT
+from tests.support.lab.versioned_app import lock_file, refusals, update
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 

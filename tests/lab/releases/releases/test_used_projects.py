@@ -8,9 +8,9 @@ import subprocess
 import pytest
 
 from cloudlet import project, shipped_files
-from tests.lab.support import released
-from tests.lab.support.harness import ROOT
-from tests.lab.support.installing import Installed, with_our_packages
+from tests.support.lab import released
+from tests.support.lab.harness import ROOT
+from tests.support.lab.installing import Installed, with_our_packages
 
 pytestmark = [pytest.mark.slow, pytest.mark.promise("used-projects")]
 

@@ -11,8 +11,8 @@ import pytest
 import yaml
 
 from components.compose.identifiers import LEAVES_VOLUME_LABEL
-from tests.lab.support import released, small_swarm
-from tests.lab.support.harness import Lab, wait_for
+from tests.support.lab import released, small_swarm
+from tests.support.lab.harness import Lab, wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.promise("old-states", "old-backups")]
 

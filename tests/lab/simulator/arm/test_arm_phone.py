@@ -11,8 +11,8 @@ from cloudlet.simulator.images.compiling import context_with_go
 from cloudlet.simulator.system import System
 from cloudlet.simulator.virtual.phone import VirtualPhone
 from cloudlet.simulator.virtual.place import CABLE_PORT, WEB_PORT
-from tests.lab.support.built_images import ensure_builder
-from tests.lab.support.harness import LOOPBACK, NAME, Lab, wait_for
+from tests.support.lab.built_images import ensure_builder
+from tests.support.lab.harness import LOOPBACK, NAME, Lab, wait_for
 
 pytestmark = pytest.mark.slow
 

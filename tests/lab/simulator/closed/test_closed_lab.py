@@ -11,8 +11,8 @@ import pytest
 
 from cloudlet.simulator import machine_images
 from cloudlet.simulator.topology import LABEL
-from tests.lab.support.built_images import AS_ROOT
-from tests.lab.support.harness import CLOSED, NAME, LabNames, firewall, wait_for
+from tests.support.lab.built_images import AS_ROOT
+from tests.support.lab.harness import CLOSED, NAME, LabNames, firewall, wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 

@@ -6,9 +6,9 @@ import shlex
 
 import pytest
 
-from tests.lab.support import users_computer
-from tests.lab.support.harness import ROOT, coffee, wait_for
-from tests.lab.support.orders import CUSTOMER
+from tests.support.lab import users_computer
+from tests.support.lab.harness import ROOT, coffee, wait_for
+from tests.support.lab.orders import CUSTOMER
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 

@@ -12,7 +12,7 @@ import pytest
 from cloudlet.operations.errors import OperationError
 from cloudlet.simulator.images import build
 from load_test.shop import Shop, ask
-from tests.lab.support.harness import NAME, coffee, wait_for
+from tests.support.lab.harness import NAME, coffee, wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -8,8 +8,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.lab.support.harness import LOOPBACK, PHONES, Lab, wait_for
-from tests.lab.support.phones import has_systemd, runs, started_at_boot
+from tests.support.lab.harness import LOOPBACK, PHONES, Lab, wait_for
+from tests.support.lab.phones import has_systemd, runs, started_at_boot
 
 pytestmark = pytest.mark.slow
 

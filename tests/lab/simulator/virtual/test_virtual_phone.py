@@ -24,9 +24,9 @@ from cloudlet.simulator.virtual.place import (
 )
 from components.phones import wifi
 from components.remote.ssh import Host, PhoneError
-from tests.lab.support.access import logs_in
-from tests.lab.support.harness import LOOPBACK, NAME, ROOT, Lab, wait_for
-from tests.lab.support.https import make_authority
+from tests.support.lab.access import logs_in
+from tests.support.lab.harness import LOOPBACK, NAME, ROOT, Lab, wait_for
+from tests.support.lab.https import make_authority
 
 pytestmark = pytest.mark.slow
 

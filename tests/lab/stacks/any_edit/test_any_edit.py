@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.lab.support.any_edit import series
+from tests.support.lab.any_edit import series
 
 pytestmark = [pytest.mark.slow, pytest.mark.promise("any-edit")]
 

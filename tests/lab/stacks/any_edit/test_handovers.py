@@ -14,10 +14,10 @@ import yaml
 
 from cloudlet.pulumi_run.environment import pulumi_environment
 from components.project.layout import current_layout
-from tests.lab.support import small_swarm
-from tests.lab.support.harness import LOOPBACK, ROOT, Lab, python_on, wait_for
-from tests.lab.support.https import make_authority
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import small_swarm
+from tests.support.lab.harness import LOOPBACK, ROOT, Lab, python_on, wait_for
+from tests.support.lab.https import make_authority
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -4,7 +4,7 @@ import secrets
 
 import pytest
 
-from tests.lab.support.any_edit import series
+from tests.support.lab.any_edit import series
 
 pytestmark = pytest.mark.slow
 

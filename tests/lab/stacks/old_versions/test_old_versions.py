@@ -9,12 +9,12 @@ import shutil
 
 import pytest
 
-from tests.lab.support import sqlite_app as app
-from tests.lab.support import versioned_app
-from tests.lab.support.daily_stack import problems
-from tests.lab.support.harness import wait_for
-from tests.lab.support.next_steps import assert_serves, follow
-from tests.lab.support.versioned_app import lock_file, stage, update
+from tests.support.lab import sqlite_app as app
+from tests.support.lab import versioned_app
+from tests.support.lab.daily_stack import problems
+from tests.support.lab.harness import wait_for
+from tests.support.lab.next_steps import assert_serves, follow
+from tests.support.lab.versioned_app import lock_file, stage, update
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(1)]
 

@@ -18,10 +18,10 @@ import pytest
 from components.compose import ComposeError, StackSpec
 from components.compose.checks.stack_conflicts import conflicts
 from components.compose.image_references import registry_of
-from tests.lab.support import deployments
-from tests.lab.support.corpus import Corpus
-from tests.lab.support.harness import PHONES, Lab, Run, wait_for
-from tests.lab.support.parity import Objects, differences
+from tests.support.lab import deployments
+from tests.support.lab.corpus import Corpus
+from tests.support.lab.harness import PHONES, Lab, Run, wait_for
+from tests.support.lab.parity import Objects, differences
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("unused_ports")]
 

@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from tests.lab.support.harness import ROOT
+from tests.support.lab.harness import ROOT
 
 pytestmark = pytest.mark.ci
 

@@ -1,8 +1,8 @@
 """A manager and two workers without stacks, with `routing: host`."""
 
-from tests.lab.support import deployments, small_swarm
-from tests.lab.support.corpus import PARITY
-from tests.lab.support.shared_lab import shared
+from tests.support.lab import deployments, small_swarm
+from tests.support.lab.corpus import PARITY
+from tests.support.lab.shared_lab import shared
 
 
 def deploy(lab):

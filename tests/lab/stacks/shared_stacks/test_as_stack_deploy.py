@@ -2,11 +2,11 @@
 
 import pytest
 
-from tests.lab.support import deployments, edits
-from tests.lab.support.corpus import PARITY
-from tests.lab.support.harness import wait_for
-from tests.lab.support.parity import differences
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import deployments, edits
+from tests.support.lab.corpus import PARITY
+from tests.support.lab.harness import wait_for
+from tests.support.lab.parity import differences
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("unused_ports")]
 

@@ -5,12 +5,12 @@ from contextlib import closing
 
 import pytest
 
-from tests.lab.support import compose_apps, compose_runs
-from tests.lab.support.compose_runs import App, ends
-from tests.lab.support.deployments import tasks_of
-from tests.lab.support.harness import ROOT, http
-from tests.lab.support.shared_lab import change_settings
-from tests.lab.support.small_apps import migrating
+from tests.support.lab import compose_apps, compose_runs
+from tests.support.lab.compose_runs import App, ends
+from tests.support.lab.deployments import tasks_of
+from tests.support.lab.harness import ROOT, http
+from tests.support.lab.shared_lab import change_settings
+from tests.support.lab.small_apps import migrating
 
 pytestmark = pytest.mark.slow
 

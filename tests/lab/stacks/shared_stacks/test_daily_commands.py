@@ -17,10 +17,10 @@ import yaml
 
 from components import dial
 from components.remote.ssh import Host
-from tests.lab.support import daily_stack
-from tests.lab.support.daily_stack import until_ctrl_c
-from tests.lab.support.deployments import tasks_of
-from tests.lab.support.harness import ROOT, wait_for
+from tests.support.lab import daily_stack
+from tests.support.lab.daily_stack import until_ctrl_c
+from tests.support.lab.deployments import tasks_of
+from tests.support.lab.harness import ROOT, wait_for
 
 pytestmark = pytest.mark.slow
 # More than the buffers of SSH hold, with every byte value.

@@ -5,9 +5,9 @@ import os
 import pytest
 import yaml
 
-from tests.lab.support import compose_apps
-from tests.lab.support.compose_runs import App, stays
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import compose_apps
+from tests.support.lab.compose_runs import App, stays
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -2,11 +2,11 @@
 
 import pytest
 
-from tests.lab.support import compose_apps, compose_runs, deployments
-from tests.lab.support.compose_runs import App, stays
-from tests.lab.support.edited_stack import EditedStack, report
-from tests.lab.support.harness import wait_for
-from tests.lab.support.small_apps import check, migrating
+from tests.support.lab import compose_apps, compose_runs, deployments
+from tests.support.lab.compose_runs import App, stays
+from tests.support.lab.edited_stack import EditedStack, report
+from tests.support.lab.harness import wait_for
+from tests.support.lab.small_apps import check, migrating
 
 pytestmark = pytest.mark.slow
 

@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from cloudlet.simulator.faults import Faults
-from tests.lab.support.harness import NAME
+from tests.support.lab.harness import NAME
 
 pytestmark = pytest.mark.slow
 

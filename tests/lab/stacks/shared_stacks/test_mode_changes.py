@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.lab.support.edited_stack import EditedStack
+from tests.support.lab.edited_stack import EditedStack
 
 pytestmark = pytest.mark.slow
 

@@ -10,9 +10,9 @@ from contextlib import contextmanager, suppress
 import pytest
 
 from components.services.one_off import LEASE_SECONDS
-from tests.lab.support import daily_stack
-from tests.lab.support.deployments import tasks_of
-from tests.lab.support.harness import ROOT, wait_for
+from tests.support.lab import daily_stack
+from tests.support.lab.deployments import tasks_of
+from tests.support.lab.harness import ROOT, wait_for
 
 pytestmark = pytest.mark.slow
 DATA = random.Random(0).randbytes(5_000_000)

@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from tests.lab.support import compose_apps, compose_runs
-from tests.lab.support.edited_stack import EditedStack, report
-from tests.lab.support.harness import wait_for
-from tests.lab.support.small_apps import QUICK, migrating
+from tests.support.lab import compose_apps, compose_runs
+from tests.support.lab.edited_stack import EditedStack, report
+from tests.support.lab.harness import wait_for
+from tests.support.lab.small_apps import QUICK, migrating
 
 pytestmark = pytest.mark.slow
 

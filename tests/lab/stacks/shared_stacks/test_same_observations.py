@@ -2,11 +2,11 @@
 
 import pytest
 
-from tests.lab.support import compose_apps, compose_runs
-from tests.lab.support.harness import ROOT
-from tests.lab.support.https import make_authority
-from tests.lab.support.shared_lab import change_settings
-from tests.lab.support.small_apps import ALL, QUICK
+from tests.support.lab import compose_apps, compose_runs
+from tests.support.lab.harness import ROOT
+from tests.support.lab.https import make_authority
+from tests.support.lab.shared_lab import change_settings
+from tests.support.lab.small_apps import ALL, QUICK
 
 pytestmark = pytest.mark.slow
 

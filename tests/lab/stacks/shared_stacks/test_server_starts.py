@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.lab.support.edited_stack import EditedStack, report
+from tests.support.lab.edited_stack import EditedStack, report
 
 pytestmark = pytest.mark.slow
 

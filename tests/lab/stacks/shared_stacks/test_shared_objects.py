@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.lab.support.deployments import tasks_of
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab.deployments import tasks_of
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

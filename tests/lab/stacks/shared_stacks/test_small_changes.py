@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.lab.support.edited_stack import EditedStack
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab.edited_stack import EditedStack
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("unused_ports")]
 

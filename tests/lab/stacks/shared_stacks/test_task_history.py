@@ -5,10 +5,10 @@ import json
 import pytest
 
 from components.members.swarm_init import TASK_HISTORY
-from tests.lab.support import volume_data
-from tests.lab.support.deployments import tasks_of, tiny_images
-from tests.lab.support.harness import wait_for
-from tests.lab.support.volume_data import VOLUMES, assert_whole, pinned, stack_text, writer
+from tests.support.lab import volume_data
+from tests.support.lab.deployments import tasks_of, tiny_images
+from tests.support.lab.harness import wait_for
+from tests.support.lab.volume_data import VOLUMES, assert_whole, pinned, stack_text, writer
 
 pytestmark = pytest.mark.slow
 

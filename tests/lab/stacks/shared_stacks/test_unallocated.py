@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.lab.support.edited_stack import EditedStack, report
-from tests.lab.support.harness import wait_for
+from tests.support.lab.edited_stack import EditedStack, report
+from tests.support.lab.harness import wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -9,8 +9,8 @@ import subprocess
 import pytest
 
 from components.compose.identifiers import NAMESPACE_LABEL
-from tests.lab.support.harness import Run
-from tests.lab.support.shared_lab import OwnStack, change_settings
+from tests.support.lab.harness import Run
+from tests.support.lab.shared_lab import OwnStack, change_settings
 
 pytestmark = pytest.mark.slow
 

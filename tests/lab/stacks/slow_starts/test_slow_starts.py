@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.lab.support import real_programs
-from tests.lab.support.flask_app import PHONE, SYNTAX_ERROR, FlaskApp
-from tests.lab.support.harness import KINDS, Lab, wait_for
+from tests.support.lab import real_programs
+from tests.support.lab.flask_app import PHONE, SYNTAX_ERROR, FlaskApp
+from tests.support.lab.harness import KINDS, Lab, wait_for
 
 pytestmark = pytest.mark.slow
 

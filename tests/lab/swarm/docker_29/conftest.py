@@ -1,7 +1,7 @@
 """Four phones with Docker 29. The three managers have Alpine's BusyBox, the worker has OpenRC."""
 
-from tests.lab.support import small_swarm
-from tests.lab.support.shared_lab import shared
+from tests.support.lab import small_swarm
+from tests.support.lab.shared_lab import shared
 
 KINDS = {
     phone: "alpine,docker-29" if role == "manager" else "sudo,firewall,docker-29"

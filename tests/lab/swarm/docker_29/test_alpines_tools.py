@@ -6,8 +6,8 @@ import socket
 import pytest
 import yaml
 
-from tests.lab.support import small_swarm
-from tests.lab.support.daily_stack import until_ctrl_c
+from tests.support.lab import small_swarm
+from tests.support.lab.daily_stack import until_ctrl_c
 
 pytestmark = pytest.mark.slow
 

@@ -8,8 +8,8 @@ from functools import partial
 
 import pytest
 
-from tests.lab.support.harness import PHONES, Lab, wait_for
-from tests.lab.support.small_swarm import KEEPER, all_run, has_leader, running, settle
+from tests.support.lab.harness import PHONES, Lab, wait_for
+from tests.support.lab.small_swarm import KEEPER, all_run, has_leader, running, settle
 
 pytestmark = pytest.mark.slow
 

@@ -6,11 +6,11 @@ from itertools import groupby
 
 import pytest
 
-from tests.lab.support import virtual_pair
-from tests.lab.support.harness import LOOPBACK, Lab, wait_for
-from tests.lab.support.https import make_authority
-from tests.lab.support.shared_lab import change_settings
-from tests.lab.support.virtual_pair import PHONES, on
+from tests.support.lab import virtual_pair
+from tests.support.lab.harness import LOOPBACK, Lab, wait_for
+from tests.support.lab.https import make_authority
+from tests.support.lab.shared_lab import change_settings
+from tests.support.lab.virtual_pair import PHONES, on
 
 pytestmark = pytest.mark.slow
 

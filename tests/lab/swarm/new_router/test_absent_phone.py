@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from tests.lab.support import admins, new_router, own_name
-from tests.lab.support import versioned_app as app
-from tests.lab.support.daily_stack import problems
-from tests.lab.support.harness import NAME, cloudlet
+from tests.support.lab import admins, new_router, own_name
+from tests.support.lab import versioned_app as app
+from tests.support.lab.daily_stack import problems
+from tests.support.lab.harness import NAME, cloudlet
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.lab.support import new_router, small_swarm
-from tests.lab.support.daily_stack import problems
-from tests.lab.support.new_router import sql
+from tests.support.lab import new_router, small_swarm
+from tests.support.lab.daily_stack import problems
+from tests.support.lab.new_router import sql
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(2)]
 

@@ -3,9 +3,9 @@ them their majority. The tests build on each other."""
 
 import pytest
 
-from tests.lab.support import floating_address, new_router, protected_stack
-from tests.lab.support.daily_stack import problems
-from tests.lab.support.new_router import sql
+from tests.support.lab import floating_address, new_router, protected_stack
+from tests.support.lab.daily_stack import problems
+from tests.support.lab.new_router import sql
 
 pytestmark = pytest.mark.slow
 

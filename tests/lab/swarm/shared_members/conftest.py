@@ -4,10 +4,10 @@ import json
 import shutil
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.lab.support import members_lab, small_swarm
-from tests.lab.support.harness import LOOPBACK
-from tests.lab.support.phones import docker_inventory, snapshot
-from tests.lab.support.shared_lab import change_settings, shared
+from tests.support.lab import members_lab, small_swarm
+from tests.support.lab.harness import LOOPBACK
+from tests.support.lab.phones import docker_inventory, snapshot
+from tests.support.lab.shared_lab import change_settings, shared
 
 
 def record_as_found(lab):

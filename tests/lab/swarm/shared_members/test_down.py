@@ -5,10 +5,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.lab.support import members_lab
-from tests.lab.support.harness import PHONES
-from tests.lab.support.phones import docker_inventory, snapshot
-from tests.lab.support.power import FAULTS
+from tests.support.lab import members_lab
+from tests.support.lab.harness import PHONES
+from tests.support.lab.phones import docker_inventory, snapshot
+from tests.support.lab.power import FAULTS
 
 
 def assert_ends_without(lab, dead):

@@ -1,10 +1,10 @@
 """An address that outlives the phone that has it."""
 
-from tests.lab.support import members_lab
-from tests.lab.support.floating_address import ADDRESS, MANAGERS, PAGE, answers, holders
-from tests.lab.support.harness import wait_for
-from tests.lab.support.power import FAULTS
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import members_lab
+from tests.support.lab.floating_address import ADDRESS, MANAGERS, PAGE, answers, holders
+from tests.support.lab.harness import wait_for
+from tests.support.lab.power import FAULTS
+from tests.support.lab.shared_lab import change_settings
 
 # keepalived reads the shorter delay at the phone's next boot.
 RETURN_SOONER = """cd /var/lib/cloudlet/floating-address &&

@@ -5,11 +5,11 @@ import time
 import pytest
 
 from components.members.swarm_init import TASK_HISTORY
-from tests.lab.support import members_lab, small_swarm
-from tests.lab.support.harness import wait_for
-from tests.lab.support.https import make_authority
-from tests.lab.support.power import FAULTS
-from tests.lab.support.shared_lab import change_settings
+from tests.support.lab import members_lab, small_swarm
+from tests.support.lab.harness import wait_for
+from tests.support.lab.https import make_authority
+from tests.support.lab.power import FAULTS
+from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 

@@ -11,10 +11,10 @@ from cloudlet.simulator import registry
 from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.images import build
 from cloudlet.simulator.images.catalogue import DebianImage
-from tests.lab.support import members_lab
-from tests.lab.support.asking import container
-from tests.lab.support.harness import NAME, LabNames, wait_for
-from tests.lab.support.power import FAULTS
+from tests.support.lab import members_lab
+from tests.support.lab.asking import container
+from tests.support.lab.harness import NAME, LabNames, wait_for
+from tests.support.lab.power import FAULTS
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("unused_ports")]
 

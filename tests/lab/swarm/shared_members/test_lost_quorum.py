@@ -2,12 +2,12 @@
 
 import pytest
 
-from tests.lab.support import members_lab
-from tests.lab.support.daily_stack import named, problems
-from tests.lab.support.harness import PHONES, wait_for
-from tests.lab.support.members_lab import BACK_SECONDS, DOCKERS_WORDS
-from tests.lab.support.power import FAULTS
-from tests.lab.support.small_swarm import ask
+from tests.support.lab import members_lab
+from tests.support.lab.daily_stack import named, problems
+from tests.support.lab.harness import PHONES, wait_for
+from tests.support.lab.members_lab import BACK_SECONDS, DOCKERS_WORDS
+from tests.support.lab.power import FAULTS
+from tests.support.lab.small_swarm import ask
 
 MANAGERS = PHONES[:3]
 NEXT_STEPS = "Start the managers that are off. If that is impossible, `make recover PHONE=…`"

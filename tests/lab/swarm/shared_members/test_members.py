@@ -5,11 +5,11 @@ import time
 
 import pytest
 
-from tests.lab.support import members_lab
-from tests.lab.support.harness import NAME, PHONES, LabNames, wait_for
-from tests.lab.support.members_lab import configure, nodes
-from tests.lab.support.phones import docker_inventory
-from tests.lab.support.small_swarm import (
+from tests.support.lab import members_lab
+from tests.support.lab.harness import NAME, PHONES, LabNames, wait_for
+from tests.support.lab.members_lab import configure, nodes
+from tests.support.lab.phones import docker_inventory
+from tests.support.lab.small_swarm import (
     KEEPER,
     MISSED_SECONDS,
     REPLICAS,

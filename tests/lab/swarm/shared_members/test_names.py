@@ -5,9 +5,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.lab.support import members_lab
-from tests.lab.support.harness import PHONES, wait_for
-from tests.lab.support.power import FAULTS
+from tests.support.lab import members_lab
+from tests.support.lab.harness import PHONES, wait_for
+from tests.support.lab.power import FAULTS
 
 pytestmark = pytest.mark.slow
 

@@ -2,11 +2,11 @@
 
 import pytest
 
-from tests.lab.support import members_lab
-from tests.lab.support.harness import wait_for
-from tests.lab.support.members_lab import BACK_SECONDS, global_task, nodes
-from tests.lab.support.phones import switch
-from tests.lab.support.small_swarm import MUTE
+from tests.support.lab import members_lab
+from tests.support.lab.harness import wait_for
+from tests.support.lab.members_lab import BACK_SECONDS, global_task, nodes
+from tests.support.lab.phones import switch
+from tests.support.lab.small_swarm import MUTE
 
 pytestmark = pytest.mark.slow
 

@@ -6,12 +6,12 @@ from contextlib import contextmanager
 
 import pytest
 
-from tests.lab.support import members_lab
-from tests.lab.support.asking import ready
-from tests.lab.support.harness import PHONES, wait_for
-from tests.lab.support.members_lab import configure, global_task, nodes
-from tests.lab.support.phones import switch
-from tests.lab.support.small_swarm import MISSED_SECONDS, MUTE, USUAL, all_run, ask, settle
+from tests.support.lab import members_lab
+from tests.support.lab.asking import ready
+from tests.support.lab.harness import PHONES, wait_for
+from tests.support.lab.members_lab import configure, global_task, nodes
+from tests.support.lab.phones import switch
+from tests.support.lab.small_swarm import MISSED_SECONDS, MUTE, USUAL, all_run, ask, settle
 
 pytestmark = pytest.mark.slow
 

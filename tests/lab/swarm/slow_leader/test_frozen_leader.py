@@ -6,8 +6,8 @@ import random
 
 import pytest
 
-from tests.lab.support import members_lab, slow_leader, small_swarm
-from tests.lab.support.harness import PHONES, wait_for
+from tests.support.lab import members_lab, slow_leader, small_swarm
+from tests.support.lab.harness import PHONES, wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("removed_at_the_end")]
 

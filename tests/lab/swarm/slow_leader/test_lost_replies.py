@@ -11,8 +11,8 @@ import pytest
 
 from cloudlet.pulumi_run.environment import pulumi_environment
 from components.project.layout import current_layout
-from tests.lab.support import lossy_ssh, own_name, slow_leader, small_swarm
-from tests.lab.support.harness import ROOT, SECONDS
+from tests.support.lab import lossy_ssh, own_name, slow_leader, small_swarm
+from tests.support.lab.harness import ROOT, SECONDS
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("removed_at_the_end")]
 

@@ -9,12 +9,12 @@ from functools import partial
 
 import pytest
 
-from tests.lab.support import default_lab, stranger
-from tests.lab.support.harness import Lab, own_configuration, wait_for
-from tests.lab.support.phones import switch
-from tests.lab.support.shared_lab import change_settings
-from tests.lab.support.small_swarm import members, readdress, switch_off
-from tests.lab.support.stranger import NAMES
+from tests.support.lab import default_lab, stranger
+from tests.support.lab.harness import Lab, own_configuration, wait_for
+from tests.support.lab.phones import switch
+from tests.support.lab.shared_lab import change_settings
+from tests.support.lab.small_swarm import members, readdress, switch_off
+from tests.support.lab.stranger import NAMES
 
 pytestmark = [pytest.mark.slow, pytest.mark.promise("firewall")]
 

@@ -10,8 +10,8 @@ from functools import partial
 
 import pytest
 
-from tests.lab.support import default_lab, stranger, virtual_pair
-from tests.lab.support.harness import LOOPBACK, ROOT, Lab, wait_for
+from tests.support.lab import default_lab, stranger, virtual_pair
+from tests.support.lab.harness import LOOPBACK, ROOT, Lab, wait_for
 
 pytestmark = pytest.mark.slow
 

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from tests.lab.support import small_swarm
-from tests.lab.support import versioned_app as app
-from tests.lab.support.harness import wait_for
+from tests.support.lab import small_swarm
+from tests.support.lab import versioned_app as app
+from tests.support.lab.harness import wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.phones(3)]
 

@@ -8,10 +8,10 @@ import pytest
 
 from components.dial import MAJORITY_LOST
 from components.remote import shell
-from tests.lab.support import small_swarm
-from tests.lab.support.harness import LOOPBACK, Lab, wait_for
-from tests.lab.support.phones import docker_inventory, switch
-from tests.lab.support.small_swarm import (
+from tests.support.lab import small_swarm
+from tests.support.lab.harness import LOOPBACK, Lab, wait_for
+from tests.support.lab.phones import docker_inventory, switch
+from tests.support.lab.small_swarm import (
     MISSED_SECONDS,
     USUAL,
     advertised,

@@ -8,9 +8,9 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 import yaml
 
-from tests.lab.support import database_stack
-from tests.lab.support.database_stack import DATABASES
-from tests.lab.support.harness import PHONES
+from tests.support.lab import database_stack
+from tests.support.lab.database_stack import DATABASES
+from tests.support.lab.harness import PHONES
 
 pytestmark = pytest.mark.slow
 

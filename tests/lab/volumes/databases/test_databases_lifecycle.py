@@ -7,10 +7,10 @@ import time
 
 import pytest
 
-from tests.lab.support import database_stack, newer_packages, released, volume_data
-from tests.lab.support.database_stack import DATABASES
-from tests.lab.support.deployments import tasks_of
-from tests.lab.support.harness import LOOPBACK, PHONES
+from tests.support.lab import database_stack, newer_packages, released, volume_data
+from tests.support.lab.database_stack import DATABASES
+from tests.support.lab.deployments import tasks_of
+from tests.support.lab.harness import LOOPBACK, PHONES
 
 pytestmark = pytest.mark.slow
 

@@ -2,10 +2,10 @@
 
 import pytest
 
-from tests.lab.support import small_swarm, volume_data
-from tests.lab.support.harness import wait_for
-from tests.lab.support.shared_lab import change_settings
-from tests.lab.support.volume_data import assert_whole, pinned, reader, writer, writers
+from tests.support.lab import small_swarm, volume_data
+from tests.support.lab.harness import wait_for
+from tests.support.lab.shared_lab import change_settings
+from tests.support.lab.volume_data import assert_whole, pinned, reader, writer, writers
 
 PHONE = "phone-4"
 GUARDED = ("plain", "folder", "global", "host", "internal")

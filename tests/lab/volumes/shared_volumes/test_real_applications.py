@@ -9,10 +9,10 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser, Page, sync_playwright
 
-from tests.lab.support import built_images, volume_data
-from tests.lab.support.deployments import tasks_of
-from tests.lab.support.harness import LAB_TESTS, LOOPBACK, ROOT, Lab, http, wait_for
-from tests.lab.support.shared_lab import OwnStack
+from tests.support.lab import built_images, volume_data
+from tests.support.lab.deployments import tasks_of
+from tests.support.lab.harness import LAB_TESTS, LOOPBACK, ROOT, Lab, http, wait_for
+from tests.support.lab.shared_lab import OwnStack
 
 pytestmark = pytest.mark.slow
 

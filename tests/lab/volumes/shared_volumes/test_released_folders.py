@@ -4,12 +4,12 @@ import shutil
 
 import pytest
 import yaml
-from file_trees import write
 
-from tests.lab.support import small_swarm
-from tests.lab.support.harness import PHONES, ROOT, wait_for
-from tests.lab.support.shared_lab import change_settings
-from tests.lab.support.volume_data import VOLUMES, pinned
+from tests.support.file_trees import write
+from tests.support.lab import small_swarm
+from tests.support.lab.harness import PHONES, ROOT, wait_for
+from tests.support.lab.shared_lab import change_settings
+from tests.support.lab.volume_data import VOLUMES, pinned
 
 pytestmark = pytest.mark.slow
 

@@ -3,7 +3,7 @@
 import pytest
 import yaml
 
-from tests.lab.support.https import container
+from tests.support.lab.https import container
 
 pytestmark = pytest.mark.slow
 

@@ -5,10 +5,10 @@ import signal
 
 import pytest
 
-from tests.lab.support import volume_data
-from tests.lab.support.harness import wait_for
-from tests.lab.support.shared_lab import change_settings
-from tests.lab.support.volume_data import VOLUMES, assert_whole, pinned, reader, stack_text, writer
+from tests.support.lab import volume_data
+from tests.support.lab.harness import wait_for
+from tests.support.lab.shared_lab import change_settings
+from tests.support.lab.volume_data import VOLUMES, assert_whole, pinned, reader, stack_text, writer
 
 pytestmark = pytest.mark.slow
 

@@ -17,7 +17,7 @@ import pytest
 from cloudlet.operations.backup import age_file, archive
 from cloudlet.operations.backup.archive import BackupVolume
 from cloudlet.operations.errors import OperationError
-from tests.unit.operations_samples import a_backup
+from tests.support.operations_samples import a_backup
 
 PASSPHRASE = "correct horse"
 

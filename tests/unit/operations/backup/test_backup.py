@@ -22,7 +22,7 @@ from cloudlet.operations.volumes.mounted import MountedVolume, PhoneVolume, Volu
 from components.remote.ssh import Host
 from components.storage.volumes import inventory
 from components.storage.volumes.scan_model import Copy, Inventory, Kind
-from tests.unit.operations_samples import lab, manager, node
+from tests.support.operations_samples import lab, manager, node
 
 THREE = [manager("phone-1"), manager("phone-2"), manager("phone-3", leader=True), node("phone-4")]
 

@@ -7,7 +7,7 @@ import yaml
 
 from cloudlet.operations.backup import left_out
 from components.storage.volumes.scan_model import Copy
-from tests.unit.swarm_answers import service
+from tests.support.swarm_answers import service
 
 SHOP = Path(__file__).parents[4] / "stacks" / "go_coffee.yml"
 

@@ -6,9 +6,6 @@ import subprocess
 from dataclasses import replace
 
 import pytest
-from catalogue_samples import FileLab
-from compose_app import LARGE, ComposeApp
-from file_trees import write
 
 from cloudlet import project
 from cloudlet.operations.backup import age_file, archive, project_files
@@ -19,8 +16,11 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import configured
 from components.compose import Build
 from components.images.builds import build_context
-from tests.unit.needed_programs import NO_PROGRAMS
-from tests.unit.operations_samples import a_backup
+from tests.support.catalogue_samples import FileLab
+from tests.support.compose_app import LARGE, ComposeApp
+from tests.support.file_trees import write
+from tests.support.needed_programs import NO_PROGRAMS
+from tests.support.operations_samples import a_backup
 
 FILES = {
     ".env": b"WORD=secret",

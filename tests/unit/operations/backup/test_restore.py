@@ -26,7 +26,7 @@ from components.remote.ssh import (
 from components.state.saved_state import UnreadableStateError
 from components.storage.folders.kept_files import Receipt
 from components.storage.folders.receipts import Receipts
-from tests.unit.operations_samples import a_backup, host_key, lab, state_of
+from tests.support.operations_samples import a_backup, host_key, lab, state_of
 
 PHONES = {"phone-1": "manager", "phone-2": "worker"}
 NEW = "ssh-ed25519 AAAA-new"

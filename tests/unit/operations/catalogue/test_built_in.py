@@ -5,7 +5,6 @@ import socket
 from dataclasses import replace
 
 import pytest
-from catalogue_samples import FileLab, write_template
 
 from cloudlet.operations.catalogue import corrections, source
 from cloudlet.operations.catalogue.search import search
@@ -13,7 +12,8 @@ from cloudlet.operations.configuration.remove import remove
 from cloudlet.operations.errors import OperationError
 from cloudlet.program import applications
 from cloudlet.simulator import template_images
-from tests.lab.support import recommended
+from tests.support.catalogue_samples import FileLab, write_template
+from tests.support.lab import recommended
 
 # The service and port of the name, the secrets, and the volumes.
 RELEASED = {

@@ -1,12 +1,12 @@
 """A template starts behind the proxy's login, unless cloudlet has set its admin's password."""
 
 import pytest
-from catalogue_samples import FileLab, write_template
 
 from cloudlet.operations.configuration import lab_secrets
 from cloudlet.operations.configuration.add import add
 from cloudlet.operations.configuration.remove import remove
 from cloudlet.program import applications
+from tests.support.catalogue_samples import FileLab, write_template
 
 NAMED = 'config.domains = [{serviceName = "web", port = 80}]\n'
 GENERATED = 'config.env = {ADMIN_PASSWORD = "${password}", DB_PASSWORD = "${password}"}'

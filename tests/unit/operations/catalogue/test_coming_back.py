@@ -3,10 +3,10 @@
 import shutil
 
 import pytest
-from catalogue_samples import FileLab, encrypted, write_template
 
 from cloudlet.operations.configuration.remove import remove
 from cloudlet.operations.errors import OperationError
+from tests.support.catalogue_samples import FileLab, encrypted, write_template
 
 COMPOSE = """services:
   web:

@@ -1,9 +1,9 @@
 """Templates for a home server start closed, and `add` names what their owner must still do."""
 
 import pytest
-from catalogue_samples import FileLab, write_template
 
 from cloudlet.operations.configuration import lab_secrets
+from tests.support.catalogue_samples import FileLab, write_template
 
 
 @pytest.fixture

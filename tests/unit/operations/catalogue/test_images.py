@@ -5,14 +5,14 @@ import socket
 import ssl
 import sys
 
-import fake_registry
 import pytest
-from catalogue_samples import FileLab, everything_in, write_template
 
 from cloudlet.operations.configuration import image_tags
 from cloudlet.operations.errors import OperationError
 from components.images.versions.image_lock import Locked
 from components.project import run_log
+from tests.support import fake_registry
+from tests.support.catalogue_samples import FileLab, everything_in, write_template
 
 COMPOSE = """services:
   web: {image: "docker.io/library/notes:1.2.3"}

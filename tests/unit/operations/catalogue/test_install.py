@@ -7,7 +7,6 @@ import os
 import random
 
 import pytest
-from catalogue_samples import FileLab, everything_in, write_template
 
 from cloudlet.operations.catalogue.install import is_name
 from cloudlet.operations.configuration import image_tags, lab_secrets
@@ -18,6 +17,7 @@ from cloudlet.operations.lifecycle.summary import summary
 from cloudlet.program import applications
 from components.compose.model import ImageVolumes
 from components.storage.folders.last_deployment import LastDeployment
+from tests.support.catalogue_samples import FileLab, everything_in, write_template
 
 COMPOSE = """
 services:

@@ -8,11 +8,11 @@ import re
 import shutil
 
 import pytest
-from catalogue_samples import FileLab, everything_in, write_template
 
 from cloudlet.operations.catalogue import helpers
 from cloudlet.operations.configuration.remove import remove
 from cloudlet.operations.errors import OperationError
+from tests.support.catalogue_samples import FileLab, everything_in, write_template
 
 DATABASE = {"image": "postgres:17", "environment": {"POSTGRES_PASSWORD": "postgres"}}
 

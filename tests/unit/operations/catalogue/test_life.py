@@ -3,11 +3,11 @@
 import shutil
 
 import pytest
-from catalogue_samples import FileLab, encrypted, everything_in, write_template
 
 from cloudlet.operations.configuration import lab_secrets, stack_secrets
 from cloudlet.operations.configuration.remove import remove
 from cloudlet.operations.errors import OperationError
+from tests.support.catalogue_samples import FileLab, encrypted, everything_in, write_template
 
 COMPOSE = """services:
   web:

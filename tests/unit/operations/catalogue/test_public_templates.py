@@ -4,12 +4,12 @@ import os
 from pathlib import Path
 
 import pytest
-from catalogue_samples import FileLab, everything_in
 
 from cloudlet.operations.catalogue import search, source
 from cloudlet.operations.configuration import lab_secrets
 from cloudlet.operations.errors import OperationError
 from cloudlet.program import applications
+from tests.support.catalogue_samples import FileLab, everything_in
 
 TEMPLATES = os.environ.get("CLOUDLET_TEMPLATES")
 pytestmark = [

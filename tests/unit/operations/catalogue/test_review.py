@@ -5,12 +5,12 @@ from dataclasses import replace
 
 import pytest
 import yaml
-from catalogue_samples import FileLab, write_template
 
 from cloudlet.operations.catalogue.install import is_name
 from cloudlet.operations.configuration import lab_secrets
 from cloudlet.program import applications
 from components.project.layout import current_layout
+from tests.support.catalogue_samples import FileLab, write_template
 
 NAMED = 'config.domains = [{serviceName = "web", host = "${main}"}]\nvariables.main = "${domain}"\n'
 LOGIN = 'variables.admin_password = "${password}"\n'

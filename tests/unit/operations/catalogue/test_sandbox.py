@@ -3,10 +3,10 @@
 import sys
 
 import pytest
-from catalogue_samples import FileLab, encrypted, everything_in, write_template
 
 from cloudlet.operations.errors import OperationError
 from components.compose import ComposeError
+from tests.support.catalogue_samples import FileLab, encrypted, everything_in, write_template
 
 PRIVATE = "only-for-the-owner"
 OUT = "leads out of apps/app"

@@ -8,11 +8,11 @@ from functools import partial
 from http.server import HTTPServer, SimpleHTTPRequestHandler
 
 import pytest
-from catalogue_samples import FileLab, write_template
 
 from cloudlet.operations.catalogue import source
 from cloudlet.operations.catalogue.search import search
 from cloudlet.operations.errors import OperationError
+from tests.support.catalogue_samples import FileLab, write_template
 
 COMPOSE = "services: {web: {image: web}}"
 ARCHIVE = f"Dokploy/templates/archive/{source.COMMIT}.tar.gz"

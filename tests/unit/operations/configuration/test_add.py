@@ -3,13 +3,13 @@
 import sys
 
 import pytest
-from catalogue_samples import FileLab, encrypted
 
 from cloudlet.operations.configuration import lab_secrets, stack_secrets
 from cloudlet.operations.configuration.add import add
 from cloudlet.operations.configuration.remove import remove
 from cloudlet.operations.errors import OperationError
 from components.compose import ComposeError
+from tests.support.catalogue_samples import FileLab, encrypted
 
 SHOP = """
 services: {web: {image: web, ports: ['80:80'], secrets: [db], environment: {A: '${SHOP:-none}'}}}

@@ -10,7 +10,7 @@ from cloudlet.operations.configuration import lock
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.images.versions.lock_file import LockFile
-from tests.unit.operations_samples import lab
+from tests.support.operations_samples import lab
 
 
 @pytest.fixture

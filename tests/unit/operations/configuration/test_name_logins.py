@@ -6,11 +6,11 @@ import sys
 from types import SimpleNamespace
 
 import pytest
-from catalogue_samples import FileLab, encrypted
 
 from cloudlet.operations import plain_file
 from cloudlet.operations.configuration import lab_secrets, name_logins
 from cloudlet.operations.errors import OperationError
+from tests.support.catalogue_samples import FileLab, encrypted
 
 GATE = {
     "traefik.http.routers.n.middlewares": "authelia@docker",

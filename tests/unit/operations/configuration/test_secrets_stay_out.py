@@ -8,7 +8,6 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
-from catalogue_samples import FileLab, encrypted
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
@@ -20,6 +19,7 @@ from components.compose import ComposeError
 from components.images import lab_images
 from components.images.builds import build_context, builder
 from components.project import run_options, stack_settings
+from tests.support.catalogue_samples import FileLab, encrypted
 
 PLANTED = "planted-7f3a9c41"
 OF_LAB = "of-the-lab-51be08aa"

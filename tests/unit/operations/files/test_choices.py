@@ -1,7 +1,6 @@
 """What `cp` decides before it copies: its arguments, the copy of the volume, and the owner."""
 
 import pytest
-from volume_scans import GROUP, IN_USE, VOLUME, live, plain, scan, set_aside, snapshot
 
 from cloudlet.cli import root
 from cloudlet.operations.errors import OperationError
@@ -11,6 +10,7 @@ from cloudlet.operations.files.place import choose
 from cloudlet.operations.files.plan import owner_for
 from components.project.hints import copy_hint
 from components.storage.files.entries import FileEntry, listed, shown
+from tests.support.volume_scans import GROUP, IN_USE, VOLUME, live, plain, scan, set_aside, snapshot
 
 PAIR = {"records": {"a": "5 a b", "b": "5 a b"}, "agreed": "5 a b"}
 

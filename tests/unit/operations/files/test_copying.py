@@ -7,11 +7,6 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
-import ssh_server
-from file_trees import awkward, facts, write
-from sqlite_files import count_rows, write_database
-from volume_phone import DOCKER, with_volumes
-from wired_phone import WiredPhone
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.files import copying, place, unpacking
@@ -22,6 +17,11 @@ from components.remote.swarm_api import NoManagerError
 from components.storage.files import on_phone
 from components.storage.volumes import replacing
 from components.storage.volumes.scan_model import Copy, VolumeScan
+from tests.support import ssh_server
+from tests.support.file_trees import awkward, facts, write
+from tests.support.sqlite_files import count_rows, write_database
+from tests.support.volume_phone import DOCKER, with_volumes
+from tests.support.wired_phone import WiredPhone
 from tests.unit.scripts.test_fill_volume import fill
 
 ME = f"{os.getuid()}:{os.getgid()}"

@@ -7,7 +7,7 @@ from cloudlet.operations.lifecycle import checked_lab
 from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.operations.recorded import RecordedState
 from components.remote.ssh import Host
-from tests.unit.operations_samples import lab
+from tests.support.operations_samples import lab
 
 DYNAMIC = "pulumi-python:dynamic/cloudlet:"
 SWARM = {"type": f"{DYNAMIC}SwarmInit"}

@@ -8,8 +8,8 @@ from cloudlet.operations.monitoring import task_reports
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import running
 from components.remote.ssh import PhoneError
-from tests.unit.operations_samples import lab
-from tests.unit.swarm_answers import NOW, service, swarm, task, time
+from tests.support.operations_samples import lab
+from tests.support.swarm_answers import NOW, service, swarm, task, time
 
 WEB, DB, WIKI = service("shop_web"), service("shop_db"), service("wiki_web")
 RUNNING = [task(WEB), task(DB), task(WIKI)]

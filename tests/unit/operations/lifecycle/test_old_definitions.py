@@ -7,8 +7,8 @@ import pytest
 
 from cloudlet.operations.backup import archive
 from components.state import secrets
-from tests.lab.support.harness import BACKUP_PASSPHRASE
-from tests.lab.support.released import RECORDED
+from tests.support.lab.harness import BACKUP_PASSPHRASE
+from tests.support.lab.released import RECORDED
 
 pytestmark = pytest.mark.integration
 

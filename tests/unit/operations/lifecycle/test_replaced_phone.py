@@ -12,7 +12,7 @@ import components
 from components.images import sent_images
 from components.project import run_options
 from components.state.state_edits import replace_phone
-from tests.unit.operations_samples import host_key, state_of
+from tests.support.operations_samples import host_key, state_of
 
 KIND = "pulumi-python:dynamic/cloudlet"
 PHONES = ("phone-1", "phone-2")

@@ -14,7 +14,7 @@ from components.state.state_edits import (
     renew_key,
     replace_phone,
 )
-from tests.unit.operations_samples import host_key, state_of
+from tests.support.operations_samples import host_key, state_of
 
 STATE = {"version": 3, "deployment": {"resources": state_of("phone-1", "phone-2", "phone-10")}}
 

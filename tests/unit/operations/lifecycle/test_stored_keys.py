@@ -8,8 +8,8 @@ import pytest
 from cloudlet.operations.backup import archive
 from cloudlet.operations.lifecycle import stored_keys
 from components.state import ssh_keys
-from tests.lab.support.harness import BACKUP_PASSPHRASE
-from tests.lab.support.released import RECORDED
+from tests.support.lab.harness import BACKUP_PASSPHRASE
+from tests.support.lab.released import RECORDED
 
 pytestmark = pytest.mark.integration
 

@@ -7,8 +7,8 @@ import pytest
 from cloudlet.operations.monitoring import health, task_reports
 from cloudlet.operations.recorded import RecordedState
 from components.compose.units import SECOND
-from tests.unit.operations_samples import lab as lab_of
-from tests.unit.swarm_answers import NOW, service, swarm, task, time
+from tests.support.operations_samples import lab as lab_of
+from tests.support.swarm_answers import NOW, service, swarm, task, time
 
 QUICK = (33, 20, 7)
 

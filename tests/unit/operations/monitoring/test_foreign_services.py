@@ -17,7 +17,7 @@ from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import foreign, foreign_lookup, ps
 from cloudlet.operations.services.running import SwarmService, SwarmSnapshot
 from components.images.versions.image_lock import Locked
-from tests.unit.swarm_answers import service, swarm, task
+from tests.support.swarm_answers import service, swarm, task
 
 UP = RecordedState(outputs={"swarmId": "x"}, stacks={"shop_web": "shop"}, replicas={"shop_web": 1})
 WEB = service("shop_web")

@@ -13,7 +13,7 @@ import pytest
 from cloudlet.operations.monitoring import last_day
 from cloudlet.operations.services.running import NOTHING
 from components.remote.ssh import Host, PhoneError
-from tests.unit.operations_samples import lab
+from tests.support.operations_samples import lab
 
 TABLE = '<table class="graphs"></table>'
 

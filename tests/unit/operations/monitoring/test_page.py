@@ -28,9 +28,9 @@ from components.config.names import Names, Target
 from components.names import site
 from components.phones.survey import Survey
 from components.remote.ssh import PhoneError, UnreachableError
-from tests.unit import swarm_answers
-from tests.unit.operations_samples import lab as lab_of
-from tests.unit.operations_samples import manager, node, phone, seen
+from tests.support import swarm_answers
+from tests.support.operations_samples import lab as lab_of
+from tests.support.operations_samples import manager, node, phone, seen
 
 CHROMIUM = shutil.which("chromium") or shutil.which("google-chrome")
 SERVICE = SwarmService(name="shop_web", stack="shop", image="shop/web:1", running=2, wanted=2)

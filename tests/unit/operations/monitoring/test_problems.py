@@ -15,8 +15,8 @@ from cloudlet.operations.monitoring.service_problems import TaskFailure, of_serv
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import ps
 from cloudlet.operations.services.running import SwarmSnapshot
-from tests.unit.operations_samples import lab as lab_of
-from tests.unit.swarm_answers import NOW, service, swarm, task, time
+from tests.support.operations_samples import lab as lab_of
+from tests.support.swarm_answers import NOW, service, swarm, task, time
 
 WEB, DB = service("shop_web"), service("shop_db")
 EXIT = "task: non-zero exit (1)"

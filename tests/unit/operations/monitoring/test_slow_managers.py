@@ -9,7 +9,7 @@ from cloudlet.operations.monitoring import health, status, task_reports
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import running
 from components.remote.ssh import PhoneError
-from tests.unit.swarm_answers import NOW, service, swarm, task
+from tests.support.swarm_answers import NOW, service, swarm, task
 
 LAB = SimpleNamespace(
     hosts={},

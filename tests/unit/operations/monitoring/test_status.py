@@ -19,7 +19,7 @@ from cloudlet.operations.nodes import SwarmNode, parse
 from components.phones.survey import Survey
 from components.remote.parallel import gather
 from components.remote.ssh import Host, PhoneError, UnreachableError
-from tests.unit.operations_samples import manager, node, phone, seen
+from tests.support.operations_samples import manager, node, phone, seen
 
 PHONES = {"phone-1": phone("phone-1", "manager"), "phone-2": phone("phone-2")}
 

@@ -24,8 +24,8 @@ from components.remote.ssh import (
     PortClosedError,
     UnreachableError,
 )
-from tests.unit.keys import private_key
-from tests.unit.operations_samples import host_key, state_of
+from tests.support.keys import private_key
+from tests.support.operations_samples import host_key, state_of
 
 KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + "A" * 43
 OTHER = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI" + "B" * 43

@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from fake_phone import wait_for
 
 from cloudlet import cli
 from cloudlet.operations.errors import OperationError
@@ -23,7 +22,8 @@ from cloudlet.operations.phones.progress_lines import progress_lines
 from cloudlet.operations.phones.stock_image import Traits
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.remote.ssh import Host, PhoneError, PortClosedError
-from tests.unit.keys import private_key
+from tests.support.fake_phone import wait_for
+from tests.support.keys import private_key
 
 SSH = {"user": "cloudlet", "privateKeyFile": "id"}
 STATIC = {"ssid": "cloudlet", "static": {"gateway": "192.168.8.1"}}

@@ -15,7 +15,7 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.phones import reboot
 from components.remote.ssh import Host, PhoneError, UnreachableError
-from tests.unit.operations_samples import lab, manager, node
+from tests.support.operations_samples import lab, manager, node
 
 ACTIVE = {"LocalNodeState": "active", "NodeID": "id-phone-2"}
 

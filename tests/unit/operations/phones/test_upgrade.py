@@ -16,7 +16,7 @@ from cloudlet.operations.phones import upgrade
 from cloudlet.operations.services.running import SwarmService, SwarmSnapshot
 from cloudlet.operations.volumes.mounted import MountedVolume, PhoneVolume, VolumeInventory
 from components.remote.ssh import Host, PhoneError
-from tests.unit.operations_samples import lab, manager, node
+from tests.support.operations_samples import lab, manager, node
 
 ROLES = {"phone-1": "manager", "phone-2": "manager", "phone-3": "manager", "phone-4": "worker"}
 

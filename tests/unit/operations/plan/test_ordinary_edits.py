@@ -9,9 +9,9 @@ import pytest
 from cloudlet.operations.plan import markdown, text
 from cloudlet.operations.plan.model import ItemKind, ValueChange
 from components.config.model.phones import WrittenPhone
-from tests.lab.support import school_edits
-from tests.lab.support.school import SECRETS
-from tests.lab.support.school_edits import EDITS, GOLDEN, PHONE_FIELDS, plan_of, recorded
+from tests.support.lab import school_edits
+from tests.support.lab.school import SECRETS
+from tests.support.lab.school_edits import EDITS, GOLDEN, PHONE_FIELDS, plan_of, recorded
 
 goldens = cache(school_edits.goldens)
 

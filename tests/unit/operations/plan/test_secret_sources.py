@@ -8,9 +8,7 @@ from unittest import mock
 
 import pytest
 from google.protobuf.json_format import MessageToDict
-from phone_samples import SETTINGS, phone_args
 from pulumi.runtime.mocks import MockMonitor
-from recorder import run
 
 from cloudlet.operations.plan import comparison, events, markdown, preview, resource_changes
 from cloudlet.operations.plan.text import as_json, as_text
@@ -30,7 +28,9 @@ from components.stack import Stack, StackArgs
 from components.stacks.rollouts.rollout import RolloutProvider
 from components.stacks.rollouts.rollout_plan import describe
 from components.swarm import Member, Swarm, SwarmArgs
-from tests.unit.config_samples import changed, handed
+from tests.support.config_samples import changed, handed
+from tests.support.phone_samples import SETTINGS, phone_args
+from tests.support.recorder import run
 from tests.unit.operations.plan.test_service_changes import forms, plan_of, step
 
 ENCRYPTED = ("secrets", "stackSecrets", "variables")

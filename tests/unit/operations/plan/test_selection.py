@@ -13,7 +13,7 @@ from cloudlet.operations.plan.shared_parts import stack_of
 from cloudlet.pulumi_run.events import parse
 from components.handover.limited import checksum
 from components.project.run_limit import Limit
-from tests.lab.support.school_edits import recorded
+from tests.support.lab.school_edits import recorded
 
 DEPLOYED = {"site": [], "go_coffee": []}
 OF_SITE = [

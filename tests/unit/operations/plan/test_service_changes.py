@@ -21,7 +21,7 @@ from components.services.specs.docker_spec import ServiceReferences, service_spe
 from components.services.specs.fingerprints import spec_parts
 from components.stacks.rollouts.rollout import RolloutProvider
 from components.stacks.rollouts.rollout_plan import in_words
-from tests.unit.service_edits import AROUND, KEYS, TEXT
+from tests.support.service_edits import AROUND, KEYS, TEXT
 
 each_key = pytest.mark.parametrize("key", KEYS)
 quick = settings(

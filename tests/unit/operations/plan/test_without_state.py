@@ -16,8 +16,8 @@ from cloudlet.program.sandbox import SandboxFolder
 from cloudlet.pulumi_run.events import parse
 from components import compose, config
 from components.project import run_options
-from tests.lab.support.git_commits import commit
-from tests.unit.config_samples import changed, handed
+from tests.support.config_samples import changed, handed
+from tests.support.lab.git_commits import commit
 from tests.unit.operations.plan.test_service_changes import inputs, service_of, step
 
 

@@ -2,7 +2,7 @@
 
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.report import sections
-from tests.unit.config_samples import SOUND, handed
+from tests.support.config_samples import SOUND, handed
 
 
 def test_a_report_has_no_value_of_an_env_file(root, monkeypatch):

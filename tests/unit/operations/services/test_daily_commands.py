@@ -23,8 +23,8 @@ from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import forward, logs, memory, running
 from components.config.keys import SECRET_KEYS
 from components.project import hints
-from tests.unit.operations_samples import lab
-from tests.unit.swarm_answers import service, swarm, task
+from tests.support.operations_samples import lab
+from tests.support.swarm_answers import service, swarm, task
 
 ROOT = Path(__file__).parents[4]
 WEB, DB, WIKI = service("shop_web", 2), service("shop_db"), service("wiki_web")

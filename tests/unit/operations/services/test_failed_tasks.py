@@ -12,7 +12,7 @@ from cloudlet.operations.services import failed_tasks, logs, ps
 from components.remote.ssh import PhoneError
 from components.services.readiness.waiting import progress_of
 from components.services.rollback import resume
-from tests.unit.swarm_answers import NOW, service, swarm, task, time
+from tests.support.swarm_answers import NOW, service, swarm, task, time
 
 KILLED = "task: non-zero exit (137)"
 SUSPECTED = f"{KILLED}; it was killed, perhaps because it ran out of memory (limit 16M)"

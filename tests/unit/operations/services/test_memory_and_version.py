@@ -4,13 +4,13 @@ import threading
 from contextlib import nullcontext
 
 import pytest
-from fake_phone import SHELLS, FakePhone
 
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import memory, ps
 from components.remote.ssh import UnreachableError
-from tests.unit.operations_samples import lab
-from tests.unit.swarm_answers import service, swarm, task
+from tests.support.fake_phone import SHELLS, FakePhone
+from tests.support.operations_samples import lab
+from tests.support.swarm_answers import service, swarm, task
 
 MB = 1024 * 1024
 WEB = service("shop_web", 2)

@@ -23,8 +23,8 @@ from components.remote.ssh import PhoneError
 from components.services import carriers, one_off, sending
 from components.services.holds import Hold
 from components.services.one_off import OneOff
-from tests.unit.operations_samples import lab
-from tests.unit.swarm_answers import NOW, Answer, service, swarm, task
+from tests.support.operations_samples import lab
+from tests.support.swarm_answers import NOW, Answer, service, swarm, task
 
 GUARD = {"Protocol": "udp", "TargetPort": 61234, "PublishedPort": 61234, "PublishMode": "host"}
 PHONES = ("phone-1", "phone-2")

@@ -18,7 +18,7 @@ from cloudlet.operations.swarm import recover
 from components.members.known_managers import KnownManagersProvider
 from components.phones.survey import LocalNode
 from components.remote.ssh import Host, PhoneError
-from tests.unit.operations_samples import lab, manager, seen, state_of
+from tests.support.operations_samples import lab, manager, seen, state_of
 
 LOST = PhoneError("phone-1: Docker says: The swarm does not have a leader.")
 

@@ -13,7 +13,7 @@ from components.images.versions.update_record import Stage
 from components.project.run_options import RunOptions
 from components.remote.ssh import PhoneError
 from components.storage.downgrades import image_records
-from tests.unit.imitated_lab import ImitatedLab, Machine
+from tests.support.imitated_lab import ImitatedLab, Machine
 
 STACKS = ("base", "shop", "wiki")
 DAY = 24 * 3600

@@ -4,7 +4,6 @@ import json
 from types import SimpleNamespace
 
 import pytest
-from fake_registry import BUILD, LIST, Registry, digest_of
 
 from cloudlet.operations.configuration import image_tags
 from cloudlet.operations.errors import OperationError
@@ -15,6 +14,7 @@ from components.images.versions.image_lock import Locked
 from components.names import proxy
 from components.placement.constraints import Node
 from components.placement.pipeline import Ingress, place
+from tests.support.fake_registry import BUILD, LIST, Registry, digest_of
 
 
 def lab(hold=()):

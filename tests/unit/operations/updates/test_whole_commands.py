@@ -15,7 +15,7 @@ from components.remote.ssh import PhoneError
 from components.storage.volumes import inventory, volume_labels
 from components.storage.volumes.replacing import VolumeReplacement
 from components.storage.volumes.scan_model import Copy, Kind
-from tests.unit.imitated_lab import Data, ImitatedLab, Machine
+from tests.support.imitated_lab import Data, ImitatedLab, Machine
 
 APP, OTHER = "acme/app", "acme/other"
 

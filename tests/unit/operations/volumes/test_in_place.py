@@ -8,8 +8,6 @@ from functools import partial
 from types import SimpleNamespace
 
 import pytest
-from fake_phone import FakePhone
-from volume_phone import HOST, VOLUMES, listed, with_volumes
 
 from cloudlet.operations.backup import put_back
 from cloudlet.operations.errors import OperationError
@@ -27,6 +25,8 @@ from components.storage.volumes import inventory, on_phones, replacing
 from components.storage.volumes.decision import DataState, decide
 from components.storage.volumes.replacing import VolumeReplacement
 from components.storage.volumes.scan_model import MOVING, Inventory, VolumeScan
+from tests.support.fake_phone import FakePhone
+from tests.support.volume_phone import HOST, VOLUMES, listed, with_volumes
 
 pytestmark = pytest.mark.integration
 

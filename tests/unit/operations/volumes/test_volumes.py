@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from volume_scans import scan
 
 from cloudlet.operations.backup import restore_plan
 from cloudlet.operations.backup.archive import BackupVolume
@@ -19,7 +18,8 @@ from components.base.sizes import format_size
 from components.compose.storage import home_constraint
 from components.storage.volumes import inventory
 from components.storage.volumes.scan_model import Copy, Kind, StoredHomes
-from tests.unit.operations_samples import a_backup, lab
+from tests.support.operations_samples import a_backup, lab
+from tests.support.volume_scans import scan
 
 PHONES = {"phone-1": "manager", "phone-2": "worker", "phone-3": "worker"}
 

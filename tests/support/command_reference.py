@@ -1,0 +1,111 @@
+"""Writes docs/reference/commands.md: ``.venv/bin/python -m tests.support.command_reference``."""
+
+import inspect
+from pathlib import Path
+
+import click
+
+from cloudlet.cli.root import _SECTIONS, HELP, Section, cloudlet
+from cloudlet.make.targets import TARGETS, WITH_SHELL_LINE
+
+ROOT = Path(__file__).parents[2]
+PAGE = ROOT / "docs" / "reference" / "commands.md"
+# Click keeps the help option that a command gets from its first context.
+TOP = click.Context(cloudlet, info_name="cloudlet", help_option_names=HELP)
+WORDS = cloudlet.list_commands(TOP)
+# The options that HEAD explains, with their make variables.
+COMMON = {"--yes": "YES=1", "--verbose": "VERBOSE=1", "--json": "JSON=1"}
+HEAD = """\
+# Commands
+
+<!-- Written by `.venv/bin/python -m tests.support.command_reference`. -->
+
+After `pip install`, type `cloudlet move notes_db phone-2 --yes`. In a checkout, make forwards the
+same command: `make move VOLUME=notes_db PHONE=phone-2 YES=1`. For what has no make target or
+variable, a checkout has `.venv/bin/python -m cloudlet`. make expands `$$`, `$(NAME)` and `${NAME}`,
+unless the value also has a single `$`. A variable that the target does not take gets a warning
+or an error.
+
+`cloudlet` also accepts make's form: `cloudlet move VOLUME=notes_db PHONE=phone-2 YES=1`. As with
+make, such a line takes further variables from the environment. It cannot also have arguments,
+options or a second command, except in `refresh up`, and `cloudlet` expands no `$`. Unlike make,
+`cloudlet` refuses two values for one variable. It also refuses an unknown variable after `down`,
+`clean`, `remove`, `delete-volume` and `restore`. These take only their own, and
+[the documented](environment.md) `CLOUDLET_*` and `PULUMI_*` variables.
+
+`--stack LAB` (make: `STACK=LAB`) [chooses the lab](../guides/lab.md#select-a-lab).
+
+`--debug` (make: `DEBUG=1`) [logs each step](../guides/troubleshooting.md#write-a-debug-log)
+of any command.
+
+Where a command names them, `--yes` (`YES=1`) answers yes to every question, `--verbose`
+(`VERBOSE=1`) shows Pulumi's own display, and `--json` (`JSON=1`) prints JSON.
+
+| exit code | meaning |
+|---|---|
+| 0 | done |
+| 1 | an error, which the command printed |
+| 2 | a mistake in the form of the command line, such as an unknown option |
+| 130 | stopped by Ctrl-C |
+
+A command that runs Pulumi, or a program on a phone, ends with that program's exit code.
+"""
+
+
+def text():
+    commands = [cloudlet.get_command(TOP, word) for word in WORDS]
+    parts = [HEAD]
+    for section in Section:
+        parts.append(f"## {section.value}\n")
+        for command in commands:
+            if _SECTIONS[command] is section:
+                parts += [f"### {command.name}\n", *describe(command, TOP)]
+    return "\n".join(parts)
+
+
+def describe(command, parent):
+    context = click.Context(command, parent, command.name, **command.context_settings)
+    words = context.command_path.split()[1:]
+    target = "-".join(words)
+    known = TARGETS.get(target, [])
+    variables = {it.option: f"`{it.name}={'1' if it.kind == 'flag' else '…'}`" for it in known}
+    arguments = [it.name for it in known if not it.option] + ["CMD"] * (target in WITH_SHELL_LINE)
+    options = {
+        max(one.opts, key=len): record
+        for one in command.params
+        if isinstance(one, click.Option) and one.name not in ("stack", "debug")
+        if (record := one.get_help_record(context))
+    }
+    common = [it for it in COMMON if it in options and variables.get(it) == f"`{COMMON[it]}`"]
+    rows = [
+        table_row(f"`{spelling}`", variables.get(option, ""), meaning)
+        for option, (spelling, meaning) in options.items()
+        if option not in common
+    ]
+    pieces = [it for it in command.collect_usage_pieces(context) if rows or it != "[OPTIONS]"]
+    usage = " ".join([context.command_path, *(f"[{it}]" for it in common), *pieces])
+    make = " ".join(["make", target, *(f"{name}=…" for name in arguments)])
+    if any(one.name == "APP" and one.kind == "optional argument" for one in known):
+        make = make.replace(" APP=…", "") + f"` or `make {target} APP=…"
+    is_group = isinstance(command, click.Group)
+    has_target = target in (*TARGETS, "ready")
+    # A variable can also stand for a subcommand, as GET does for `secret get`.
+    for variable in TARGETS.get(words[0], []):
+        if [variable.option] == words[1:]:
+            make, has_target = f"make {words[0]} {variable.name}=NAME", True
+    yield f"`{usage}`" + (f" or `{make}`\n" if has_target and not is_group else "\n")
+    yield inspect.cleandoc(command.help) + "\n"
+    if rows:
+        yield "| option | with make | meaning |\n|---|---|---|\n" + "".join(rows)
+    for inner in command.commands.values() if is_group else ():
+        yield f"#### {' '.join(words)} {inner.name}\n"
+        yield from describe(inner, context)
+
+
+def table_row(*cells):
+    # Click separates an option's choices with "|", which would end the cell.
+    return "| " + " | ".join(cell.replace("|", "\\|") for cell in cells) + " |\n"
+
+
+if __name__ == "__main__":
+    PAGE.write_text(text(), encoding="utf-8")

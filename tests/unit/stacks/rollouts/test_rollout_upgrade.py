@@ -1,0 +1,124 @@
+"""A service of the first release under this one: it restarts once, and loses no data."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from components.remote.ssh import PhoneError
+from components.services.readiness import verdict
+from components.stacks.rollouts import rollout
+from components.storage.volumes import anonymous_volumes
+from tests.support.fake_manager import ACCESS, Manager, talking
+
+FIRST, EDITED = "1" * 16, "3" * 16
+# As the docker provider wrote it, and as this release would.
+TEMPLATE = {
+    "ContainerSpec": {"Image": "web:1", "Env": ["B=2", "A=1"], "Init": False},
+    "RestartPolicy": {"Condition": "any", "Delay": 5_000_000_000, "Window": 0},
+}
+SPEC: dict[str, Any] = {
+    "Name": "s",
+    "Mode": {"Replicated": {"Replicas": 1.0}},
+    "TaskTemplate": {
+        "ContainerSpec": {"Image": "web:1", "Env": ["A=1", "B=2"], "TTY": True},
+        "Resources": {},
+    },
+    "EndpointSpec": {"Mode": "vip"},
+}
+OLD: dict[str, Any] = {
+    "service": "s",
+    "service_id": "id",
+    "replicas": 1.0,
+    "spec_digest": FIRST,
+    "parts": {"image": "web:1", "environment": "1"},
+    "start_seconds": 0.0,
+    "takes_back": True,
+    **ACCESS,
+}
+
+
+@pytest.fixture
+def manager(monkeypatch: pytest.MonkeyPatch) -> Iterator[Manager]:
+    monkeypatch.setattr(verdict, "STEADY_SECONDS", 0.0)
+    known = {"Name": "s", "Mode": {"Replicated": {"Replicas": 1}}, "TaskTemplate": TEMPLATE}
+
+    def now(manager: Manager) -> dict[str, Any]:
+        spec = manager.sent[-1][1] if manager.sent else known
+        return {"ID": "id", "Version": {"Index": 7}, "Spec": spec}
+
+    def tasks(manager: Manager) -> list[dict[str, Any]]:
+        template = now(manager)["Spec"]["TaskTemplate"]
+        running = {
+            "NodeID": "n",
+            "DesiredState": "running",
+            "Status": {"State": "running"},
+            "Spec": template,
+        }
+        return [{"ID": str(number), **running} for number in range(wanted(manager))]
+
+    def wanted(manager: Manager) -> int:
+        return now(manager)["Spec"]["Mode"]["Replicated"]["Replicas"]
+
+    made = Manager()
+    made.answers |= {"/services/s": now, "/services": lambda it: [now(it)], "/tasks": tasks}
+    for talk in talking(monkeypatch):
+        yield talk(made)
+
+
+def checked(olds: dict[str, Any], digest: str, **changes: Any) -> dict[str, Any]:
+    """What the program asks for now, as Pulumi has it after a check against the state's inputs."""
+    parts = OLD["parts"]
+    asked = {key: value for key, value in OLD.items() if key != "spec_digest"}
+    asked |= {"spec": SPEC, "parts": parts, "file_digest": digest} | changes
+    return rollout.RolloutProvider().check(olds, asked).inputs
+
+
+def test_an_unchanged_file_plans_one_restart(manager: Manager, capsys) -> None:
+    provider, news = rollout.RolloutProvider(), checked(OLD, FIRST)
+    assert provider.diff("s", OLD, news).changes
+    printed = capsys.readouterr().out
+    assert "deleting them changes nothing" in printed
+    assert "s: restarts once" in printed
+
+    outs = provider.update("s", OLD, news).outs
+    ((_, sent, _),) = manager.sent
+    assert sent["TaskTemplate"]["ContainerSpec"] == SPEC["TaskTemplate"]["ContainerSpec"]
+    assert not provider.diff("s", outs, checked(news, FIRST)).changes
+    assert capsys.readouterr().out == ""
+
+
+def test_that_restart_is_planned_also_after_a_later_release_has_left_the_service_alone() -> None:
+    inputs = OLD | {"spec": SPEC, "file_digest": EDITED}
+    assert rollout.RolloutProvider().diff("s", OLD, checked(inputs, EDITED)).changes
+
+
+@pytest.fixture
+def replicated(manager: Manager, monkeypatch: pytest.MonkeyPatch) -> Manager:
+    """The service has two tasks, with files in an anonymous volume."""
+    manager.answers["/services/s"](manager)["Spec"]["Mode"]["Replicated"]["Replicas"] = 2
+    hosts = {"n": SimpleNamespace(name="phone-2")}
+    monkeypatch.setattr(anonymous_volumes.host_cache, "ready_hosts", lambda _: hosts)
+    lines = "unnamed s image volume /data\nunnamed other image volume /other"
+    monkeypatch.setattr(anonymous_volumes.on_phones, "run", lambda *_: lines)
+    return manager
+
+
+def update_replicated(**labels: str) -> None:
+    spec = SPEC | {"Mode": {"Replicated": {"Replicas": 2.0}}, "Labels": labels}
+    olds = OLD | {"replicas": 2.0}
+    rollout.RolloutProvider().update("s", olds, checked(olds, FIRST, replicas=2, spec=spec))
+
+
+def test_tasks_whose_anonymous_volumes_cannot_be_kept_do_not_restart(replicated: Manager) -> None:
+    with pytest.raises(PhoneError, match=r"volumes: /data on phone-2\. Save .*leaves-volume"):
+        update_replicated()
+    assert replicated.sent == []
+
+
+def test_the_advised_label_lets_them_restart(replicated: Manager) -> None:
+    update_replicated(**{"cloudlet.leaves-volume": "true"})
+    assert len(replicated.sent) == 1

@@ -1,0 +1,568 @@
+"""A plain `up` keeps a stack's data safe: the real admission and trial, in an imitated lab."""
+
+import copy
+import io
+import os
+import sys
+from contextlib import nullcontext
+from dataclasses import replace
+from itertools import count
+
+import pytest
+import yaml
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.updates import problems, undo, update, versions
+from cloudlet.operations.updates.keep import keep
+from cloudlet.operations.updates.versions import locked
+from cloudlet.operations.volumes import update_copies
+from components import dynamic
+from components.images.versions import lock_file
+from components.images.versions.update_record import Stage, Update
+from components.members import swarm_end
+from components.services import holds
+from components.storage.updates import journal, services, steps
+from components.storage.updates.journal import SupersededError
+from components.storage.volumes import consent
+from tests.support.advised import advised
+from tests.support.imitated_lab import Data, ImitatedLab
+
+APP, OTHER = "acme/app", "acme/other"
+UNFINISHED = [Stage.COPYING, Stage.TRYING, Stage.RESTORING, Stage.RESTARTING]
+OLD, NEW = (0, 0, {"old"}), (1, 1, {"old"})
+
+
+class Lab(ImitatedLab):
+    """The stack x runs release 0 with one row. The registry has the releases up to 3."""
+
+    stopped = False
+
+    def __init__(self, folder, monkeypatch):
+        super().__init__(folder, monkeypatch)
+        for _ in range(4):
+            self.releases.publish(APP)
+        assert self.deploy(0) == 0
+        self.data("x_data").rows.add("old")
+        self.starts = []
+
+    def read_files(self):
+        super().read_files()
+        for name, spec in self.specs.items():
+            found = {key: replace(it, stopped=self.stopped) for key, it in spec.services.items()}
+            self.specs[name] = replace(spec, services=found)
+
+    def write(self, release, *, stack="x", service="web", volume="data", **keys):
+        web = {"image": f"{APP}:1.{release}.0", "volumes": [f"{volume}:/data"], **keys}
+        self.stacks[stack] = {"services": {service: web}, "volumes": {volume: {}}}
+
+    def deploy(self, release, **edits):
+        self.write(release, **edits)
+        self.said.clear()
+        return self.up()
+
+    def breaks(self, *releases):
+        self.broken = {(APP, number) for number in releases}
+
+    def accepting(self):
+        """Returns the edit that the last refusal advises."""
+        (label,) = advised(self.text, "write `` under `deploy.labels`")
+        return {"deploy": {"labels": yaml.safe_load(label)}}
+
+    def command(self, command):
+        command(self.application("x"), **({} if command is keep else {"yes": True}))
+
+    @property
+    def text(self):
+        return "\n".join(filter(None, self.said))
+
+    @property
+    def state(self):
+        """The release that serves x, and the schema and rows of its data."""
+        ((image, volume),) = (it for name, it in self.tasks.items() if name[0] == "x" and it[1])
+        assert all(number >= schema for _, number, schema in self.starts)
+        return self.releases.number(image), self.data(volume).schema, self.data(volume).rows
+
+    @property
+    def copies(self):
+        """The purpose, schema and rows of each copy, oldest first."""
+        kept = (it for _, it in sorted(self.machines["b"].volumes.items()) if it.purpose)
+        return [(it.purpose.split()[0], it.schema, it.rows) for it in kept]
+
+    @property
+    def problems(self):
+        configured, manager = self.deployed.configured, self.machines["a"]
+        configured.lock.write_text(self.lock_text)
+        return [
+            *problems.unfinished(configured, journal.read_all(manager), manager.get("/services")),
+            *problems.failed(configured, manager.get("/services")),
+        ]
+
+    def interrupt(self, stage):
+        self.breaks(*[1] * (stage in (Stage.RESTORING, Stage.RESTARTING)))
+        assert self.kill(lambda: self.deploy(1), lambda: self.stage("x") is stage)
+
+
+@pytest.fixture
+def lab(tmp_path, monkeypatch):
+    return Lab(tmp_path, monkeypatch)
+
+
+def test_an_edited_tag_is_installed_after_a_backup_and_can_be_undone(lab):
+    assert (lab.deploy(1), lab.state, lab.copies) == (0, NEW, [("before-update", 0, {"old"})])
+    lab.data("x_data").rows.add("new")
+    lab.starts = []
+    lab.command(undo.undo)
+    assert (lab.state, lab.copies) == (OLD, [("undone-update", 1, {"old", "new"})])
+    assert (lab.up(), lab.state, lab.problems) == (0, OLD, [])
+
+
+def test_an_edit_that_changes_no_image_makes_no_backup(lab):
+    lab.machines["b"].free = 1
+    assert (lab.deploy(0, environment=["A=1"]), lab.text, lab.copies) == (0, "", [])
+
+
+@pytest.mark.parametrize("fault", ["broken", "unhealthy"])
+def test_a_version_that_fails_is_rolled_back_with_its_data_and_status_says_so(lab, fault):
+    setattr(lab, fault, {(APP, 1)})
+    assert (lab.deploy(1), lab.state, lab.copies) == (1, OLD, [("failed-update", 1, {"old"})])
+    assert "x runs acme/app:1.0.0 again, with its data from before the update" in lab.text
+    assert [(it.kind, it.subject) for it in lab.problems] == [("update-failed", "x")]
+    assert (lab.deploy(0), lab.state, lab.problems) == (0, OLD, [])
+
+
+@pytest.mark.parametrize("service", ["web", "renamed"])
+def test_each_further_try_of_a_failed_version_has_its_backup_too(lab, service):
+    lab.breaks(1)
+    for _ in range(4):
+        assert (lab.deploy(1, service=service), lab.state) == (1, OLD)
+    assert lab.copies == [("failed-update", 1, {"old"})]
+    lab.breaks()
+    assert (lab.up(), lab.state) == (0, NEW)
+    lab.starts = []
+    lab.command(undo.undo)
+    assert lab.state == OLD
+
+
+def test_a_service_that_has_come_with_a_failed_version_never_runs_on_the_old_data(lab):
+    lab.breaks(1)
+    lab.write(0)
+    services = lab.stacks["x"]["services"]
+    services["worker"] = services["web"] | {"image": f"{APP}:1.1.0"}
+    for _ in range(4):
+        assert (lab.up(), lab.state) == (1, OLD)
+
+
+def test_only_the_backup_of_the_last_update_stays_and_volumes_names_it(lab):
+    assert [lab.deploy(number) for number in (1, 2, 3)] == [0, 0, 0]
+    assert lab.copies == [("before-update", 2, {"old"})]
+    notes = update_copies.notes(update_copies.find(lab.hosts))
+    assert notes[0].endswith("is the data before an update, from acme/app:1.2.0.")
+
+
+def test_an_undo_names_only_the_changed_service_as_failed(lab, monkeypatch):
+    def with_platforms(image, known=()):
+        return replace(locked(image), platforms=("linux/arm64",) if known else ())
+
+    monkeypatch.setattr(versions, "locked", with_platforms)
+    lab.releases.publish(OTHER)
+    for release in (0, 1):
+        lab.write(release)
+        lab.stacks["x"]["services"]["cache"] = {"image": f"{OTHER}:1.0.0"}
+        lab.up()
+    lab.command(undo.undo)
+    assert [*lab.locks.own("x").failed] == ["x_web"]
+
+
+def test_a_stack_of_an_own_program_is_undone_without_a_lock_file(lab):
+    lab.deploy(1)
+    lab.starts = []
+    undo.undo_in_program(lab.stack_in_code("x"), yes=True)
+    assert (lab.state, lab.lock_text) == (OLD, "")
+    assert (lab.deploy(0), lab.state, lab.problems) == (0, OLD, [])
+
+
+def test_a_downgrade_is_held_back_while_other_stacks_deploy(lab):
+    lab.deploy(1)
+    lab.write(0, stack="y")
+    assert (lab.deploy(0), lab.state, "y_web" in lab.tasks) == (1, NEW, True)
+
+
+def test_the_label_accepts_one_downgrade_which_gets_a_backup(lab):
+    lab.deploy(2)
+    lab.deploy(1)
+    accepted = lab.accepting()
+    assert lab.deploy(0, **accepted) == 1
+    assert (lab.deploy(1, **accepted), lab.starts[-1]) == (0, ("x_web", 1, 2))
+    # The older version may be able to read only the earlier backup.
+    assert lab.copies == [("before-update", 0, {"old"}), ("before-update", 2, {"old"})]
+    assert (lab.deploy(1), lab.text) == (0, "")
+
+
+def test_an_accepted_downgrade_that_fails_or_is_undone_leaves_the_newer_version(lab):
+    lab.deploy(1)
+    lab.breaks(0)
+    lab.write(0)
+    assert lab.up(force="x") == 1
+    lab.starts = []
+    assert lab.state == NEW
+    lab.breaks()
+    assert (lab.up(), lab.up(force="x")) == (1, 0)
+    lab.starts = []
+    lab.command(undo.undo)
+    assert lab.state == NEW
+
+
+def test_a_renamed_volume_is_held_back_until_the_label_accepts_that_name(lab):
+    assert (lab.deploy(0, volume="db"), lab.state) == (1, OLD)
+    accepted = lab.accepting()
+    assert (lab.deploy(0, volume="other", **accepted), lab.state) == (1, OLD)
+    assert (lab.deploy(0, volume="db", **accepted), lab.state) == (0, (0, 0, set()))
+    assert lab.data("x_data").rows == {"old"}
+
+
+def test_one_label_accepts_several_changes_and_only_in_its_own_stack(lab):
+    lab.deploy(1)
+    lab.write(0, stack="y", deploy={"labels": {"cloudlet.accept": "x_data to x_db"}})
+    assert lab.deploy(1, volume="db") == 1
+    label = {"cloudlet.accept": "something else,  x_data   to x_db"}
+    assert lab.deploy(1, volume="db", deploy={"labels": label}) == 0
+
+
+def test_a_backup_that_does_not_fit_stops_nothing_and_only_the_label_skips_it(lab):
+    lab.machines["b"].free = 1
+    assert (lab.deploy(1), lab.state, lab.starts) == (1, OLD, [])
+    accepted = lab.accepting()
+    assert (lab.up(force="x"), lab.deploy(2, **accepted), lab.state) == (1, 1, OLD)
+    assert (lab.deploy(1, **accepted), lab.state, lab.copies) == (0, NEW, [])
+    assert "starts without a backup" in lab.text
+
+
+def test_a_stack_that_was_removed_by_an_earlier_up_does_not_hold_back_a_new_one(lab):
+    lab.stacks.clear()
+    assert lab.deploy(0, stack="y") == 1
+    lab.stacks.clear()
+    assert (lab.up(), lab.deploy(0, stack="z")) == (0, 0)
+    assert "Only if you have renamed that stack" in lab.text
+
+
+def killed_labs(folder, monkeypatch, prepare, command):
+    """Yields a lab for each change after which the command can be killed."""
+    for step in count():
+        with monkeypatch.context() as patch:
+            lab, changes = Lab(folder, patch), count()
+            prepare(lab)
+            if not lab.kill(lambda: command(lab), lambda: next(changes) == step):  # noqa: B023
+                assert step > 5
+                return
+            print("killed after change", step, "in the stage", lab.stage("x"))
+            yield lab
+
+
+@pytest.mark.parametrize("pause", [0, 600])
+@pytest.mark.parametrize(
+    ("broken", "then", "result"),
+    [([], 1, NEW), ([1], 1, OLD), ([1], 0, OLD), ([1], 2, (2, 2, {"old"}))],
+    ids=["good", "bad", "bad and reverted", "bad and mended"],
+)
+def test_one_more_up_ends_an_update_that_was_killed_after_any_change(
+    tmp_path, monkeypatch, *, broken, then, result, pause
+):
+    killed = killed_labs(
+        tmp_path, monkeypatch, lambda it: it.breaks(*broken), lambda it: it.deploy(1)
+    )
+    for lab in killed:
+        lab.time += pause
+        assert (lab.deploy(then), lab.state, lab.stage("x")) == (then in broken, result, None)
+        if then not in (0, *broken):
+            assert ("before-update", 0, {"old"}) in lab.copies
+
+
+def test_a_killed_second_try_of_a_renamed_service_is_rolled_back_too(tmp_path, monkeypatch):
+    def fail_once(lab):
+        lab.breaks(1)
+        lab.deploy(1, service="renamed")
+
+    for lab in killed_labs(tmp_path, monkeypatch, fail_once, Lab.up):
+        assert (lab.up(), lab.state, lab.stage("x")) == (1, OLD, None)
+
+
+def test_one_more_up_ends_an_undo_that_was_killed_after_any_change(tmp_path, monkeypatch):
+    def prepare(lab):
+        lab.deploy(1)
+        lab.data("x_data").rows.add("new")
+        lab.starts = []
+
+    for lab in killed_labs(tmp_path, monkeypatch, prepare, lambda it: it.command(undo.undo)):
+        assert (lab.up(), lab.stage("x")) == (0, None)
+        # Before the lock file has the old version, the files still ask for the new one.
+        assert lab.state == (OLD if lab.locks.of("x") else NEW)
+        assert ("undone-update", 1, {"old", "new"}) in lab.copies
+
+
+def test_a_new_version_that_has_served_since_a_kill_keeps_its_rows(lab):
+    assert lab.kill(lambda: lab.deploy(1), lambda: lab.data("x_data").schema == 1)
+    lab.data("x_data").rows.add("new")
+    lab.time += 600
+    assert (lab.deploy(0), lab.state, lab.stage("x")) == (1, (1, 1, {"old", "new"}), None)
+    assert "goes back to an older version" in lab.text
+
+
+def test_rows_of_a_version_that_failed_after_a_kill_outlast_later_failures(lab):
+    assert lab.kill(lambda: lab.deploy(1), lambda: lab.data("x_data").schema == 1)
+    lab.data("x_data").rows.add("new")
+    lab.breaks(1)
+    assert ([lab.up() for _ in range(3)], lab.state) == ([1, 1, 1], OLD)
+    assert ("undone-update", 1, {"old", "new"}) in lab.copies
+
+
+@pytest.mark.parametrize("stage", UNFINISHED)
+def test_status_reports_an_interrupted_update_until_an_undo_ends_it(lab, stage):
+    lab.interrupt(stage)
+    assert [it.message for it in lab.problems] == [
+        "the update of x has not ended; `make up` ends it"
+    ]
+    lab.command(undo.undo)
+    assert (lab.state, lab.problems, lab.up(), lab.state) == (OLD, [], 0, OLD)
+
+
+def test_a_killed_run_cannot_go_on_once_a_later_one_has_taken_over(lab):
+    lab.interrupt(Stage.TRYING)
+    manager = lab.machines["a"]
+    earlier = journal.read_all(manager)["x"]
+    later = journal.take_over(manager, "x")
+    for act in (journal.write, journal.delete):
+        with pytest.raises(SupersededError):
+            act(manager, earlier)
+    assert journal.read_all(manager) == {"x": later}
+
+
+def test_rows_written_after_a_rollback_that_stopped_nothing_outlast_later_failures(lab):
+    lab.unhealthy = {(APP, 1)}
+    assert lab.kill(lambda: lab.deploy(1), lambda: lab.stage("x") is Stage.RESTORING)
+    lab.data("x_data").rows.add("new")
+    assert ([lab.up() for _ in range(3)], lab.state) == ([1, 1, 1], OLD)
+    assert ("undone-update", 1, {"old", "new"}) in lab.copies
+
+
+@pytest.mark.parametrize("stage", UNFINISHED)
+def test_an_interrupted_update_ends_before_a_renamed_stack_gets_its_volume(lab, stage):
+    lab.interrupt(stage)
+    lab.write(2, stack="z")
+    lab.stacks["z"]["volumes"]["data"] = {"name": "x_data"}
+    del lab.stacks["x"]
+    assert (lab.up(), lab.stage("x"), lab.data("x_data").schema) == (0, None, 2)
+    assert lab.copies[-1] == ("before-update", 0, {"old"})
+
+
+def test_a_destroy_first_ends_a_rollback_that_has_begun_to_restore(lab, monkeypatch):
+    lab.interrupt(Stage.RESTORING)
+    manager = lab.machines["a"]
+    services.stop(manager, journal.read_all(manager)["x"])
+    monkeypatch.setattr(swarm_end, "manager_of", lambda _: nullcontext(manager))
+    swarm_end._end_rollbacks({}, [*lab.hosts.values()], manager)
+    assert (lab.data("x_data").schema, lab.stage("x")) == (0, None)
+
+
+@pytest.mark.parametrize(("is_undo", "kept"), [(False, []), (True, ["undone-update"])])
+def test_only_a_failed_versions_data_gives_way_on_a_full_disk(lab, is_undo, kept):
+    lab.interrupt(Stage.TRYING if is_undo else Stage.RESTARTING)
+    lab.machines["b"].free = 1
+    lab.command(undo.undo) if is_undo else lab.deploy(0)
+    assert (lab.state, [purpose for purpose, *_ in lab.copies]) == (OLD, kept)
+
+
+@pytest.mark.parametrize("service", ["web", "renamed"])
+def test_a_tag_that_was_edited_while_stopped_gets_its_trial_at_the_start(lab, service):
+    lab.breaks(1)
+    lab.stopped = True
+    assert (lab.up(), lab.deploy(1, service=service), lab.copies) == (0, 0, [])
+    lab.stopped = False
+    assert (lab.up(), lab.data("x_data").schema) == (1, 0)
+    assert (lab.deploy(0, service=service), lab.state) == (0, OLD)
+
+
+def test_an_older_tag_of_a_stopped_stack_is_held_back_at_the_start(lab):
+    lab.deploy(1)
+    lab.stopped = True
+    assert [lab.deploy(0), lab.up()] == [0, 0]
+    lab.stopped = False
+    assert (lab.up(), lab.tasks) == (1, {})
+    assert "goes back to an older version" in lab.text
+
+
+def test_a_stop_does_not_accept_the_untried_version_of_an_interrupted_update(lab):
+    lab.breaks(1)
+    assert lab.kill(lambda: lab.deploy(1), lambda: lab.data("x_data").schema == 1)
+    lab.stopped = True
+    assert (lab.up(), lab.data("x_data").schema, lab.stage("x")) == (0, 0, None)
+
+
+def test_the_undo_of_an_interrupted_start_does_not_migrate_the_data_again(lab):
+    lab.stopped = True
+    lab.up()
+    lab.stopped = False
+    assert lab.kill(lambda: lab.deploy(1), lambda: lab.data("x_data").schema == 1)
+    lab.command(undo.undo)
+    assert (lab.data("x_data").schema, lab.tasks) == (0, {})
+
+
+def test_an_interrupted_update_that_is_now_refused_leaves_the_old_version_running(lab):
+    lab.deploy(1)
+    lab.write(0)
+    assert lab.kill(lambda: lab.up(force="x"), lambda: lab.stage("x") is Stage.TRYING)
+    assert (lab.up(), lab.state, lab.stage("x")) == (1, NEW, None)
+
+
+def test_an_added_service_leaves_the_backup_of_the_last_real_update(lab):
+    lab.deploy(1)
+    lab.releases.publish(OTHER)
+    lab.stacks["x"]["services"]["tool"] = {"image": f"{OTHER}:1.0.0", "volumes": ["data:/data"]}
+    lab.said.clear()
+    assert lab.up() == 0
+    assert lab.copies == [("before-update", 0, {"old"}), ("before-update", 1, {"old"})]
+    assert "UNDO" not in lab.text
+
+
+@pytest.mark.parametrize("release", [0, 1])
+def test_a_mistyped_mount_is_held_back_until_the_label_accepts_that_path(lab, release):
+    assert lab.deploy(0, volumes=["data:/data/"]) == 0
+    lab.starts = []
+    assert (lab.deploy(release, volumes=["data:/date"]), lab.starts) == (1, [])
+    assert "x_web gets x_data at /date, and no longer finds that data at /data" in lab.text
+    assert lab.deploy(release, volumes=["data:/date"], **lab.accepting()) == 0
+
+
+def test_an_update_that_renamed_its_service_can_be_undone_after_git_revert(lab):
+    assert (lab.deploy(1, service="app"), lab.deploy(0)) == (0, 1)
+    lab.starts = []
+    lab.command(undo.undo)
+    assert (lab.state, [*lab.tasks]) == (OLD, ["x_web"])
+
+
+def test_a_second_mount_of_a_volume_is_no_change_of_its_path(lab):
+    assert lab.deploy(0, volumes=["data:/data", "data:/backup"]) == 0
+    assert lab.deploy(0) == 0
+
+
+def test_an_undo_brings_back_the_old_path_of_a_volume(lab):
+    lab.deploy(1, volumes=["data:/new"])
+    assert lab.deploy(1, volumes=["data:/new"], **lab.accepting()) == 0
+    lab.write(0)
+    lab.starts = []
+    lab.command(undo.undo)
+    (mount,) = lab.swarm["x_web"]["TaskTemplate"]["ContainerSpec"]["Mounts"]
+    assert (lab.state, mount["Target"]) == (OLD, "/data")
+
+
+def test_a_different_program_gets_a_backup_before_it_writes_a_volume(lab):
+    lab.releases.publish(OTHER)
+    assert lab.deploy(0, service="tool", image=f"{OTHER}:1.0.0") == 0
+    assert lab.copies == [("before-update", 0, {"old"})]
+
+
+def test_two_stacks_that_back_up_one_volume_in_one_second_keep_both_backups(lab):
+    def write(release):
+        lab.write(release)
+        lab.write(0, stack="y", image=f"{OTHER}:1.{release}.0")
+        lab.stacks["y"]["volumes"]["data"] = {"external": True, "name": "x_data"}
+
+    for _ in range(2):
+        lab.releases.publish(OTHER)
+    write(0)
+    lab.up()
+    write(1)
+    lab.time += 60
+    lab.now = lambda: lab.time
+    assert lab.up() == 0
+    assert lab.copies == [("before-update", 0, {"old"}), ("before-update", 1, {"old"})]
+
+
+@pytest.mark.parametrize("has_data", [True, False], ids=["beside a volume", "alone"])
+def test_a_new_image_waits_until_unnamed_data_has_moved_into_a_volume(lab, has_data):
+    if not has_data:
+        lab.data("x_data").rows.clear()
+    lab.machines["b"].unnamed["x_web"] = "/uploads"
+    lab.write(1, volumes=["data:/data", "uploads:/uploads"])
+    lab.stacks["x"]["volumes"]["uploads"] = {}
+    assert (lab.up(), lab.starts, lab.copies) == (1, [], [])
+    assert "Deploy that with the images that run now" in lab.text
+
+
+def test_a_consent_for_a_tag_without_a_version_covers_only_that_image():
+    first, second = (f"{APP}:latest@sha256:{digit * 64}" for digit in "12")
+    assert consent.without_backup(first) != consent.without_backup(second)
+    assert consent.without_backup(first.replace("latest", "1.2")) == f"{APP}:1.2 without backup"
+
+
+def test_a_plugin_that_has_outlived_its_engine_goes_on_without_a_reader(monkeypatch):
+    reader, writer = os.pipe()
+    os.close(reader)
+    with io.TextIOWrapper(io.FileIO(writer, "w"), write_through=True) as broken:
+        monkeypatch.setattr(sys, "stdout", broken)
+        assert dynamic.show("watching the new version") is None
+
+
+def leave_in_lock_file(lab, stage):
+    """Leaves the lab as release 0.10.0 does when an update to release 1 is killed at this stage."""
+    old, new = ({"x_web": locked(lab.releases.resolve(f"{APP}:1.{it}.0"))} for it in (0, 1))
+    left = Update(stage=stage, began=lab.now(), old=old, new=new, volumes=["x_data"])
+    left = replace(left, copies={"x_data": "b"}, serving=["x_web"])
+    volumes, spec = lab.machines["b"].volumes, lab.swarm["x_web"]
+    backup = replace(copy.deepcopy(volumes["x_data"]), generation=0)
+    volumes[steps.copy_name("x_data", left.began)] = backup
+    if stage is not Stage.COPYING:
+        spec["TaskTemplate"]["ContainerSpec"]["Image"] = new["x_web"].reference()
+        lab.send(spec)
+        lab.rolled_out["x_web"], lab._sent["x_web"] = new["x_web"].reference(), copy.deepcopy(spec)
+    if stage is not Stage.TRYING:
+        holds.begin(spec, holds.Hold.UPDATE)
+        lab.send(spec)
+    if stage in (Stage.RESTORING, Stage.RESTARTING):
+        left = replace(left, undone=lab.now())
+    if stage is Stage.RESTARTING:
+        volumes[steps.copy_name("x_data", left.undone)] = Data(rows={"old"}, schema=1)
+        volumes["x_data"].schema = 0
+        left = replace(left, set_aside={"x_data": "b"}, intact=["x_data"])
+    own = replace(lab.locks.own("x").at_stage(lab.specs["x"], left), update=left)
+    lab.lock_text, lab.starts = lock_file.write(lab.locks.with_own("x", own)), []
+
+
+@pytest.mark.parametrize("stage", UNFINISHED)
+def test_an_update_that_an_older_release_left_holds_its_stack_until_update_ends_it(lab, stage):
+    leave_in_lock_file(lab, stage)
+    message = "the update of x has not ended; `make update APP=x` ends it"
+    assert ([it.message for it in lab.problems], lab.up(), lab.starts) == ([message], 1, [])
+    if goes_on := stage in (Stage.COPYING, Stage.TRYING):
+        lab.command(update.update)
+    else:
+        with pytest.raises(OperationError, match="The update has failed"):
+            lab.command(update.update)
+    result = NEW if goes_on else OLD
+    assert (lab.state, lab.problems, lab.up(), lab.state) == (result, [], 0, result)
+    if goes_on:
+        lab.starts = []
+        lab.command(undo.undo)
+        assert lab.state == OLD
+
+
+@pytest.mark.parametrize("stage", UNFINISHED)
+def test_an_update_that_an_older_release_left_can_be_undone(lab, stage):
+    leave_in_lock_file(lab, stage)
+    lab.command(undo.undo)
+    assert (lab.state, lab.problems, lab.up(), lab.state) == (OLD, [], 0, OLD)
+
+
+@pytest.mark.parametrize(("stage", "result"), [*zip(UNFINISHED, [OLD, NEW, NEW, OLD], strict=True)])
+def test_keep_ends_an_older_releases_update_with_the_installed_version(lab, stage, result):
+    leave_in_lock_file(lab, stage)
+    lab.command(keep)
+    assert (lab.state, lab.problems, lab.up(), lab.state) == (result, [], 0, result)
+
+
+@pytest.mark.parametrize("stage", [Stage.COPYING, Stage.TRYING])
+def test_an_older_releases_update_is_rolled_back_if_its_version_fails(lab, stage):
+    leave_in_lock_file(lab, stage)
+    lab.breaks(1)
+    with pytest.raises(OperationError, match="The update has failed"):
+        lab.command(update.update)
+    assert (lab.state, lab.problems, lab.up(), lab.state) == (OLD, [], 0, OLD)
