@@ -42,6 +42,7 @@ def _spell(duration: int) -> str:
 CEILING: Final = Range(Bounds(50, 100), wider=Bounds(1, 100))
 DRAIN_BELOW: Final = Range(Bounds(0, 30), wider=Bounds(0, 100))
 DRAIN_ABOVE: Final = Range(Bounds(40, 100), wider=Bounds(1, 100))
+LOG_FILES: Final = Range(Bounds(1, 100))
 PORT: Final = Range(Bounds(1, 65535))
 # The registry uses this port and the next two.
 REGISTRY_PORT: Final = Range(Bounds(1024, 65533))

@@ -95,7 +95,7 @@ class PhoneArgs:
         if self.wifi is not None:
             check_type("PhoneArgs.wifi", self.wifi, Wifi)
         check_setting("PhoneArgs.log_max_size", self.log_max_size, LogSize)
-        check_range("PhoneArgs.log_max_files", self.log_max_files, 1, 100)
+        check_range("PhoneArgs.log_max_files", self.log_max_files, *ranges.LOG_FILES.in_program)
         check_choice("PhoneArgs.routing", self.routing, Routing)
         for choice in self.cleanup:
             check_choice("PhoneArgs.cleanup", choice, Cleanup)

@@ -174,7 +174,7 @@ class WrittenEngine(Written):
     log_max_size: fields.LogSize = Field(
         default="5m", description="the largest size of a container's log file, for example 5m"
     )
-    log_max_files: Annotated[int, Field(ge=1, le=100)] = Field(
+    log_max_files: Annotated[int, fields.within(ranges.LOG_FILES)] = Field(
         default=2, description="how many log files a container keeps"
     )
     exchange_names: bool = Field(

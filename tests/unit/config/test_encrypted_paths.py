@@ -25,7 +25,7 @@ def test_a_missing_local_file_is_not_named(tmp_path, monkeypatch, path):
     (root := tmp_path / "lab").mkdir()
     hidden = set()
     monkeypatch.setattr(labs, "ROOT", root)
-    monkeypatch.setattr(labs.terminal, "hide", hidden.update)
+    monkeypatch.setattr(labs.printing, "hide", hidden.update)
     lab = lab_with(root, path.format(home=tmp_path))
     with pytest.raises(ComposeError, match="this computer lacks") as caught:
         lab.stacks()

@@ -283,7 +283,7 @@ def test_a_backup_file_does_not_stand_in_for_a_silent_standby(tmp_path):
 def test_the_scan_gains_only_the_backups_outside_the_lost_lab(tmp_path, monkeypatch):
     away = Copy(volume="shop_data", phone="phone-3", kind=Kind.SCHEDULED, written=9000)
     monkeypatch.setattr(restore_plan, "backup_args", lambda *_: {"phone-1": None})
-    monkeypatch.setattr(restore_plan.copies, "install", lambda *_: None)
+    monkeypatch.setattr(restore_plan.scheduled_backups, "install", lambda *_: None)
     monkeypatch.setattr(
         inventory, "newest_scheduled", lambda *_, only_away: away if only_away else OUTDATED
     )
