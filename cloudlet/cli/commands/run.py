@@ -39,7 +39,7 @@ def run(  # noqa: PLR0913, PLR0917  one for each option
     yes: bool,
     stack: str,
 ) -> int:
-    """Run a command in a new container of a service, or a scheduled job now.
+    """Run a command in a new container of a service, or run a job.
 
     The container has the service's image, environment, secrets, networks and volumes. A service
     that writes to a volume stops until the command ends. Without COMMAND, the service's own command

@@ -11,6 +11,7 @@ from components.base import ranges
 from components.compose.units import SECOND
 from components.config import addresses, fields
 from components.config.model import Battery, WrittenSwarm
+from components.config.model.phones import WrittenEngine
 from components.images.registry import RegistryArgs
 from components.images.registry_place import RegistryPlace
 from components.members.swarm_init import SwarmSettings
@@ -55,7 +56,7 @@ FORMS = [
     ("CEILING", in_file(Battery, "ceiling"), argument(PHONE, "ceiling"), (1, 100)),
     ("DRAIN_BELOW", in_file(Battery, "drainBelow"), argument(PHONE, "drain_below"), (0, 100)),
     ("DRAIN_ABOVE", in_file(Battery, "drainAbove"), argument(PHONE, "drain_above"), (1, 100)),
-    ("LOG_FILES", in_file(Docker, "logMaxFiles"), argument(PHONE, "log_max_files"), (1, 100)),
+    ("LOG_FILES", in_file(WrittenEngine, "logMaxFiles"), argument(PHONE, "log_max_files"), (1, 100)),
     (
         "PORT",
         TypeAdapter(addresses.PortNumber).validate_python,

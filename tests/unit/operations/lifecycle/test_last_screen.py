@@ -30,7 +30,7 @@ def up(tmp_path, monkeypatch, capsys):
         }
         monkeypatch.setattr(after_up.checked_lab, "read", lambda *_: Mock(hosts={}))
         monkeypatch.setattr(after_up.stand_ins, "summary", lambda *_: stand_ins)
-        monkeypatch.setattr(after_up.last_check, "run", lambda _: Mock(lines=warnings))
+        monkeypatch.setattr(after_up.last_check, "run", lambda *_: Mock(lines=warnings))
         monkeypatch.setattr(printing, "is_live", lambda _: live)
         stack = PulumiStack(name="school", config_file=tmp_path / "Pulumi.school.yaml")
         after_up.show(stack, RecordedState(outputs=outputs))

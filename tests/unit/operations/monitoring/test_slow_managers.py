@@ -26,6 +26,7 @@ def collect(monkeypatch):
         cluster = status.ClusterStatus(phones={}, nodes=nodes, no_nodes="")
         monkeypatch.setattr(status, "collect", lambda *_: cluster)
         monkeypatch.setattr(health.standbys, "collect", lambda _: {})
+        monkeypatch.setattr(health.store, "read", lambda _: None)
         monkeypatch.setattr(running, "read_from", read_from)
         return health.collect(LAB)
 
