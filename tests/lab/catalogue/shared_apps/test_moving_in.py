@@ -1,4 +1,4 @@
-"""An installation of real Docker Compose moves to a phone as docs/guides/moving-in.md says.
+"""An installation of real Docker Compose moves to a phone as docs/guides/mounted-folders.md says.
 
 The phone's own Docker plays the old server.
 """

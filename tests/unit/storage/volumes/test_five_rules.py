@@ -1,4 +1,4 @@
-"""The decision keeps the five rules of docs/concepts/volumes.md in seeded lives of a lab.
+"""The decision keeps the five rules of docs/guides/volumes.md in seeded lives of a lab.
 
 A life knows the truth: which writes each copy has. The decision sees only what a scan would show.
 """
