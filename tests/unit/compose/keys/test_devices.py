@@ -82,10 +82,12 @@ def test_swarm_restarts_an_unhealthy_service_on_request(tmp_path, switch, check)
     assert (web.healthcheck.test[0], web.healthcheck.retries) == check
 
 
-@pytest.mark.parametrize("page", ["home-network.md", "jobs.md"])
-def test_the_manuals_files_get_no_warning(tmp_path, page):
+@pytest.mark.parametrize(
+    ("page", "start"), [("home-network.md", "# "), ("applications.md", "## Scheduled jobs")]
+)
+def test_the_manuals_files_get_no_warning(tmp_path, page, start):
     text = (Path(__file__).parents[4] / "docs/guides" / page).read_text(encoding="utf-8")
-    files = re.findall(r"```yaml\nservices:\n(.*?)```", text, re.DOTALL)
+    files = re.findall(r"```yaml\nservices:\n(.*?)```", text.partition(start)[2], re.DOTALL)
     assert files
     for file in files:
         stack = {"variables": {"TS_AUTHKEY": "key"}}
