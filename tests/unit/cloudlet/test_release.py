@@ -9,7 +9,7 @@ from packaging.version import Version
 
 from cloudlet import release, version
 
-PAGE = Path(__file__).parents[3] / "docs/guides/upgrade-cloudlet.md"
+PAGE = Path(__file__).parents[3] / "CHANGELOG.md"
 
 
 def git(folder, *words):
@@ -63,8 +63,8 @@ def test_pip_takes_this_release_for_newer_than_a_wheel_without_a_number(tmp_path
     assert Version(release.package_version(tmp_path)) > Version(old)
 
 
-def test_the_upgrade_steps_go_from_the_newest_earlier_release_to_the_oldest():
-    headings = re.findall(r"^### From (\S+) or older$", PAGE.read_text(), re.MULTILINE)
-    numbers = [Version(number) for number in (release.NUMBER, *headings)]
-    assert headings
+def test_the_changelog_goes_from_the_newest_release_to_the_oldest():
+    headings = re.findall(r"^## (\d\S+)$", PAGE.read_text(), re.MULTILINE)
+    numbers = [Version(number) for number in headings]
+    assert numbers[0] <= Version(release.NUMBER)
     assert numbers == sorted(set(numbers), reverse=True)

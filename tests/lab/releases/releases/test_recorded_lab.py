@@ -65,7 +65,7 @@ def test_the_first_releases_state_file_and_lock_plan_nothing_new_and_no_end_of_w
     where = "stacks/dev.lock.yml"
     assert where in backup.configuration
     lab.config.write_text(backup.configuration.replace(where, str(RECORDED / "lock.yml")))
-    # As docs/guides/upgrade-cloudlet.md says, for those who keep their Portainer.
+    # As CHANGELOG.md says, for those who keep their Portainer.
     tag = "cloudlet:stacks.portainer.variables.PORTAINER_TAG"
     lab.pulumi("config", "set", "--path", tag, "2.33.6").ok()
     state = tmp_path / "state.json"
