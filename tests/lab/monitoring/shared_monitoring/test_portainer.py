@@ -17,7 +17,8 @@ from tests.support.lab.shared_lab import change_settings
 
 pytestmark = pytest.mark.slow
 
-GUIDE = (ROOT / "docs/guides/portainer.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "docs/guides/lab.md").read_text(encoding="utf-8")
+GUIDE = PAGE.partition("\n## Portainer\n")[2].partition("\n## ")[0]
 WATCH = """
 services:
   managers:

@@ -33,7 +33,7 @@ def kinds() -> set[str]:
 
 def test_the_manual_lists_just_the_kinds_that_exist() -> None:
     table = (
-        (ROOT / "docs/reference/status.md")
+        (ROOT / "docs/guides/monitoring.md")
         .read_text()
         .partition("| kind |")[2]
         .partition("\n\n")[0]
