@@ -9,6 +9,10 @@ ELSEWHERE = {
     "address-changed": "swarm/new_router/test_only_manager.py",
     "copy-late": "monitoring/shared_monitoring/test_advice_for_phones.py",
     "copy-old-password": "backup/lost_laptop/test_changed_password.py",
+    "deployment-failed": "lifecycle/following/test_following.py",
+    "deployment-partial": "lifecycle/following/test_following.py",
+    "deployment-refused": "lifecycle/following/test_following.py",
+    "deployment-unfinished": "lifecycle/following/test_following.py",
     "disk-full": "phones/shared_phones/test_hogs.py",
     "data-unnamed": "catalogue/shared_apps/test_folders.py",
     "majority-lost": "swarm/shared_members/test_lost_quorum.py",
@@ -22,8 +26,9 @@ ELSEWHERE = {
     "update-failed": "lifecycle/following/test_following.py",
     "update-unfinished": "catalogue/shared_apps/test_interrupted_updates.py",
 }
-# A module makes a Problem itself, or yields or returns its kind in front of the message.
-_MADE = re.compile(r'(?:kind=|(?:yield|return) \(?\s*)"([a-z]+(?:-[a-z]+)*)",')
+# A module makes a Problem itself, or yields or returns its kind in front of the message, or has
+# both in a table by a run's result.
+_MADE = re.compile(r'(?:kind=|(?:yield|return) \(?\s*|Result\.\w+: \()"([a-z]+(?:-[a-z]+)*)",')
 
 
 def kinds() -> set[str]:
