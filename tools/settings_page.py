@@ -14,12 +14,15 @@ from tools.schema import schema
 
 PAGE: Final = Path(__file__).parents[1] / "docs" / "reference" / "settings.md"
 BEGIN: Final = "<!-- made by `python -m tools.settings_page` -->\n"
+END: Final = "\n<!-- end of the generated tables -->\n"
 # Only two columns fit on a phone's screen.
 _HEAD: Final = "| key | meaning |\n|---|---|\n"
-# An editor shows a description alone. The page has an example of each key, and names its type.
+# An editor shows a description alone. The page has an example of each key.
 _REPEATED: Final = re.compile(
     r", (as in|for example) (\{.*?\}|\[.*?\]|\S+?)(?=\. |;|$)|(?<!:) \(secret\)"
 )
+# The example shows these kinds of value, so a row does not name them.
+_EVIDENT: Final = re.compile(r"(text|a map|maps|a list of text)(, by name)?|`true`, `false`")
 
 
 def tables(whole: Mapping[str, Any]) -> str:
@@ -33,7 +36,8 @@ def tables(whole: Mapping[str, Any]) -> str:
 
 def page(text: str, whole: Mapping[str, Any]) -> str:
     """Returns the Markdown ``text`` with its tables regenerated from the schema ``whole``."""
-    return text.partition(BEGIN)[0] + BEGIN + "\n" + tables(whole)
+    before, after = text[: text.index(BEGIN)], text[text.index(END) :]
+    return before + BEGIN + "\n" + tables(whole) + after
 
 
 def _maps(
@@ -62,7 +66,9 @@ def _items(node: Mapping[str, Any]) -> Iterator[tuple[str, Mapping[str, Any], bo
 def _row(key: str, value: Mapping[str, Any], required: bool) -> str:
     default = ". **Required**" if required else _default(value)
     meaning = _REPEATED.sub("", value["description"]).replace("|", "\\|")
-    return f"| `{key}` | {meaning}. <br>Value: {_kind(value)}{default}. |\n"
+    meaning = meaning.replace("If this setting is missing,", "By default,")
+    kind = "" if _EVIDENT.fullmatch(_kind(value)) else f". Value: {_kind(value)}"
+    return f"| `{key}` | {meaning}{kind}{default}. |\n"
 
 
 def _default(value: Mapping[str, Any]) -> str:

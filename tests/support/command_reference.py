@@ -14,7 +14,7 @@ PAGE = ROOT / "docs" / "reference" / "commands.md"
 TOP = click.Context(cloudlet, info_name="cloudlet", help_option_names=HELP)
 WORDS = cloudlet.list_commands(TOP)
 # The options that HEAD explains, with their make variables.
-COMMON = {"--yes": "YES=1", "--verbose": "VERBOSE=1", "--json": "JSON=1"}
+COMMON = {"--yes": "YES=1", "--verbose": "VERBOSE=1", "--json": "JSON=1", "--wide": "WIDE=1"}
 HEAD = """\
 # Commands
 
@@ -22,33 +22,23 @@ HEAD = """\
 
 After `pip install`, type `cloudlet move notes_db phone-2 --yes`. In a checkout, make forwards the
 same command: `make move VOLUME=notes_db PHONE=phone-2 YES=1`. For what has no make target or
-variable, a checkout has `.venv/bin/python -m cloudlet`. make expands `$$`, `$(NAME)` and `${NAME}`,
-unless the value also has a single `$`. A variable that the target does not take gets a warning
-or an error.
+variable, a checkout has `.venv/bin/python -m cloudlet`. `make refresh up` takes `FORCE` and `YES`.
 
-`cloudlet` also accepts make's form: `cloudlet move VOLUME=notes_db PHONE=phone-2 YES=1`. As with
-make, such a line takes further variables from the environment. It cannot also have arguments,
-options or a second command, except in `refresh up`, and `cloudlet` expands no `$`. Unlike make,
-`cloudlet` refuses two values for one variable. It also refuses an unknown variable after `down`,
-`clean`, `remove`, `delete-volume` and `restore`. These take only their own, and
-[the documented](environment.md) `CLOUDLET_*` and `PULUMI_*` variables.
+`cloudlet` also accepts make's form, as in `cloudlet status JSON=1`, but not mixed with arguments or
+options. As with make, such a line takes further variables from the environment. Only make expands
+`$$`, `$(NAME)` and `${NAME}`, and it does so only in a value without a single `$`.
 
-`--stack LAB` (make: `STACK=LAB`) [chooses the lab](../guides/lab.md#select-a-lab).
+Every command takes `--debug` (`DEBUG=1`), which
+[logs each step](../guides/troubleshooting.md#write-a-debug-log). `--stack LAB` (`STACK=LAB`)
+[chooses the lab](../guides/lab.md#select-a-lab). Where a command names them:
 
-`--debug` (make: `DEBUG=1`) [logs each step](../guides/troubleshooting.md#write-a-debug-log)
-of any command.
+- `--yes` (`YES=1`) answers yes to every question.
+- `--verbose` (`VERBOSE=1`) shows Pulumi's own display.
+- `--json` (`JSON=1`) prints JSON.
+- `--wide` (`WIDE=1`) shows all columns, and wraps no line.
 
-Where a command names them, `--yes` (`YES=1`) answers yes to every question, `--verbose`
-(`VERBOSE=1`) shows Pulumi's own display, and `--json` (`JSON=1`) prints JSON.
-
-| exit code | meaning |
-|---|---|
-| 0 | done |
-| 1 | an error, which the command printed |
-| 2 | a mistake in the form of the command line, such as an unknown option |
-| 130 | stopped by Ctrl-C |
-
-A command that runs Pulumi, or a program on a phone, ends with that program's exit code.
+The exit code is 0 for success, 1 after an error, 2 for a malformed command line, and 130 after
+Ctrl-C. A command that runs Pulumi, or a program on a phone, ends with that program's exit code.
 """
 
 

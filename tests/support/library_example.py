@@ -1,4 +1,4 @@
-"""The README's Pulumi program, with the compose file and the test of library.md."""
+"""The README's Pulumi program, with the compose file and the test of pulumi.md."""
 
 import re
 from pathlib import Path
@@ -15,7 +15,7 @@ def block(page, kind):
 def write(folder):
     for name, text in {
         "__main__.py": block("README.md", "python"),
-        "shop.yml": block("docs/reference/library.md", "yaml"),
-        "test_shop.py": block("docs/reference/library.md", "python"),
+        "shop.yml": block("docs/reference/pulumi.md", "yaml"),
+        "test_shop.py": block("docs/reference/pulumi.md", "python"),
     }.items():
         (folder / name).write_text(text, encoding="utf-8")

@@ -225,8 +225,8 @@ def test_a_command_that_removes_refuses_a_variable_that_it_does_not_know(target,
 
 @pytest.mark.parametrize("target", REMOVING)
 def test_a_command_that_removes_takes_the_manuals_environment_variables(target):
-    page = (ROOT / "docs/reference/environment.md").read_text()
-    table = page.partition("## Variables for compose files")[0]
+    page = (ROOT / "docs/reference/settings.md").read_text()
+    table = page.partition("\n## Environment variables\n")[2].partition("\n## ")[0]
     names = re.findall(r"`((?:CLOUDLET|PULUMI)_\w+)`", table)
     assert "PULUMI_BACKEND_URL" in names
     variables = [f"{name}=" for name in names]

@@ -1,4 +1,4 @@
-"""The examples of the README and of library.md work as they are written."""
+"""The examples of the README and of pulumi.md work as they are written."""
 
 import os
 import runpy

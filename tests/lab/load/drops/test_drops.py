@@ -1,7 +1,7 @@
 """Phones lose the wifi again and again while customers order, and nobody helps.
 
 `CLOUDLET_DROPS=100` sets how often, `CLOUDLET_HEARTBEAT=30s` the lab's heartbeat.
-docs/reference/tested.md has the figures.
+tests/RESULTS.md has the figures.
 """
 
 from __future__ import annotations
@@ -170,7 +170,7 @@ def judged(seen: Sequence[Seen], requests: Sequence[record.LoadRequest]) -> list
 
 
 def table(drops: Sequence[Drop]) -> str:
-    """For docs/reference/tested.md: median and longest times."""
+    """For tests/RESULTS.md: median and longest times."""
     head = (
         "phone",
         "drops",
