@@ -1,8 +1,8 @@
 """Holds all monkey patches of Pulumi's Python SDK, for needs that its public API does not meet.
 
 Each performance patch saves at least half a second, and does nothing if the internals that it needs
-have changed. docs/internals/performance.md says how the gains were measured.
-docs/reference/plain-pulumi.md lists the effects on a user's own program. tests/unit/dynamic runs
+have changed. components/README.md says how the gains were measured.
+docs/reference/pulumi.md lists the effects on a user's own program. tests/unit/dynamic runs
 each patch against the real SDK, and lists the private names.
 """
 

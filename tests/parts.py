@@ -43,7 +43,9 @@ SOAK = (
 # The unit tests use all cores, and emulated phones answer too late on a busy computer.
 ALONE = (UNIT, "arm", "mesh", "standby_mesh", "stranger_mesh", "virtual", "zram")
 # The schema is among the docs, but the product copies it into each project.
-_DOC = re.compile(r"docs(/(?!Pulumi\.schema\.json).*)?|(.*/)?(README|CONTRIBUTING|campaign)\.md")
+_DOC = re.compile(
+    r"docs(/(?!Pulumi\.schema\.json).*)?|(.*/)?(README|CHANGELOG|CONTRIBUTING|RESULTS|campaign)\.md"
+)
 
 
 def folders() -> dict[str, Path]:

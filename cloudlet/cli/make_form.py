@@ -22,7 +22,7 @@ _ASSIGNMENT: Final = re.compile(r"([A-Za-z_][\w-]*)=(.*)", re.DOTALL)
 _WITH_PATH: Final = ("add", "cp", "restore")
 # Any text can be an argument of these commands, also one that looks like their own variables.
 _WITH_FREE_TEXT: Final = ("cp", "search", "secret", *WITH_SHELL_LINE)
-# The variables of docs/reference/environment.md. A prefix would also admit their misspellings.
+# The variables of docs/reference/settings.md. A prefix would also admit their misspellings.
 _SETTINGS: Final = frozenset(
     """
     CLOUDLET_BACKUP_PASSPHRASE CLOUDLET_CLEANUP CLOUDLET_CLOSED_LAB CLOUDLET_DEBUG CLOUDLET_FORCE

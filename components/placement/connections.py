@@ -3,7 +3,7 @@
 In both cases, IPVS drops its entry for a connection through a virtual IP. Connecting to a task's
 own address (``dnsrr``) avoids that. But this address changes with the task, and clients such as
 nginx resolve a name only once. So only databases and message brokers get ``dnsrr``
-(docs/internals/decisions/15-connections-in-the-mesh.md).
+(components/placement/README.md).
 """
 
 import re

@@ -161,7 +161,7 @@ def _pin_to_data(service: Service, written_constraints: Iterable[str]) -> Servic
 # Step 4: a new task starts on local data only after the old task has ended. When a phone returns to
 # the wifi, Swarm stops the old task and starts the new one at the same time. But it never gives one
 # host port to two tasks. So the service publishes a "guard port", on which nothing listens
-# (docs/internals/decisions/13-one-writer.md).
+# (components/placement/README.md).
 
 
 def add_guards(

@@ -3,7 +3,7 @@
 A job is a replicated service that Swarm does not restart. `up` deploys it with no replica. A run
 sets one replica, and its time as the container label RUN_LABEL, so that Swarm starts a new task.
 The replica stays, because its task has the result and the log. ``programs/run_jobs.sh`` starts the
-runs; docs/internals/decisions/19-scheduled-jobs.md has the reasons.
+runs; components/services/README.md has the reasons.
 
 Whoever replaces or removes that task puts ``TIME:OUTCOME`` in front of the label RESULTS_LABEL, in
 the same update. ``idle.py`` writes the other labels.

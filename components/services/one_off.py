@@ -2,7 +2,7 @@
 
 Swarm gives secrets and networks only to tasks, but passes no input to a task's command. So the task
 only waits, with the phone's BusyBox because the image may have no shell, and `docker exec` runs the
-command in it (docs/internals/decisions/13-one-writer.md).
+command in it (components/placement/README.md).
 """
 
 import posixpath

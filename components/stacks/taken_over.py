@@ -1,6 +1,6 @@
 """A service, network, secret or config that Docker had before the Pulumi state had it.
 
-The docker provider cannot import these; docs/internals/decisions/14-taking-over.md explains why. So
+The docker provider cannot import these; components/stacks/README.md explains why. So
 this resource replaces that provider: it adopts the existing object, or creates it.
 """
 

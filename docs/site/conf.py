@@ -9,16 +9,14 @@ from pathlib import Path
 from sphinx.application import Sphinx
 
 ROOT = Path(__file__).parents[2]
-DECISIONS = sorted(
-    (page.stem for page in ROOT.glob("docs/internals/decisions/[0-9]*.md")),
-    key=lambda name: int(name.partition("-")[0]),
-)
 SOURCE_PAGES = [
-    "components/README.md",
-    "cloudlet/README.md",
-    "cloudlet/simulator/README.md",
-    "cloudlet/simulator/virtual/README.md",
+    *(
+        f"{folder.relative_to(ROOT)}/README.md"
+        for package in ("components", "cloudlet")
+        for folder in sorted(page.parent for page in (ROOT / package).rglob("README.md"))
+    ),
     "tests/README.md",
+    "tests/RESULTS.md",
     "tests/simulation/README.md",
     "tests/lab/simulator/online/README.md",
     "load_test/README.md",
@@ -26,8 +24,7 @@ SOURCE_PAGES = [
 ]
 # What the front page does not list, under its parent in the navigation.
 SUBPAGES = {
-    "docs/reference/library": ["/docs/site/api"],
-    "docs/internals/decisions/README": [":hidden:", *DECISIONS],
+    "docs/reference/pulumi": ["/docs/site/api"],
     "CONTRIBUTING": [":hidden:", *SOURCE_PAGES],
 }
 # Search ranks these pages below those for users, whose text has the weight 1.
@@ -37,7 +34,10 @@ BACKGROUND_WEIGHT = 0.1
 project = html_title = "cloudlet"
 extensions = ["myst_parser", "sphinx.ext.autodoc", "sphinx_copybutton"]
 root_doc = "docs/README"
-include_patterns = ["README.md", "CONTRIBUTING.md", "docs/README.md", "docs/*/**", *SOURCE_PAGES]
+include_patterns = [
+    *("README.md", "CHANGELOG.md", "CONTRIBUTING.md", "docs/README.md", "docs/*/**"),
+    *SOURCE_PAGES,
+]
 exclude_patterns = [".*"]
 myst_heading_anchors = 6
 # It would turn the two hyphens of an option into a dash.

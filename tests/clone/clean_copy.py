@@ -20,7 +20,7 @@ SOURCE = (
     *(".ci", ".github", "bench", "cloudlet", "components", "docs", "lab", "lab_template"),
     *("load_test", "tests", "tools"),
     *(".gitattributes", ".gitignore", ".shellcheckrc", "CONTRIBUTING.md", "LICENSE", "Makefile"),
-    *("README.md", "pyproject.toml", "requirements.txt"),
+    *("README.md", "CHANGELOG.md", "pyproject.toml", "requirements.txt"),
 )
 _OF_LABS = ("Pulumi.*.yaml", "apps/*", "backups/[!.]*", ".cloudlet/state/.pulumi/stacks/*/*")
 # The simulator stays one: make starts Docker and removes the tests' labs from the clone itself.

@@ -24,7 +24,7 @@ def _sources(suffix):
 
 def read_by_users():
     """The files with messages, alerts, commented settings, and the manual for users."""
-    pages = (f"docs/{it}/*.md" for it in ("start", "concepts", "guides", "reference"))
+    pages = (f"docs/{it}/*.md" for it in ("start", "guides", "reference"))
     others = _files(*pages, "README.md", "stacks/monitoring/rules.yml", "lab_template/Pulumi*.yaml")
     # That page has the variables of tests.
     others.remove(ROOT / "docs/reference/tested.md")

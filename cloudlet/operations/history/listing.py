@@ -59,7 +59,7 @@ def text(history: History, app: str, *, wide: bool) -> str:
 
 
 def as_json(reading: RecordReading, app: str) -> str:
-    """Formats the JSON of docs/reference/status.md. Scripts rely on it: only add new keys."""
+    """Formats the JSON of docs/guides/monitoring.md. Scripts rely on it: only add new keys."""
     problem = verdict.problem(reading.history)
     document = verdict.as_json(reading.history) | {
         "problem": problem and asdict(problem),

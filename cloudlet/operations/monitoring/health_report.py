@@ -67,7 +67,7 @@ def text(seen: HealthReport, problems: Sequence[Problem], *, wide: bool = False)
 
 
 def as_json(seen: HealthReport, problems: Sequence[Problem]) -> str:
-    """Formats the JSON of docs/reference/status.md. Scripts rely on it: only add new keys."""
+    """Formats the JSON of docs/guides/monitoring.md. Scripts rely on it: only add new keys."""
     rows = status_table.rows(seen.lab.configured.phones, seen.cluster)
     return json.dumps(
         {

@@ -1,6 +1,6 @@
 """Plans whether a mounted folder is imported, mirrored or released. Does no I/O.
 
-``docs/concepts/mounted-folders.md`` has the same five rules, in the same order.
+``docs/guides/mounted-folders.md`` has the same five rules, in the same order.
 """
 
 from collections.abc import Callable, Collection

@@ -1,7 +1,7 @@
 """The password of scheduled backups for a lab that writes none.
 
 It is a secret in Pulumi's state, and each phone has it. A new state makes a new one, and
-:mod:`.copy_passwords` carries the backups over, as after any change of the password.
+:mod:`.password_changes` carries the backups over, as after any change of the password.
 """
 
 import secrets

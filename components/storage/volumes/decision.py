@@ -1,6 +1,6 @@
 """Decides which copy of a volume the services use. All commands call :func:`decide`. Does no I/O.
 
-docs/concepts/volumes.md has the rules, and ``storage/failover/program/lineage.py`` explains
+docs/guides/volumes.md has the rules, and ``storage/failover/program/lineage.py`` explains
 generations and epochs.
 
 1. The failover record (which names a stack's primary and standby phones) or Pulumi's state *claims*

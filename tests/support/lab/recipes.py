@@ -27,13 +27,13 @@ PAGES = {
     "manual_apps": ("applications", "shop"),
     "manual_data": ("data",),
 }
-FOLDERS = ("start", "concepts", "guides", "reference", "internals")
+FOLDERS = ("start", "guides", "reference", "internals")
 # The later recipes of its guide count on the phones that this one leaves, so it runs there, too.
 _DEAD_PHONE = "phones#A phone is dead"
 # What one fresh lab follows, in this order: guides, or single recipes as `guide#title`. A whole
 # guide leaves out the recipes that stand here by themselves.
 TOURS = {
-    "daily": ("daily-commands", "secrets#Read or write a secret", "troubleshooting", "lab"),
+    "daily": ("daily-commands", "security#Read or write a secret", "troubleshooting", "lab"),
     "phones": ("phones",),
     "data": (
         "updates#List available updates",
@@ -43,10 +43,9 @@ TOURS = {
         "backups#Back up and restore",
     ),
     "applications": (
-        "files",
+        "volumes",
         "applications",
         "updates",
-        "secrets",
         "builds",
         "domains",
         "applications#Remove an application",

@@ -16,7 +16,11 @@ ROOT = Path(__file__).parents[3]
 PAGES = [
     ROOT / "README.md",
     ROOT / "CONTRIBUTING.md",
-    *(ROOT / folder / "README.md" for folder in ("cloudlet", "components", "tests")),
+    ROOT / "CHANGELOG.md",
+    *sorted(
+        page for name in ("cloudlet", "components") for page in ROOT.glob(f"{name}/**/README.md")
+    ),
+    *sorted((ROOT / "tests").glob("*.md")),
     *(ROOT / "tests" / folder / "README.md" for folder in ("simulation", "lab/simulator/online")),
     *sorted((ROOT / "load_test").glob("*.md")),
     *sorted((ROOT / "docs").rglob("*.md")),

@@ -17,9 +17,9 @@ from components.compose.translation.long_forms import WRITABLE
 ROOT = Path(__file__).parents[3]
 
 
-def rows_of(page: str) -> set[str]:
-    """Returns the names in the first column of a reference page's tables."""
-    text = (ROOT / "docs/reference" / page).read_text(encoding="utf-8")
+def rows_of(page: str, start: str = "# ") -> set[str]:
+    """Returns the names in the first column of a reference page's tables, from ``start`` on."""
+    text = (ROOT / "docs/reference" / page).read_text(encoding="utf-8").partition(start)[2]
     return set(re.findall(r"`(.+?)`", " ".join(re.findall(r"(?m)^\| (`.*?) \|", text))))
 
 
@@ -31,13 +31,14 @@ def in_source(pattern: str) -> set[str]:
 def test_the_table_of_keys_and_labels_has_exactly_those_that_cloudlet_reads():
     # Only the translation of a mount's `:rw` writes WRITABLE.
     keys = in_source(r'(?m)^\w+(?:: Final)? = "(x-cloudlet-[a-z-]+)"') - {WRITABLE}
-    assert rows_of("keys-and-labels.md") == {*keys, *sections._EXTENSIONS, *labels._FORMS}
+    rows = rows_of("compose-files.md", "## Keys and labels\n")
+    assert rows == {*keys, *sections._EXTENSIONS, *labels._FORMS}
 
 
 def test_the_tables_of_environment_variables_have_each_one_that_cloudlet_uses():
     variables = in_source(r"\bCLOUDLET_[A-Z_]*[A-Z]\b")
     assert "CLOUDLET_OFFLINE" in variables
-    assert variables - rows_of("environment.md") == set(), "add a row to environment.md"
+    assert variables - rows_of("settings.md") == set(), "add a row to settings.md"
 
 
 def test_the_table_of_stand_ins_has_each_image_that_the_simulator_builds(monkeypatch, tmp_path):
@@ -46,12 +47,3 @@ def test_the_table_of_stand_ins_has_each_image_that_the_simulator_builds(monkeyp
     names = {untagged(familiar(image.reference)) for image in images}
     rows = rows_of("../start/simulated-lab.md")
     assert [name for name in names if not any(fnmatchcase(name, row) for row in rows)] == []
-
-
-def test_the_list_of_decisions_has_each_page_under_its_title():
-    folder = ROOT / "docs/internals/decisions"
-    links = set(re.findall(r"\[(.+?)\]\((.+?)\)", (folder / "README.md").read_text("utf-8")))
-    assert links == {
-        (page.read_text("utf-8").splitlines()[0].removeprefix("# "), page.name)
-        for page in folder.glob("[0-9]*.md")
-    }

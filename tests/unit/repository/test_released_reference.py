@@ -18,7 +18,7 @@ from tests.support.command_reference import COMMON
 ROOT = Path(__file__).parents[3]
 RECORDED = ROOT / "tests/upgrade/reference.txt"
 IMPORT = "import: "
-# Unsafe defaults, each with its successor. docs/guides/upgrade-cloudlet.md has their steps.
+# Unsafe defaults, each with its successor. CHANGELOG.md has their steps.
 REPLACED = {
     "ssh: allowPasswords": "ssh: allowPasswords cable",
     "All keys: cloudlet:proxyNetwork": "All keys: cloudlet:proxyNetwork perStack",

@@ -1,6 +1,6 @@
 """Ends a plugin when its official counterpart ends: at a signal, but not with a killed engine.
 
-`docs/internals/stand-in-plugins.md` has the rule for each plugin.
+`cloudlet/toolchain/stand_ins/README.md` has the rule for each plugin.
 """
 
 import atexit

@@ -1,4 +1,4 @@
-"""The failover program, which runs on the phones (docs/internals/decisions/16-failover.md).
+"""The failover program, which runs on the phones (components/storage/failover/README.md).
 
 A stack's primary phone sends snapshots of its volumes to a standby phone, and serves only while it
 holds a lease (an expiring permission) from it. A Swarm config, the *record*, names both phones.
