@@ -6,6 +6,7 @@ from components.compose.identifiers import ONE_OFF_LABEL
 from components.remote.engine_api import Engine, suppress_status
 from components.remote.swarm_objects import ServiceSpec
 
+from . import one_off
 from .readiness.task_records import is_wanted
 
 
@@ -16,18 +17,34 @@ def sweep(manager: Engine) -> list[ServiceSpec]:
     and configs.
     """
     active: list[ServiceSpec] = []
-    specs: list[ServiceSpec] = [service["Spec"] for service in manager.get("/services")]
-    for spec in specs:
-        if ONE_OFF_LABEL not in (spec.get("Labels") or {}):
-            continue
-        # Another client may remove it at any moment.
-        with suppress_status(HTTPStatus.NOT_FOUND):
-            tasks = manager.get("/tasks", filters={"service": [spec["Name"]]})
-            if tasks and not any(map(is_wanted, tasks)):
-                delete(manager, spec["Name"])
-            else:
-                active.append(spec)
+    for spec in _carriers(manager):
+        if _is_active(manager, spec):
+            active.append(spec)
+        else:
+            delete(manager, spec["Name"])
     return active
+
+
+def keeps_waiting(manager: Engine, service: ServiceSpec) -> bool:
+    """Returns whether a command of `run` keeps the service off its data. Changes nothing."""
+    data = one_off.written_sources(service)
+    return bool(data) and any(
+        data & one_off.written_sources(spec) and _is_active(manager, spec)
+        for spec in filter(one_off.is_sole_writer, _carriers(manager))
+    )
+
+
+def _carriers(manager: Engine) -> list[ServiceSpec]:
+    specs: list[ServiceSpec] = [service["Spec"] for service in manager.get("/services")]
+    return [spec for spec in specs if ONE_OFF_LABEL in (spec.get("Labels") or {})]
+
+
+def _is_active(manager: Engine, carrier: ServiceSpec) -> bool:
+    # Another client may remove it at any moment.
+    with suppress_status(HTTPStatus.NOT_FOUND):
+        tasks = manager.get("/tasks", filters={"service": [carrier["Name"]]})
+        return not tasks or any(map(is_wanted, tasks))
+    return False
 
 
 def delete(manager: Engine, name: str) -> None:

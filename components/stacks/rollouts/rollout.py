@@ -34,7 +34,7 @@ from components.remote.engine_api import Engine, EngineError
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import inspect_service, manager_of
 from components.remote.swarm_objects import ServiceObject, ServiceSpec
-from components.services import leftovers, stopping
+from components.services import carriers, leftovers, stopping
 from components.services.early_start import EARLY_LABEL
 from components.services.readiness import allocation, filled_folders
 from components.services.readiness.convergence import is_kept_ended, without_recovered_failures
@@ -221,6 +221,9 @@ class RolloutProvider(Provider):
             with manager_of(props) as manager:
                 service = inspect_service(manager, id_)
                 progress = without_recovered_failures(progress_of(manager, id_))
+                is_settled = replace(progress, stop_message="").converged
+                # `up` has nothing to repair: the service starts when the command of `run` ends.
+                is_settled = is_settled or carriers.keeps_waiting(manager, service["Spec"])
         except PhoneError as error:
             if isinstance(error, EngineError) and error.status == 404:
                 return ReadResult(None, {})
@@ -240,7 +243,7 @@ class RolloutProvider(Provider):
                     "the stack's data"
                 )
             known[DRIFTED_KEYS] = changed
-        elif replicas == props["replicas"] and not replace(progress, stop_message="").converged:
+        elif replicas == props["replicas"] and not is_settled:
             known[DRIFT] = f"{explain(id_, progress, [])}; `up` waits until all tasks run"
         return ReadResult(id_, {**known, "replicas": replicas})
 

@@ -181,6 +181,21 @@ def test_only_a_carrier_whose_container_has_ended_is_swept(states, is_removed) -
     assert manager.delete.called is is_removed
 
 
+@pytest.mark.parametrize(
+    ("state", "asked", "waits"),
+    [
+        (("running", "running"), {}, True),
+        (("running", "running"), {"read_only": True}, False),
+        (("failed", "shutdown"), {}, False),
+    ],
+)
+def test_a_refresh_excuses_only_a_service_that_waits_for_a_command(state, asked, waits) -> None:
+    manager = manager_with(carrier(database(), **asked), state)
+    assert carriers.keeps_waiting(manager, database()["Spec"]) is waits
+    assert not carriers.keeps_waiting(manager, service("shop_web")["Spec"])
+    assert not manager.delete.called
+
+
 def test_a_service_without_a_guard_port_also_has_only_one_writer() -> None:
     db = database()
     db["Spec"]["EndpointSpec"] = {}
