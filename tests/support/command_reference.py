@@ -25,12 +25,12 @@ same command: `make move VOLUME=notes_db PHONE=phone-2 YES=1`. For what has no m
 variable, a checkout has `.venv/bin/python -m cloudlet`. `make refresh up` takes `FORCE` and `YES`.
 
 `cloudlet` also accepts make's form, as in `cloudlet status JSON=1`, but not mixed with arguments or
-options. As with make, such a line takes further variables from the environment. Only make expands
-`$$`, `$(NAME)` and `${NAME}`, and it does so only in a value without a single `$`.
+options. As with make, such a line takes further variables from the environment. make expands `$$`,
+`$(NAME)` and `${NAME}`, unless the value also has a lone `$`. `cloudlet` expands nothing.
 
 Every command takes `--debug` (`DEBUG=1`), which
 [logs each step](../guides/troubleshooting.md#write-a-debug-log). `--stack LAB` (`STACK=LAB`)
-[chooses the lab](../guides/lab.md#select-a-lab). Where a command names them:
+[chooses the lab](../guides/lab.md#select-a-lab). Several commands share these options:
 
 - `--yes` (`YES=1`) answers yes to every question.
 - `--verbose` (`VERBOSE=1`) shows Pulumi's own display.

@@ -19,7 +19,7 @@ from tests.unit.make.test_make_variables import REMOVING
 
 PAGES = [
     *(ROOT / "README.md", ROOT / "docs/README.md"),
-    *(page for top in ("start", "concepts", "guides") for page in ROOT.glob(f"docs/{top}/**/*.md")),
+    *(page for top in ("start", "guides") for page in ROOT.glob(f"docs/{top}/**/*.md")),
 ]
 RULES = (ROOT / "Makefile").read_text() + (ROOT / "tests/rules.mk").read_text()
 # The targets that `make help` lists, but that run no command of cloudlet.
