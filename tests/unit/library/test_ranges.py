@@ -56,7 +56,12 @@ FORMS = [
     ("CEILING", in_file(Battery, "ceiling"), argument(PHONE, "ceiling"), (1, 100)),
     ("DRAIN_BELOW", in_file(Battery, "drainBelow"), argument(PHONE, "drain_below"), (0, 100)),
     ("DRAIN_ABOVE", in_file(Battery, "drainAbove"), argument(PHONE, "drain_above"), (1, 100)),
-    ("LOG_FILES", in_file(WrittenEngine, "logMaxFiles"), argument(PHONE, "log_max_files"), (1, 100)),
+    (
+        "LOG_FILES",
+        in_file(WrittenEngine, "logMaxFiles"),
+        argument(PHONE, "log_max_files"),
+        (1, 100),
+    ),
     (
         "PORT",
         TypeAdapter(addresses.PortNumber).validate_python,
