@@ -1,7 +1,7 @@
 """File locks that serialize commands which write the same files."""
 
 import fcntl
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -17,7 +17,7 @@ class LockTimeoutError(CloudletError):
 @contextmanager
 def exclusive(
     path: Path, waiting: Callable[[], object] = lambda: None, *, seconds: float | None = None
-) -> Iterator[int]:
+) -> Generator[int]:
     """Locks `path` exclusively during the block. Calls `waiting` if the lock is already taken.
     Yields the file descriptor: a child process that inherits it keeps the lock after a kill.
 
