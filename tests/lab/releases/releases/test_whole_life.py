@@ -13,6 +13,7 @@ import yaml
 from components.compose.identifiers import LEAVES_VOLUME_LABEL
 from tests.support.lab import released, small_swarm
 from tests.support.lab.harness import Lab, wait_for
+from tests.support.lab.phones import docker_inventory
 
 pytestmark = [pytest.mark.slow, pytest.mark.promise("old-states", "old-backups")]
 
@@ -92,7 +93,8 @@ def test_the_upgrade_loses_no_file_without_consent(old):
 def test_destroy_removes_the_swarm(old):
     old.destroy().ok()
     assert old.urns() == set()
-    assert old.on(PHONE, "docker info --format '{{.Swarm.LocalNodeState}}'").strip() == "inactive"
+    left = docker_inventory(old, PHONE)
+    assert (left["swarm"], left["containers"]) == ("inactive\n", "")
 
 
 def test_its_backup_comes_back_on_a_blank_phone(old):
