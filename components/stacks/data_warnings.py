@@ -40,8 +40,9 @@ def for_change(old: ServiceSpec, new: ServiceSpec, image: str) -> Iterator[str]:
         ):
             yield f"warning: {line}. {_HELD}"
         for abandoned in (finding for finding in findings if isinstance(finding, Abandoned)):
+            place = version_messages.old_place(abandoned)
             yield (
-                f"warning: {abandoned.service} leaves its data in {abandoned.old}, and starts "
+                f"warning: {abandoned.service} leaves its data in {place}, and starts "
                 f"empty if {abandoned.volume} is new. {version_messages.keep_volume(abandoned)}. "
                 f"{_HELD}"
             )

@@ -7,6 +7,7 @@ from components.images.versions.release_order import is_same_application
 
 from .image_history import History, ImageRecord
 from .version_model import (
+    BIND_MOUNT,
     Abandoned,
     DeployedService,
     Displaced,
@@ -27,6 +28,7 @@ def find(
         before = _last_mounts(service, planned, deployed, volumes, declared)
         yield from _abandoned(service, before, volumes)
         yield from _returned(service, deployed, volumes, declared)
+        yield from _unbound(service, deployed, volumes)
 
 
 def retired_twins(
@@ -157,6 +159,25 @@ def _returned(
                 yield Abandoned(
                     service=service.service, volume=name, target=target, old=old, is_stale=True
                 )
+
+
+def _unbound(
+    service: PlannedService, deployed: Sequence[DeployedService], volumes: Mapping[str, VolumeState]
+) -> Iterator[Abandoned]:
+    """Finds an empty volume in the place of a bind mount, as ``compose:`` makes of ``/srv/data``.
+    The phone's folder counts as having data."""
+    bound = {
+        posixpath.normpath(target)
+        for before in deployed
+        if before.service == service.service
+        for target in before.bound
+    }
+    for name, target in service.mounts.items():
+        if volumes[name].is_empty and posixpath.normpath(target) in bound:
+            folder = service.imports.get(name, "")
+            yield Abandoned(
+                service=service.service, volume=name, target=target, old=BIND_MOUNT, folder=folder
+            )
 
 
 def _left(

@@ -11,6 +11,7 @@ from components.images.versions import image_lock, tag_versions
 from components.images.versions.lock_file import StackLock
 from components.remote.swarm_objects import ContainerSpec, ServiceSpec
 from components.services.holds import Hold
+from components.services.one_off import written_data
 from components.services.sending import wants_tasks
 from components.services.specs.docker_spec import constraints_of
 
@@ -80,6 +81,7 @@ def deployed(specs: Iterable[ServiceSpec]) -> list[DeployedService]:
                 repeated=tuple(volume for volume in mounts if sources.count(volume) > 1),
                 is_stopped=OWNER_STOPPED_LABEL in labels and not wants_tasks(spec),
                 is_as_written=is_same_tag(labels.get(IMAGE_LABEL, ""), image),
+                bound=tuple(one["Target"] for one in written_data(spec) if one["Type"] == "bind"),
             )
             services.append(service)
     return services

@@ -8,6 +8,7 @@ from components.storage.volumes import consent
 
 from .image_history import OTHER_DATA, ImageOrigin, ImageRun, contrast
 from .version_model import (
+    BIND_MOUNT,
     Abandoned,
     Displaced,
     Downgrade,
@@ -86,8 +87,18 @@ def no_backup(stack: str, reason: str, phrases: Iterable[str]) -> str:
     )
 
 
+def old_place(finding: Abandoned) -> str:
+    """Names where the service's data stays."""
+    return f"the {BIND_MOUNT} at {finding.target}" if finding.old == BIND_MOUNT else finding.old
+
+
 def keep_volume(*candidates: Abandoned) -> str:
     """Returns advice on keeping the data of a renamed volume or folder."""
+    if any(candidate.old == BIND_MOUNT for candidate in candidates):
+        return (
+            "To keep the data, take the edit back. Under `compose:`, a bind mount stays one in the "
+            "long form, with `bind: {create_host_path: false}`"
+        )
     names = " or ".join(f"`name: {candidate.old}`" for candidate in candidates)
     advice = (
         f"To keep the data, take the edit back, or mount a volume with {names} at "
@@ -108,7 +119,7 @@ def describe_held_service(finding: Downgrade) -> str:
 
 
 def _abandoned(candidates: Sequence[Abandoned]) -> str:
-    first, olds = candidates[0], " or ".join(candidate.old for candidate in candidates)
+    first, olds = candidates[0], " or ".join(map(old_place, candidates))
     start = f"the empty volume {first.volume}"
     if first.is_stale:
         start = f"its earlier data in {first.volume}"

@@ -7,6 +7,9 @@ from components.images.versions.release_order import NO_FACTS, ImageFacts
 
 from .image_history import History, ImageOrigin, ImageRecord, ImageRun
 
+# Stands for a bind mount's source, which may have a secret. No volume's name has a space.
+BIND_MOUNT = "bind mount"
+
 
 @dataclass(frozen=True, kw_only=True)
 class PlannedService:
@@ -46,6 +49,8 @@ class DeployedService:
     """As in :class:`PlannedService`."""
     is_stopped: bool = False
     """Whether `up` has deployed it without tasks, because its stack has ``stopped``."""
+    bound: Sequence[str] = ()
+    """The paths at which it writes to a bind mount of the phone's data."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -102,7 +107,8 @@ class Overtaken:
 @dataclass(frozen=True, kw_only=True)
 class Abandoned:
     """A finding: a service would mount ``volume``, while its data stays in ``old``. That volume is
-    empty, or gets the local ``folder``, or ``is_stale``: the service has left it before."""
+    empty, or gets the local ``folder``, or ``is_stale``: the service has left it before. ``old``
+    is a volume, or :data:`BIND_MOUNT`."""
 
     service: str
     volume: str

@@ -277,3 +277,33 @@ def test_a_stack_that_writes_no_data_is_not_checked(mount):
 )
 def test_only_a_written_local_volume_gets_a_pre_update_backup(mount, backed_up):
     assert downgrade_inputs.pinned_data(stack(mount)) == backed_up
+
+
+def runs_with_bind_mount(lab, **mount):
+    spec = lab.runs(OLD)
+    bind = {"Type": "bind", "Source": "/srv/notes", "Target": "/data", **mount}
+    spec["TaskTemplate"]["ContainerSpec"]["Mounts"] = [bind]
+    lab.view = replace(lab.view, deployed=downgrade_inputs.deployed([spec]))
+
+
+def test_an_empty_volume_replaces_a_written_bind_mount_only_with_consent(lab):
+    runs_with_bind_mount(lab)
+    refusal = lab.up(OLD, "db:/data").refusal
+    assert "x_web leaves its data in the bind mount at /data" in refusal
+    assert "create_host_path: false" in refusal
+    assert '"bind mount to x_db"' in refusal
+    assert not lab.up(OLD, "db:/data", Consent(phrases=["bind mount to x_db"])).refusal
+
+
+@pytest.mark.parametrize(
+    ("bind", "mount"),
+    [
+        ({}, "data:/data"),
+        ({}, "db:/cache"),
+        ({"ReadOnly": True}, "db:/data"),
+        ({"Source": "/var/run/docker.sock"}, "db:/data"),
+    ],
+)
+def test_a_volume_that_hides_no_data_of_a_bind_mount_is_deployed(lab, bind, mount):
+    runs_with_bind_mount(lab, **bind)
+    assert not lab.up(OLD, mount).refusal
