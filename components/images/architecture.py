@@ -113,11 +113,18 @@ def choose_platforms(platforms: Iterable[str], builds: Collection[str]) -> list[
     return list(dict.fromkeys(chosen))
 
 
+def word_size(architecture: str) -> int:
+    """Returns 32 or 64, the bits of a node's processor; 0 if the ``architecture`` is unknown."""
+    if not architecture:
+        return 0
+    return 64 if "64" in architecture else 32
+
+
 def mixed_word_sizes(placement: Placement, nodes: Sequence[Node]) -> str:
     """Returns an error if the service may run on both 32-bit and 64-bit phones; else empty."""
-    known = [node for node in candidates(placement, nodes) or () if node.architecture]
-    wide = sorted(node.name for node in known if "64" in node.architecture)
-    narrow = sorted(node.name for node in known if "64" not in node.architecture)
+    eligible = candidates(placement, nodes) or ()
+    wide = sorted(node.name for node in eligible if word_size(node.architecture) == 64)
+    narrow = sorted(node.name for node in eligible if word_size(node.architecture) == 32)
     if not (wide and narrow):
         return ""
     return (

@@ -8,6 +8,7 @@ from cloudlet.operations.failover.switchover import move_home
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.prompts import confirm
 from components.compose.spelling import nearest
+from components.images.architecture import word_size
 from components.placement.groups import VolumeGroup
 from components.project.hints import hint
 from components.project.program_terms import lab_source, phone_setting
@@ -53,12 +54,15 @@ def move(lab: DeployedLab, volume: str, phone: str, echo: Print, *, copy: bool, 
             return
         if copy:
             chosen = sources(group, lab_homes.scan)
+            lines = []
         else:
             scan = inventory.with_ages(lab_homes.scan, lab_homes.hosts, group.volumes)
             lab_homes = replace(lab_homes, scan=scan)
             chosen = choice_of(group, volume, phone, scan)
             older = running_images.warnings(lab_homes, chosen.values())
-            confirm("\n".join([question(group, chosen, phone, scan), *older]), yes=yes)
+            lines = [question(group, chosen, phone, scan), *older]
+        if lines := [*lines, *other_word_size(chosen.values(), phone, lab_homes.scan)]:
+            confirm("\n".join(lines), yes=yes)
         Move(lab=lab, lab_homes=lab_homes, group=group, target=phone, echo=echo).run(chosen)
 
 
@@ -109,6 +113,18 @@ def check_folders(group: VolumeGroup, phone: str, scan: VolumeScan) -> None:
                 f"{group.users} would leave the files of the bind mount {path} on "
                 f"{', '.join(filled)}. Copy them to {path} on {phone}; then move again"
             )
+
+
+def other_word_size(copies: Iterable[Copy], phone: str, scan: VolumeScan) -> list[str]:
+    """Returns a line of the question for each copy that would go between a 32-bit and a 64-bit
+    phone. It is no refusal, because most files fit both, and only the user knows their format."""
+    bits = {name: word_size(node.architecture) for name, node in scan.nodes.items()}
+    return [
+        f"{copy.volume} goes from the {bits[copy.phone]}-bit {copy.phone} to the {bits[phone]}-bit "
+        f"{phone}. A database such as PostgreSQL cannot read its files there; use a dump for it."
+        for copy in copies
+        if not copy.is_empty and {bits.get(copy.phone), bits[phone]} == {32, 64}
+    ]
 
 
 def sources(group: VolumeGroup, scan: VolumeScan) -> dict[str, Copy]:

@@ -2,6 +2,7 @@
 
 import re
 import time
+from contextlib import nullcontext
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from unittest.mock import Mock
@@ -9,7 +10,7 @@ from unittest.mock import Mock
 import pytest
 
 from cloudlet.operations.errors import OperationError
-from cloudlet.operations.volumes import move
+from cloudlet.operations.volumes import homes, move
 from components.placement.groups import VolumeGroup
 from components.remote.ssh import Host, PhoneError, UnreachableError
 from components.state import state_edits
@@ -424,3 +425,30 @@ def test_old_copies_whose_password_is_gone_are_named_with_the_setting_that_reads
 def test_old_copies_do_not_block_a_new_volume_in_a_lab_that_makes_none(phones):
     phones.copy_by = "c"
     assert "doubts" not in up_without_copies(phones)
+
+
+@pytest.mark.parametrize(
+    ("source", "target", "yes", "moves"),
+    [
+        ("armv7l", "aarch64", False, False),
+        ("x86_64", "armv7l", False, False),
+        ("armv7l", "aarch64", True, True),
+        ("x86_64", "aarch64", False, True),
+    ],
+)
+def test_data_moves_between_32_and_64_bits_only_with_consent(
+    running, monkeypatch, source, target, yes, moves
+):
+    inputs = running.inputs()
+    scan, hosts = inventory.scan_lab(inputs["phones"], running.outputs)
+    processors = {"a": target, "b": source, "c": "armv6l"}
+    nodes = {name: replace(one, architecture=processors[name]) for name, one in scan.nodes.items()}
+    groups = [VolumeGroup(**inputs["groups"][0])]
+    found = homes.Homes(groups=groups, scan=replace(scan, nodes=nodes), hosts=hosts, swarm_id="")
+    monkeypatch.setattr(homes, "find_homes", lambda _lab: found)
+    monkeypatch.setattr(homes, "locked", lambda *_: nullcontext())
+    monkeypatch.setattr(move, "Move", transfer := Mock())
+    monkeypatch.setattr("sys.stdin.isatty", lambda: False)
+    with nullcontext() if moves else pytest.raises(OperationError, match="no terminal"):
+        move.move(Mock(), DATA, "a", print, copy=True, yes=yes)
+    assert transfer.called == moves
