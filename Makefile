@@ -33,7 +33,8 @@ down: check-arguments $(if $(MADE),ready) ## remove what `make up` created, simu
 	$(if $(STARTED),$(FORWARD),@echo 'There is no lab to remove')
 clean: check-arguments $(if $(MADE),ready) ## remove the dev lab and all that cloudlet installed here
 	$(if $(STARTED),$(FORWARD))
-	@rm -rf .venv .cloudlet .pytest_cache .ruff_cache
+	@rm -rf .venv .pytest_cache .ruff_cache
+	@if [ -d .cloudlet/pins ]; then find .cloudlet/* -prune ! -name pins -exec rm -rf {} +; else rm -rf .cloudlet; fi
 
 new-lab: ready ## ask a few questions and write Pulumi.NAME.yaml for real phones
 	$(FORWARD)

@@ -232,8 +232,22 @@ def clean(layout: Layout) -> int:
         )
     status = down(layout, DEFAULT_STACK) if clean_may_run_down(layout) else 0
     if not status:
-        shutil.rmtree(layout.generated, ignore_errors=True)
+        _remove_generated(layout.generated)
     return status
+
+
+def _remove_generated(folder: Path) -> None:
+    """Removes all but the generated PINs, which real phones keep even after `down`."""
+    pins = folder / "pins"
+    if not pins.is_dir():
+        shutil.rmtree(folder, ignore_errors=True)
+        return
+    for path in {*folder.iterdir()} - {pins, folder / ".gitignore"}:
+        if path.is_dir() and not path.is_symlink():
+            shutil.rmtree(path, ignore_errors=True)
+        else:
+            path.unlink()
+    say(f"{pins} stays, because it has phones' PINs; delete it once you have stored them")
 
 
 def clean_may_run_down(layout: Layout) -> bool:

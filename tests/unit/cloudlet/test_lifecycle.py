@@ -195,6 +195,16 @@ def test_clean_destroys_no_dev_that_the_simulator_did_not_make(
         lifecycle.clean(with_state(tmp_path, "own/dev.json", [{"urn": "phone"}]))
 
 
+def test_clean_keeps_the_generated_pins_and_their_gitignore(commands, tmp_path, capsys):
+    generated, kept = tmp_path / ".cloudlet", [".gitignore", "pins/phone-1-0a"]
+    for name in (*kept, "logs/up.log", "report"):
+        (generated / name).parent.mkdir(parents=True, exist_ok=True)
+        (generated / name).touch()
+    assert lifecycle.clean(Layout(root=tmp_path)) == 0
+    assert {*generated.rglob("*")} == {generated / name for name in (*kept, "pins")}
+    assert "pins stays" in capsys.readouterr().out
+
+
 def test_clean_keeps_the_file_of_an_interrupted_passphrase_change(commands, tmp_path):
     waiting = tmp_path / ".cloudlet/drafts/Pulumi.school.yaml.new-passphrase"
     waiting.parent.mkdir(parents=True)

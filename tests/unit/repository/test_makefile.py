@@ -133,6 +133,15 @@ def test_clean_leaves_all_where_cloudlet_refuses(checkout: Checkout) -> None:
     assert not state.exists()
 
 
+def test_clean_keeps_the_generated_pins_where_no_lab_was_created(checkout: Checkout) -> None:
+    generated, kept = checkout.folder / ".cloudlet", [".gitignore", "pins/phone-1-0a"]
+    for name in (*kept, "logs/a run.log"):
+        (generated / name).parent.mkdir(parents=True, exist_ok=True)
+        (generated / name).touch()
+    assert checkout.make("clean").returncode == 0
+    assert {*generated.rglob("*")} == {generated / name for name in (*kept, "pins")}
+
+
 def test_a_command_for_a_phone_reaches_it_as_it_was_typed(checkout: Checkout) -> None:
     assert checkout.make("shell", "PHONE=phone-2", "CMD=echo 'a  b' $HOME").returncode == 0
     assert checkout.asked[1] == "shell phone-2 -- sh -c echo 'a  b' $HOME"
