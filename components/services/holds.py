@@ -48,7 +48,8 @@ def begin(spec: ServiceSpec, hold: Hold, *, has_ended: bool = False) -> None:
     labels = spec.setdefault("Labels", {})
     if OWNER_STOPPED_LABEL in labels:
         # Without the update's label, its image would count as having run on restored data.
-        if hold is Hold.UPDATE:
+        # Without that of a move, `run` could write to the volume meanwhile.
+        if hold in (Hold.UPDATE, Hold.MOVE):
             labels[hold.value] = "0"
         return
     if jobs.schedule_of(spec):

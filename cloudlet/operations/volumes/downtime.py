@@ -18,6 +18,7 @@ from components.services.readiness.task_records import (
     last_of_replicas,
     may_restart,
 )
+from components.services.sending import wants_tasks
 from components.storage.volumes import anonymous_volumes, in_swarm, on_phones
 from components.storage.volumes.in_swarm import services_of
 
@@ -59,8 +60,8 @@ def stop(lab_homes: Homes, holders: Holders, echo: Callable[[str], None]) -> Non
                     change = partial(holds.begin, hold=Hold.MOVE)
                     job_runs.stop(manager, name, change, echo)
                     missed_stops.repeat(manager, name)
-                elif holds.of(spec):
-                    # The other hold may end before the work on the volume does.
+                elif holds.of(spec) or not wants_tasks(spec):
+                    # Another hold may end too early, and only a hold keeps `run` off the volume.
                     change = partial(holds.begin, hold=Hold.MOVE)
                     update_spec(manager, f"/services/{name}", change)
                 elif failed:

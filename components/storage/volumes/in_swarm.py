@@ -12,7 +12,7 @@ from components.remote.engine_api import Engine, suppress_status
 from components.remote.ssh import PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id, update_node, update_spec
 from components.remote.swarm_objects import NodeSpec, ServiceSpec
-from components.services import holds, task_history
+from components.services import holds, jobs, task_history
 from components.services.holds import Hold
 from components.services.specs.disk_marks import mounts_of
 from components.services.specs.docker_spec import constraints_of, set_constraints
@@ -104,9 +104,9 @@ def stopped(manager: Engine, volumes: Collection[str], hold: Hold = Hold.MOVE) -
 def resume(
     manager: Engine, volumes: Collection[str], hold: Hold = Hold.MOVE, *, pins: bool = False
 ) -> list[str]:
-    """Ends the hold on the :func:`stopped` services, and returns those that have no other, and so
-    start. With ``pins``, it ties them to the volumes' primary phones: one of an older release, or
-    made by hand, is not tied yet."""
+    """Ends the hold on the :func:`stopped` services, and returns those that start, because they ran
+    before and have no other hold. With ``pins``, it ties them to the volumes' primary phones: one
+    of an older release, or made by hand, is not tied yet."""
 
     def change(spec: ServiceSpec) -> None:
         holds.end(spec, hold)
@@ -122,10 +122,13 @@ def resume(
     started: list[str] = []
     for name, spec in sorted(services_of(manager, volumes).items()):
         before = holds.of(spec)
-        if hold in before:
+        if hold not in before:
+            continue
+        has_run = holds.saved_replicas(spec) or jobs.schedule_of(spec)
+        if has_run:
             task_history.clear_before_start(manager, spec)
-            update_spec(manager, f"/services/{name}", change)
-        if before == [hold]:
+        update_spec(manager, f"/services/{name}", change)
+        if has_run and before == [hold]:
             started.append(name)
     return started
 

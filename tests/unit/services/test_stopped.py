@@ -1,21 +1,26 @@
 """A stack with `stopped: true`."""
 
+from contextlib import nullcontext
 from copy import deepcopy
+from types import SimpleNamespace
 
 import pytest
 
 from cloudlet.operations.configuration.stopped import set_stopped
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.recorded import RecordedState
-from cloudlet.operations.services import ps, service_lookup
+from cloudlet.operations.services import one_off_place, ps, service_lookup
+from cloudlet.operations.volumes import downtime
 from cloudlet.program import outputs
 from components.compose.identifiers import NOWHERE
 from components.placement.groups import volume_groups
 from components.services import holds, jobs
 from components.services.holds import Hold
+from components.services.one_off import OneOff
 from components.services.specs.docker_spec import constraints_of
 from components.services.specs.spec_settings import settings
 from tests.support.catalogue_samples import FileLab
+from tests.support.fake_manager import Manager
 from tests.support.home_lab import read, spec_of
 from tests.support.swarm_answers import service, swarm
 
@@ -42,6 +47,24 @@ def test_a_restore_does_not_start_it(tmp_path):
     before = deepcopy(spec)
     holds.begin(spec, Hold.UPDATE)
     holds.end(spec, Hold.UPDATE)
+    assert spec == before
+
+
+@pytest.mark.parametrize(
+    ("deploy", "stack"), [("{}", STOPPED), ("{mode: global}", STOPPED), ("{replicas: 0}", {})]
+)
+def test_no_one_off_container_writes_while_its_volume_is_replaced(tmp_path, deploy, stack):
+    web = f"volumes: ['data:/d'], deploy: {deploy}"
+    spec = spec_of(read(tmp_path, web, "volumes: {data: {}}", stack=stack))
+    before, deployed = deepcopy(spec), service("app_web") | {"Version": {"Index": 1}, "Spec": spec}
+    manager = Manager(services=[deployed], services__app_web=deployed, nodes=[], tasks=[])
+    found = SimpleNamespace(swarm_id="s", hosts={}, manager=lambda: nullcontext(manager))
+
+    downtime.stop(found, {"app_data": []}, print)
+    with pytest.raises(OperationError, match="has not finished with app_web"):
+        one_off_place.refuse_busy_data(spec, swarm([deployed], []), OneOff())
+
+    assert downtime.resume(found, ["app_data"]) == []
     assert spec == before
 
 
