@@ -4,6 +4,7 @@
 #   stores.sh delete STACK VOLUME          deletes a volume of the live store
 # shellcheck shell=sh
 set +e
+. include/attributes.sh
 . include/services.sh
 . include/store.sh
 
@@ -44,12 +45,14 @@ close_volumes() {
 
 # set_aside VOLUME FOLDER: keeps these files until the user deletes them, and prints the volume and its new name
 set_aside() {
-	local copy="${IMAGE%.*}.aside" name
+	local copy="${IMAGE%.*}.aside" name list
 	[ -n "$(ls -A "$2")" ] || return 0
 	# BusyBox's df finds no file system for a folder in a subvolume.
 	[ "$(copy_kilobytes "$2")" -lt $(($(stat -f -c '%a * %S / 1024' "$DOCKER"))) ] || return
 	rm -rf "$copy"
 	cp -a "$2" "$copy" || return
+	list=$(list_attributes "$2") || return
+	set_attributes "$copy" "$list" >&2 || return
 	sync -f "$copy" || return
 	# The volume appears only when its files are complete.
 	name=$(name_for_old_data "$DOCKER" "$1")

@@ -7,7 +7,8 @@ import tarfile
 
 import pytest
 
-from tests.support.fake_phone import SHELLS, FakePhone
+from components.remote import shell
+from tests.support.fake_phone import SHELLS, FakePhone, calling
 from tests.support.needed_programs import needed
 
 VOLUMES = "var/lib/docker/volumes"
@@ -127,3 +128,15 @@ def test_the_engine_step_installs_the_programs_or_says_what_is_lost(tmp_path):
     phone.program("apk", '[ "$1" != add ]')
     assert "drop extended attributes" in phone.succeeds("engine.sh", "cloudlet")
     assert any(call[:2] == ["apk", "add"] and call[-1] == "attr" for call in phone.calls())
+
+
+def test_data_that_is_set_aside_from_a_store_keeps_its_attributes(phone):
+    commands = (
+        f"DOCKER=/{VOLUMES} IMAGE=/var/lib/shop.btrfs STACK=shop\n"
+        f"set_aside data /{VOLUMES}/data/_data"
+    )
+    # As BusyBox's does, this cp drops them.
+    phone.program("cp", 'exec /bin/cp -R "$2" "$3"')
+    done = phone.sh(phone.text(calling(shell.script("stores.sh"), commands)))
+    assert done.returncode == 0, done.stderr
+    assert attributes_in(phone.root / VOLUMES / done.stdout.split()[1] / "_data") == ATTRIBUTES

@@ -301,3 +301,27 @@ def test_the_label_leaves_the_old_home_before_it_reaches_the_new_one(monkeypatch
     run(swarm.label("a"))
     assert posted[:2] == [("b", 1), ("a", 2)]
     assert run(swarm.nodes()) == {"a": "ready/active", "b": "ready/active"}
+
+
+@pytest.mark.integration
+def test_extended_attributes_go_into_the_store_and_out_of_it(store, program, tmp_path, monkeypatch):
+    def attributes(volume):
+        return [os.getxattr(volume / name, "user.tag") for name in names]
+
+    monkeypatch.setattr(docker, "request", lambda *_, **__: [])
+    monkeypatch.setattr(volumes, "START_SECONDS", 0)
+    program("sync", "")
+    # As BusyBox's does, this cp drops them.
+    program("cp", 'exec /bin/cp -R "$2" "$3"')
+    plain, stored = tmp_path / "s_data", tmp_path / "store/live/s_data"
+    stored.parent.mkdir(parents=True)
+    write(plain, **{"_data/folder/rows": ""})
+    (plain / "_data/broken").symlink_to("nowhere")
+    names = ["_data", "_data/folder", "_data/folder/rows"]
+    for name in names:
+        os.setxattr(plain / name, "user.tag", name.encode())
+    before, own = attributes(plain), volumes.DockerVolumes(settings(), tmp_path, store(8))
+    run(own.seal("s_data"))
+    assert attributes(stored) == before
+    run(own.unseal("s_data"))
+    assert attributes(plain) == before

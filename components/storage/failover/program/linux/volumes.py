@@ -6,6 +6,7 @@ the volume. After a boot, nothing is mounted.
 """
 
 import os
+import sys
 import time
 from collections.abc import Collection, Sequence
 from contextlib import suppress
@@ -13,7 +14,7 @@ from pathlib import Path
 
 from ..interfaces import LIVE, FailoverError
 from ..state import StackSettings
-from . import PLACE, docker
+from . import PLACE, attributes, docker
 from .blocking import Commands, ProcessError, entries, in_thread, read_line, replace_text
 from .btrfs import GENERATION, MB, BtrfsStore, free_bytes
 
@@ -248,6 +249,7 @@ class DockerVolumes:
         if not self._has_room(source, target.parent):
             raise FailoverError(f"{target.parent} has no room for {source}")
         self._run("cp", "-a", source, part)
+        self._run(sys.executable, "-I", attributes.__file__, source, part)
         self._rename_durably(part, target)
 
     def _carry_records(self, source: Path, target: Path) -> None:
