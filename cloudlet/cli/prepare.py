@@ -112,6 +112,30 @@ def authority(stack: PulumiStack) -> None:
         ensure_passwords(stack)
 
 
+def new_secret_files(stack: PulumiStack, root: Path) -> None:
+    """Makes git ignore the secret files of a stack that `add` has not seen, or not with them."""
+    from cloudlet.operations.catalogue import origin
+    from components.base.secret_names import is_secret_file
+    from components.compose.translation.disk import GitError
+    from components.storage.folders import git_files
+
+    try:
+        new = git_files.untracked(root)
+    except GitError:
+        # Then git cannot add anything here, either.
+        return
+    # Only names decide whether to look, because loading each stack takes seconds.
+    named = (root.resolve() / path for path in new if is_secret_file(Path(path).name))
+    # The .env of a catalogue's application has only placeholders.
+    if files := [
+        file for file in named if not any(map(origin.of_file, file.parent.glob("*.y*ml")))
+    ]:
+        from cloudlet.operations.configuration.lab_edit import LabEdit
+        from cloudlet.operations.configuration.secret_files import keep_new_out_of_git
+
+        keep_new_out_of_git(LabEdit(stack, root), files, say)
+
+
 def lab(name: str, *, phone: str = "", app: str = "") -> DeployedLab:
     """Returns the deployed lab, with SSH access to its phones. ``phone`` and ``app`` are the phone
     and the Docker stack that the user named, so that an error message can point out a typo."""

@@ -1,4 +1,4 @@
-"""Keeps the env files and secret files of an added application out of git."""
+"""Keeps the env files and secret files of an application out of git."""
 
 import os
 import re
@@ -107,6 +107,24 @@ def kept_out_of_git(edit: LabEdit, name: str, show: Callable[[str], None]) -> Ge
             show(one_line(_untrack(file, shown, is_read=file in used)))
 
 
+def keep_new_out_of_git(
+    edit: LabEdit, files: Collection[Path], show: Callable[[str], None]
+) -> None:
+    """Does what `add` does for each stack that has one of these new secret ``files``, given by
+    their real paths. Raises OperationError if git would still take one."""
+    for name in edit.get("stacks"):
+        try:
+            found = _files(edit, name)
+        except CloudletError:
+            # The deployment reports the mistake, if it concerns this stack.
+            continue
+        if not found.files.isdisjoint(files):
+            # A new edit, because the one of an earlier stack is saved.
+            own = LabEdit(edit.stack, edit.root)
+            with kept_out_of_git(own, name, show):
+                own.save()
+
+
 def _ignore_all(
     files: set[Path], places: _Places, name: str, show: Callable[[str], None]
 ) -> list[Path]:
@@ -161,7 +179,7 @@ def _explaining(shown: str) -> Generator[None]:
         raise OperationError(
             one_line(
                 f"{shown} may have secrets, but cannot be kept out of git ({reason}); correct "
-                "that, and add the application again"
+                "that, and run the command again"
             )
         ) from None
 

@@ -26,6 +26,11 @@ def ignored(path: Path) -> frozenset[str]:
     return _listed(path, "--others", "--ignored", "--exclude-standard")
 
 
+def untracked(path: Path) -> frozenset[str]:
+    """Returns the new files that `git add` would take, in the form of :func:`tracked`."""
+    return _listed(path, "--others", "--exclude-standard")
+
+
 def is_ignored(path: Path) -> bool | None:
     """Returns whether git ignores the path; ``None`` outside a repository."""
     folder = _existing_parent(path)

@@ -11,6 +11,7 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
+from cloudlet.cli import prepare
 from cloudlet.operations import passphrase
 from cloudlet.operations.configuration import lab_secrets, public_lab, stack_secrets
 from cloudlet.operations.errors import OperationError
@@ -90,6 +91,38 @@ def test_git_add_takes_no_planted_password(lab, before):
     assert {"notes/.env.example", "notes/compose.yaml"} <= {*git(lab, "ls-files").split()}
     assert "git " not in lab.add_path("notes")
     assert (lab.root / "notes/.gitignore").read_text().count("/.env\n") == 1
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("key", "web", "file"),
+    [
+        ("compose", 'environment: {PASSWORD: "${DB_PASSWORD:-weak}"}', ".env"),
+        ("compose", "env_file: db.env", "db.env"),
+        ("file", "env_file: db.env", "db.env"),
+    ],
+)
+def test_up_keeps_a_hand_written_stacks_env_file_out_of_git(lab, key, web, file):
+    by_hand(lab, web, {file: f"DB_PASSWORD={PLANTED}\n"}, key)
+    lab.set_all({"cloudlet:stacks.broken.compose": "broken/compose.yaml"})
+    (lab.root / "broken").mkdir()
+    (lab.root / "broken/compose.yaml").write_text("services: [")
+    git(lab, "init")
+    prepare.new_secret_files(lab, lab.root)
+    git(lab, "add", ".")
+    assert PLANTED not in git(lab, "diff", "--cached")
+    assert lab.written["stacks"]["notes"]["localFiles"] == [f"notes/{file}"]
+
+
+@pytest.mark.integration
+def test_up_leaves_an_env_file_that_the_user_has_given_to_git(lab):
+    by_hand(lab, "env_file: web.env", {"web.env": "COLOUR=red\n"})
+    (lab.root / "unrelated.env").touch()
+    git(lab, "init")
+    git(lab, "add", "notes")
+    before = git(lab, "status", "--short"), lab.written
+    prepare.new_secret_files(lab, lab.root)
+    assert (git(lab, "status", "--short"), lab.written) == before
 
 
 @pytest.mark.integration
