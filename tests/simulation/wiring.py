@@ -18,10 +18,13 @@ from components.storage.volumes import on_phones, replacing
 
 # The modules whose clock, threads, connections and output are imitated.
 PACKAGES = (
-    "components.storage.volumes.",
-    "cloudlet.operations.volumes.",
+    *(f"components.storage.{name}." for name in ("volumes", "backups", "downgrades")),
+    "components.storage.failover.",
+    *(f"cloudlet.operations.{name}." for name in ("volumes", "backup", "failover")),
     "components.storage.updates.data",
 )
+# The phones' program gets its world through its interfaces.
+ON_PHONES = "components.storage.failover.program"
 
 
 def _same_thread(target, **_):
@@ -64,7 +67,7 @@ class Wiring:
         patches = [
             (module, name, imitation)
             for path, module in list(sys.modules.items())
-            if path.startswith(PACKAGES)
+            if path.startswith(PACKAGES) and not path.startswith(ON_PHONES)
             for name, imitation in everywhere.items()
             if hasattr(module, name)
         ]

@@ -115,7 +115,7 @@ def test_the_file_can_be_chosen_over_a_scheduled_backup_from_the_future(lab, req
     line = request.getfixturevalue("lost").line
     # The phones have their backup settings already.
     monkeypatch.setattr(restore_plan, "backup_args", lambda *_: dict.fromkeys(lab.machines))
-    monkeypatch.setattr(restore_plan.copies, "install", lambda *_: None)
+    monkeypatch.setattr(restore_plan.scheduled_backups, "install", lambda *_: None)
     refusal = lab.refuses(line)
     assert "again with VOLUMES=none," in refusal
     lab.type(f"{line} VOLUMES=none")

@@ -41,7 +41,7 @@ def refresh(tmp_path, monkeypatch):
     scripted_pulumi.install(tmp_path, monkeypatch, f"#!{sys.executable}{PULUMI}")
     (tmp_path / "tmp").mkdir()
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "tmp"))
-    monkeypatch.setattr(running.terminal, "is_live", lambda _: True)
+    monkeypatch.setattr(running.printing, "is_live", lambda _: True)
 
     def run(fault):
         monkeypatch.setenv("FAULT", fault)

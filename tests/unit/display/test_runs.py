@@ -72,7 +72,7 @@ def up(tmp_path, monkeypatch):
     def run(*outcomes, live=False, **options):
         """Returns the exit code, and whether each run of Pulumi has refreshed."""
         (tmp_path / "outcomes").write_text(json.dumps(outcomes))
-        monkeypatch.setattr(running.terminal, "is_live", lambda _: live)
+        monkeypatch.setattr(running.printing, "is_live", lambda _: live)
         status = lifecycle.up("school", **options)
         return status, ["--refresh" in it for it in (tmp_path / "runs").read_text().splitlines()]
 

@@ -42,6 +42,7 @@ class Checkout:
         (folder / "cloudlet/toolchain").mkdir(parents=True)
         (folder / "cloudlet/simulator").mkdir()
         (folder / "tests").mkdir()
+        (folder / "tools").mkdir()
         shutil.copytree(ROOT / "cloudlet/make", folder / "cloudlet/make")
         for file in COPIED:
             shutil.copy(ROOT / file, folder / file)
