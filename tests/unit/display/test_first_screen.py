@@ -23,7 +23,7 @@ fi
 """
 INSTALLER = """
 import os, time
-from cloudlet.toolchain import progress
+from cloudlet.terminal import progress
 
 with progress.reporting(progress.ProgressCounter(what="building Pulumi", unit="parts", total=9)):
     for number in range(int(os.environ["MESSAGES"])):
@@ -40,7 +40,7 @@ from pathlib import Path
 from cloudlet import first_up
 from cloudlet.simulator.step_rows import StepRows
 from cloudlet.simulator.system import System
-from cloudlet.toolchain import progress
+from cloudlet.terminal import progress
 from components.project.layout import Layout
 
 def simulator():
