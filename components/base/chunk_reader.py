@@ -1,7 +1,7 @@
-"""Reads a stream of byte chunks like a file, for ``tarfile`` and ``gzip``."""
+"""Reads a stream of byte chunks like a file, for ``tarfile`` and ``gzip``, or in equal blocks."""
 
 import io
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -23,3 +23,15 @@ class ChunkReader(io.RawIOBase):
         count = min(len(view), len(waiting))
         view[:count], self._rest = waiting[:count], waiting[count:]
         return count
+
+
+def in_blocks(chunks: Iterable[bytes], size: int) -> Iterator[bytes]:
+    """Yields the content of ``chunks`` in blocks of ``size`` bytes. The last one may be shorter."""
+    waiting = bytearray()
+    for chunk in chunks:
+        waiting += chunk
+        while len(waiting) >= size:
+            yield bytes(memoryview(waiting)[:size])
+            del waiting[:size]
+    if waiting:
+        yield bytes(waiting)

@@ -21,6 +21,7 @@ from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
 
 from components.base.chunk_reader import ChunkReader
 from components.base.errors import CloudletError
+from components.run import shared
 
 if TYPE_CHECKING:
     from _typeshed import ReadableBuffer
@@ -116,9 +117,16 @@ def _read_header(file: BinaryIO, passphrase: str) -> bytes:
     return file_key
 
 
+class _WrapKeys(dict[tuple[str, bytes, int], bytes]):
+    """The keys that this run has derived. Each is slow, and a restore reads its file twice."""
+
+
 def _wrap_key(passphrase: str, salt: bytes, work: int) -> bytes:
-    derivation = Scrypt(salt=_LABEL + salt, length=32, n=1 << work, r=8, p=1)
-    return derivation.derive(passphrase.encode())
+    keys = shared(_WrapKeys)
+    if (passphrase, salt, work) not in keys:
+        derivation = Scrypt(salt=_LABEL + salt, length=32, n=1 << work, r=8, p=1)
+        keys[passphrase, salt, work] = derivation.derive(passphrase.encode())
+    return keys[passphrase, salt, work]
 
 
 def _payload_cipher(file_key: bytes, nonce: bytes) -> ChaCha20Poly1305:

@@ -13,7 +13,6 @@ import re
 import stat
 import tarfile
 import time
-import zlib
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
@@ -22,10 +21,13 @@ from functools import partial
 from itertools import groupby
 from operator import itemgetter
 from pathlib import Path
-from typing import Any
+from typing import Any, BinaryIO, cast
+
+from isal import igzip_lib, igzip_threaded
 
 from cloudlet.operations.errors import OperationError
 from components.base import atomic_file
+from components.base.chunk_reader import in_blocks
 from components.project import ignored_folders
 from components.project.folder import lab_folder
 
@@ -39,9 +41,11 @@ _SWARM = "swarm.tar.gz"
 _VOLUMES = "volumes"
 _PROJECT = "project"
 _PART = 8 * 1024 * 1024
-_PIECE = 64 * 1024
-# A higher level would be slower than a phone's wifi.
-_COMPRESSION = 1
+_PIECE = 256 * 1024
+# About as small as `gzip -1`. The next level takes twice as long, while a service is paused.
+_COMPRESSION = 2
+# The stub of isal declares an instance.
+_DeflateError = cast(type[Exception], igzip_lib.IsalError)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -172,7 +176,7 @@ class BackupWriter:
     def add_files(self, volume: BackupVolume, pieces: Iterable[bytes]) -> int:
         """Adds the volume's files, which ``pieces`` streams as a tar. Returns the size in bytes."""
         size = 0
-        for number, part in enumerate(_parts(pieces), 1):
+        for number, part in enumerate(in_blocks(pieces, _PART), 1):
             self._add(f"{_folder(volume)}/{number:06}", part)
             size += len(part)
         return size
@@ -229,9 +233,10 @@ def open_writer(file: Path, secret: str) -> Generator[BackupWriter]:
         with atomic_file.replacing(file, mode=0o600) as part, part.open("wb") as raw:
             encrypted = age_file.AgeWriter(raw, secret)
             with (
-                gzip.GzipFile("", "wb", _COMPRESSION, encrypted) as packed,
-                tarfile.open(fileobj=packed, mode="w|") as tar,
+                _gzip(encrypted, "wb") as packed,
+                tarfile.open(fileobj=packed, mode="w|", bufsize=_PIECE) as tar,
             ):
+                tar.copybufsize = _PIECE  # pyright: ignore[reportAttributeAccessIssue]
                 yield BackupWriter(tar)
             encrypted.finish()
     except OSError as error:
@@ -277,26 +282,31 @@ def _members(file: Path, secret: Callable[[], str]) -> Iterator[tuple[str, Itera
             if raw.read(len(age_file.MAGIC)) != age_file.MAGIC:
                 raise OperationError(f"{file} is not a backup: it is not encrypted with age")
             raw.seek(0)
-            plain = io.BufferedReader(age_file.AgeReader(raw, secret()))
             with (
-                gzip.GzipFile(fileobj=plain) as packed,
-                tarfile.open(fileobj=packed, mode="r|") as tar,
+                _gzip(age_file.AgeReader(raw, secret()), "rb") as packed,
+                tarfile.open(fileobj=packed, mode="r|", bufsize=_PIECE) as tar,
             ):
                 for member in tar:
                     content = tar.extractfile(member)
                     if content is not None:
                         yield member.name, iter(partial(content.read, _PIECE), b"")
-            # Read to the end, because only the last chunk's mark shows that the file is complete.
-            while plain.read(_PIECE):
-                pass
+                # Read to the end: only the last chunk's mark shows that the file is complete.
+                while packed.read(_PIECE):
+                    pass
     except age_file.AgeError:
         raise OperationError(
             f"{file} cannot be opened: the passphrase is wrong, or the file is damaged"
         ) from None
-    except (tarfile.TarError, EOFError, gzip.BadGzipFile, zlib.error):
+    except (tarfile.TarError, EOFError, gzip.BadGzipFile, _DeflateError):
         raise _unknown(file) from None
     except OSError as error:
         raise OperationError(f"{file} cannot be read: {error.strerror}") from None
+
+
+def _gzip(file: age_file.AgeReader | age_file.AgeWriter, mode: str) -> BinaryIO:
+    """Opens a gzip stream. Its thread works on ``file``, while the caller's talks to a phone."""
+    opened = igzip_threaded.open(file, mode, _COMPRESSION, threads=1)  # pyright: ignore[reportUnknownMemberType]
+    return cast(BinaryIO, opened)
 
 
 def _backup(members: Mapping[str, bytes]) -> Backup:
@@ -345,17 +355,6 @@ def _volume(values: Mapping[str, Any], images: Mapping[str, str]) -> BackupVolum
     changed: dict[str, Any] = {**values, "constraints": tuple(values["constraints"])}
     volume = BackupVolume(**changed)
     return replace(volume, images=images.get(_folder(volume), ""))
-
-
-def _parts(pieces: Iterable[bytes]) -> Iterator[bytes]:
-    waiting = bytearray()
-    for piece in pieces:
-        waiting += piece
-        while len(waiting) >= _PART:
-            yield bytes(waiting[:_PART])
-            del waiting[:_PART]
-    if waiting:
-        yield bytes(waiting)
 
 
 def _unknown(file: Path) -> OperationError:

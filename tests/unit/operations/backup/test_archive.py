@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 import errno
+import gzip
 import io
 import os
 import stat
 import tarfile
+import tracemalloc
+import zlib
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
+from unittest.mock import Mock
 
 import pyrage
 import pytest
@@ -17,6 +21,7 @@ import pytest
 from cloudlet.operations.backup import age_file, archive
 from cloudlet.operations.backup.archive import BackupVolume
 from cloudlet.operations.errors import OperationError
+from components.run import begin_run
 from tests.support.operations_samples import a_backup
 
 PASSPHRASE = "correct horse"
@@ -189,3 +194,114 @@ def test_a_full_disk_leaves_no_part_of_a_backup(tmp_path: Path) -> None:
         with archive.reserve_file(file), archive.open_writer(file, "x"):
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
     assert list(tmp_path.iterdir()) == []
+
+
+def with_files(file: Path, pieces) -> None:
+    with archive.open_writer(file, "x") as writer:
+        writer.add_files(DATABASE, pieces)
+        writer.add_lab(replace(a_backup(), volumes=(DATABASE,)))
+
+
+def files_of(file: Path) -> bytes:
+    return b"".join(b"".join(pieces) for _, pieces in archive.contents(file, "x", [DATABASE]))
+
+
+def repack(file: Path, change) -> None:
+    """Changes the gzip inside the encryption."""
+    packed = change(pyrage.passphrase.decrypt(file.read_bytes(), "x"))
+    with file.open("wb") as raw:
+        writer = age_file.AgeWriter(raw, "x")
+        writer.write(packed)
+        writer.finish()
+
+
+def test_a_backup_passes_between_this_release_and_those_that_use_zlib(tmp_path: Path) -> None:
+    file, content = tmp_path / "backup", os.urandom(3_000_000) + b"row\n" * 2_000_000
+    with_files(file, [content])
+    repack(file, lambda packed: gzip.compress(gzip.decompress(packed), 1))
+    assert files_of(file) == content
+
+
+def test_a_backup_of_text_is_at_most_a_tenth_larger_than_zlibs(tmp_path: Path) -> None:
+    file, modules = tmp_path / "backup", sorted(Path(tarfile.__file__).parent.glob("*.py"))
+    text = b"".join(module.read_bytes() for module in modules)
+    with_files(file, [text])
+    assert file.stat().st_size < 1.1 * len(zlib.compress(text, 1))
+
+
+def test_one_changed_bit_anywhere_is_found_before_anything_is_restored(tmp_path: Path) -> None:
+    file = tmp_path / "backup"
+    with_files(file, [os.urandom(10_000_000)])
+    whole = file.read_bytes()
+    for place in (500, len(whole) // 2, len(whole) - 1):
+        file.write_bytes(whole[:place] + bytes([whole[place] ^ 1]) + whole[place + 1 :])
+        with pytest.raises(OperationError, match="the file is damaged"):
+            archive.read(file, lambda: "x")
+
+
+def test_a_backup_that_lacks_its_last_chunk_is_refused_even_if_its_tar_is_whole(tmp_path) -> None:
+    file = tmp_path / "backup"
+    with_files(file, [b"data"])
+    repack(file, lambda packed: gzip.compress(gzip.decompress(packed) + bytes(20_000_000), 0))
+    file.write_bytes(file.read_bytes()[:-100_000])
+    with pytest.raises(OperationError, match="the file is damaged"):
+        archive.read(file, lambda: "x")
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda packed: packed[:-8],
+        lambda packed: packed[:-8] + bytes(4) + packed[-4:],
+        lambda packed: packed[:10] + b"\xff" * 100,
+    ],
+    ids=["cut", "wrong checksum", "no deflate"],
+)
+def test_a_gzip_that_was_damaged_before_its_encryption_is_refused(tmp_path: Path, change) -> None:
+    file = tmp_path / "backup"
+    with_files(file, [b"data"])
+    repack(file, change)
+    with pytest.raises(OperationError, match="not a backup that this version"):
+        archive.read(file, lambda: "x")
+
+
+@pytest.mark.parametrize("size", [10, 30_000_000])
+def test_a_disk_that_fills_during_the_backup_leaves_no_file(tmp_path, monkeypatch, size) -> None:
+    write_piece = age_file.AgeWriter.write
+
+    def only_the_header(writer, data):
+        if len(data) > 10:
+            raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+        return write_piece(writer, data)
+
+    monkeypatch.setattr(age_file.AgeWriter, "write", only_the_header)
+    with pytest.raises(OperationError, match="cannot be written: No space left on device"):
+        with archive.reserve_file(tmp_path / "backup"):
+            with_files(tmp_path / "backup", [bytes(size)])
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_a_large_volume_is_never_whole_in_memory(tmp_path: Path) -> None:
+    file, piece = tmp_path / "backup", os.urandom(1_000_000)
+    tracemalloc.start()
+    try:
+        with_files(file, [piece] * 100)
+        volumes = archive.contents(file, "x", [DATABASE])
+        size = sum(len(part) for _, parts in volumes for part in parts)
+        peak = tracemalloc.get_traced_memory()[1]
+    finally:
+        tracemalloc.stop()
+    assert size == 100 * len(piece)
+    assert peak < size / 2
+
+
+def test_a_restore_derives_its_key_once_and_no_other_passphrase_gets_it(tmp_path, monkeypatch):
+    file = tmp_path / "backup"
+    with_files(file, [b"data"])
+    begin_run()
+    monkeypatch.setattr(age_file, "Scrypt", scrypt := Mock(wraps=age_file.Scrypt))
+    archive.read(file, lambda: "x")
+    assert files_of(file) == b"data"
+    assert scrypt.call_count == 1
+    with pytest.raises(OperationError, match="the passphrase is wrong"):
+        archive.read(file, lambda: "y")
