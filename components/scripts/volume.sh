@@ -101,11 +101,11 @@ release() {
 }
 
 # relay FIRST NEXT: as cat, but fails if the first piece or a next one takes more seconds. After a broken
-# connection, restic 0.18 and sshd neither read their input nor close it.
+# connection, restic 0.18 and sshd neither read their input nor close it. $filling is an operand for dd, or empty.
 relay() {
 	local allowed="$1"
 	local counts
-	while bounded "$allowed" dd bs=65536 count=64 2>"$own_record/counts"; do
+	while bounded "$allowed" dd bs=65536 count=64 ${filling:+"$filling"} 2>"$own_record/counts"; do
 		read -r counts _ <"$own_record/counts"
 		[ "$counts" != 0+0 ] || return 0
 		allowed=$2
@@ -189,6 +189,8 @@ hold() {
 
 take() {
 	local volume="$1"
+	# Otherwise a piece ends after 64 of tar's small writes, and starting dd takes longer than reading the files.
+	local filling=iflag=fullblock
 	local folder megabytes mark store snapshot
 	shift
 	folder=$(folder_of "$volume") || die "the volume $volume is not here"
@@ -199,6 +201,8 @@ take() {
 		pack_record "$PACKED_IMAGES"
 	fi
 	if [ -n "${COMMAND-}" ]; then
+		# A command may print too slowly to fill a piece in time.
+		filling=''
 		mark=CLOUDLET_COPY=${own_record##*/}
 		echo "$mark" >"$own_record/command"
 		stream $((COMMAND_START + megabytes)) "$LONG_STALL" docker exec -e "$mark" "$1" sh -c "$COMMAND" ||

@@ -154,6 +154,14 @@ def test_a_killed_unpack_leaves_nothing_that_looks_complete(phone: FakePhone, mo
     assert not (phone.root / PLACE / "cloudlet.new").exists()
 
 
+def test_many_small_writes_of_tar_start_few_programs_during_the_pause(filled: FakePhone) -> None:
+    filled.program("tar", "for _ in $(seq 200); do echo header; sleep 0.002; done")
+    script = calling(filled.text(shell.script(SCRIPT)), f"main take {VOLUME} one")
+    counted = f'bounded() {{ shift; echo "$1" >>{filled.state}/started; "$@"; }}\nmain take'
+    assert filled.sh(script.replace("main take", counted)).stdout == "header\n" * 200
+    assert (filled.state / "started").read_text().split().count("dd") == 2
+
+
 def unread_take(phone: FakePhone, limits: str = "STALL=10") -> str:
     """A take whose reader hangs, as restic does after a broken connection."""
     phone.write(f"{PLACE}/_data/large", "x" * 1_000_000)
