@@ -79,6 +79,8 @@ BANNER_TIMEOUT_SECONDS = 10.0
 # A busy phone has to start a session, and its PAM modules.
 LOGIN_TIMEOUT_SECONDS = 40.0
 HOST_KEY_TYPE = "ssh-ed25519"
+# paramiko's own first choice needs a pass of SHA-256 at both ends, which slows large transfers.
+_PREFERRED_CIPHER = "aes128-gcm@openssh.com"
 # For about 15 s after several failed logins, sshd sends this instead of its banner. A login with an
 # unknown key counts as failed, too.
 _REFUSAL = b"Not allowed at this time"
@@ -211,7 +213,9 @@ def _handshake(host: Host) -> tuple[paramiko.Transport, Session]:
     transport.handshake_timeout = max(seconds, transport.handshake_timeout)
     transport.auth_timeout = LOGIN_TIMEOUT_SECONDS
     # One key type only, so that every later tool sees the key that first contact recorded.
-    transport.get_security_options().key_types = [HOST_KEY_TYPE]
+    options = transport.get_security_options()
+    options.key_types = [HOST_KEY_TYPE]
+    options.ciphers = [*dict.fromkeys([_PREFERRED_CIPHER, *options.ciphers])]
     try:
         transport.start_client(timeout=seconds)
         # paramiko raises nothing at this timeout: https://github.com/paramiko/paramiko/pull/2327

@@ -12,7 +12,7 @@ from .ssh import PhoneError, Session, connection_error
 
 # The longest time without any data. A slow phone first counts its files.
 STALL_TIMEOUT_SECONDS = 300.0
-_CHUNK_SIZE = 64 * 1024
+_CHUNK_SIZE = 256 * 1024
 _MAX_ERROR_BYTES = 10_000
 
 

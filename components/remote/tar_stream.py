@@ -4,6 +4,10 @@ import stat
 import tarfile
 from collections.abc import Iterable, Iterator
 
+from components.base.chunk_reader import in_blocks
+
+# Each piece becomes at least one SSH packet, whose cost hardly depends on its size.
+_PIECE = 256 * 1024
 TYPES = {
     stat.S_IFREG: tarfile.REGTYPE,
     stat.S_IFDIR: tarfile.DIRTYPE,
@@ -15,6 +19,10 @@ TarMember = tuple[tarfile.TarInfo, Iterable[bytes]]
 
 def tar_pieces(members: Iterable[TarMember]) -> Iterator[bytes]:
     """Yields a tar archive in GNU format, whose long names and large sizes BusyBox can read."""
+    return in_blocks(_headers_and_contents(members), _PIECE)
+
+
+def _headers_and_contents(members: Iterable[TarMember]) -> Iterator[bytes]:
     padding = b""
     for header, pieces in members:
         yield padding + header.tobuf(tarfile.GNU_FORMAT)
