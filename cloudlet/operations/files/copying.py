@@ -293,8 +293,8 @@ class FileCopy:
         self, source: str, folder: Path, sent: Tree, present: Tree, bar: ByteCounter
     ) -> None:
         def write(path: str, entry: FileEntry, content: Iterable[bytes]) -> None:
-            old = present.get(path)
-            on_computer.write(folder / path, _keeping_mode(entry, old), content, replaces=bool(old))
+            old, target = present.get(path), posixpath.join(folder, path)
+            on_computer.write(target, _keeping_mode(entry, old), content, replaces=bool(old))
 
         def read_again(path: str) -> Iterator[bytes]:
             return on_computer.read(on_computer.entry_of(folder / path))

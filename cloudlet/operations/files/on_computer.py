@@ -1,4 +1,7 @@
-"""The local side of `cp`: lists, reads and writes files on the user's computer."""
+"""The local side of `cp`: lists, reads and writes files on the user's computer.
+
+The paths of single files are strings, because pathlib takes longer than copying a small file does.
+"""
 
 import hashlib
 import os
@@ -30,16 +33,15 @@ def resolved(argument: str) -> Path:
     return Path(posixpath.realpath(posixpath.expanduser(argument)))
 
 
-def entry_of(path: Path) -> FileEntry:
+def entry_of(path: Path | str) -> FileEntry:
     """Returns the metadata of the file at this path, without following a symlink."""
-    metadata = path.lstat()
+    metadata = os.lstat(path)
     return FileEntry(
         origin=str(path),
         mode=metadata.st_mode,
         size=metadata.st_size if stat.S_ISREG(metadata.st_mode) else 0,
         modified=max(0, int(metadata.st_mtime)),
-        # pathlib would drop a dot or a last slash of the target.
-        link=os.readlink(path) if stat.S_ISLNK(metadata.st_mode) else "",  # noqa: PTH115
+        link=os.readlink(path) if stat.S_ISLNK(metadata.st_mode) else "",
     )
 
 
@@ -49,10 +51,10 @@ def walk(folder: Path) -> dict[str, FileEntry]:
     waiting = [""]
     while waiting:
         above = waiting.pop()
-        for path in (folder / above).iterdir():
-            entries[above + path.name] = entry = entry_of(path)
+        for name in os.listdir(folder / above):
+            entries[above + name] = entry = entry_of(posixpath.join(folder, above + name))
             if entry.is_folder:
-                waiting.append(f"{above}{path.name}/")
+                waiting.append(f"{above}{name}/")
     return entries
 
 
@@ -61,7 +63,7 @@ def existing(folder: Path, paths: Iterable[str]) -> dict[str, FileEntry]:
     entries: dict[str, FileEntry] = {}
     for path in paths:
         with suppress(FileNotFoundError, NotADirectoryError):
-            entries[path] = entry_of(folder / path)
+            entries[path] = entry_of(posixpath.join(folder, path))
     return entries
 
 
@@ -81,8 +83,8 @@ def journals_of(entry: FileEntry) -> dict[str, FileEntry]:
 
 def read(entry: FileEntry) -> Iterator[bytes]:
     """Yields the file's content. Raises OperationError if it has changed since it was listed."""
-    path, left = Path(entry.origin), entry.size
-    with reporting_errors(path), path.open("rb", buffering=0) as file:
+    path, left = entry.origin, entry.size
+    with reporting_errors(path), open(path, "rb", buffering=0) as file:
         while left and (piece := file.read(min(left, PIECE))):
             left -= len(piece)
             yield piece
@@ -90,24 +92,41 @@ def read(entry: FileEntry) -> Iterator[bytes]:
             raise OperationError(f"{shown(entry.origin)} changed during the copy")
 
 
-def write(path: Path, entry: FileEntry, pieces: Iterable[bytes], *, replaces: bool) -> None:
+def write(path: str, entry: FileEntry, pieces: Iterable[bytes], *, replaces: bool) -> None:
     """Writes a file or symlink under a temporary name, and renames it when it is complete."""
+    folder, name = posixpath.split(path)
     # The name is the same in each run, so that the next run removes a killed run's leftover.
-    part = path.with_name(f".cloudlet-{hashlib.sha256(os.fsencode(path.name)).hexdigest()[:16]}")
-    part.unlink(missing_ok=True)
+    part = posixpath.join(folder, f".cloudlet-{hashlib.sha256(os.fsencode(name)).hexdigest()[:16]}")
     try:
-        if entry.is_link:
-            part.symlink_to(entry.link)
-        else:
-            with open(part, "xb", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
-                file.writelines(pieces)
-            part.chmod(entry.permissions)
-            os.utime(part, (entry.modified, entry.modified))
+        try:
+            _create(part, entry, pieces)
+        except FileExistsError:
+            os.unlink(part)
+            _create(part, entry, pieces)
         if not replaces and os.path.lexists(path):
             raise OperationError(
-                f"{shown(str(path))} has appeared during the copy, or your disk takes two names "
+                f"{shown(path)} has appeared during the copy, or your disk takes two names "
                 "that differ in case for one"
             )
-        part.replace(path)
+        os.replace(part, path)
+    except BaseException:
+        with suppress(FileNotFoundError):
+            os.unlink(part)
+        raise
+
+
+def _create(path: str, entry: FileEntry, pieces: Iterable[bytes]) -> None:
+    """Raises FileExistsError before it takes any of the ``pieces``."""
+    if entry.is_link:
+        os.symlink(entry.link, path)
+        return
+    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    try:
+        for piece in pieces:
+            written = 0
+            while written < len(piece):
+                written += os.write(descriptor, piece[written:])
     finally:
-        part.unlink(missing_ok=True)
+        os.close(descriptor)
+    os.chmod(path, entry.permissions)
+    os.utime(path, (entry.modified, entry.modified))

@@ -1,5 +1,6 @@
 """`cp` over SSH, with the real script in a phone's shell."""
 
+import hashlib
 import math
 import os
 import tracemalloc
@@ -273,6 +274,16 @@ def test_the_next_run_removes_what_a_power_cut_left(wire, here):
     write(wire.volume.parent, {"cloudlet.part.cp.1/new/half": b"l", "cloudlet.part.2/other": b""})
     wire.cp(here, "music:/")
     assert wire.beside() == ["_data", "cloudlet.part.2"]
+
+
+def test_a_download_removes_what_a_killed_one_left_and_follows_no_link_there(wire, here, back):
+    write(wire.volume, {"song": b"la"})
+    write(here, {"precious": b"mine"})
+    back.mkdir(exist_ok=True)
+    (back / f".cloudlet-{hashlib.sha256(b'song').hexdigest()[:16]}").symlink_to(here / "precious")
+    wire.cp("music:/", back)
+    assert facts(back) == facts(wire.volume)
+    assert (here / "precious").read_bytes() == b"mine"
 
 
 def test_a_copy_that_does_not_fit_sends_nothing(wire, way, monkeypatch):
