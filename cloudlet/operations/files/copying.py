@@ -38,6 +38,8 @@ _MB = 1024 * 1024
 # The size of one transfer command. A broken connection loses at most two batches.
 BATCH_BYTES = 64 * _MB
 BATCH_FILES = 2000
+# A download keeps each file as it arrives. This only limits the list of names in the phone's shell.
+_DOWNLOAD_FILES = 10_000
 _LOCAL_BLOCK = 4096
 # A pause may last a second for each megabyte, as in a backup, and one for so many files.
 _FILES_PER_SECOND = 50
@@ -303,7 +305,7 @@ class FileCopy:
             if entry.is_folder:
                 (folder / path).mkdir(entry.permissions)
         files = {path: entry for path, entry in sent.items() if entry.is_file}
-        for batch in batches(files, math.inf, BATCH_FILES):
+        for batch in batches(files, math.inf, _DOWNLOAD_FILES):
             with closing(on_phone.get(self.session, source, batch, read_again)) as arriving:
                 for path, entry, content in arriving:
                     write(path, entry, bar.counted(content))
