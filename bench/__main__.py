@@ -6,11 +6,24 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 from statistics import median
 
-from bench import ansible, daily, failover, idle, plain, results, services, site, timeline
+from bench import (
+    ansible,
+    daily,
+    data,
+    data_files,
+    failover,
+    idle,
+    plain,
+    results,
+    services,
+    site,
+    timeline,
+)
 from bench.cluster import (
     AGAIN,
     CHECK,
@@ -29,7 +42,7 @@ from bench.cluster import (
 )
 from bench.counts import count, counts
 from bench.measure import Measured
-from bench.network import Speeds
+from bench.network import UNLIMITED, Speeds
 from bench.results import BenchResult
 from cloudlet.cli.root import echo
 from cloudlet.operations.errors import OperationError
@@ -76,6 +89,7 @@ def parser() -> argparse.ArgumentParser:
     one.add_argument("--runs", type=count, default=5)
     one = add(_site, "measure what a mirrored site of 200 MB adds to an up without changes")
     one.add_argument("--runs", type=count, default=7)
+    _data_options(add(_data, "measure each operation on data, beside `tar` over `ssh`"))
     one = add(_preview, "measure a preview that can reach no phone")
     _size_options(one, [4, 16, 100])
     one = add(_ansible, "measure Ansible, from bare phones to the same cluster")
@@ -114,6 +128,21 @@ def _speed_options(command: argparse.ArgumentParser) -> None:
         ("--wifi", "how fast each phone receives, and how fast it sends"),
     ):
         command.add_argument(name, type=float, default=0, metavar="MBIT", help=f"{what}, in Mbit/s")
+
+
+def _data_options(command: argparse.ArgumentParser) -> None:
+    for name, choices in (("--operations", [*data.OPERATIONS]), ("--kinds", data_files.KINDS)):
+        command.add_argument(name, nargs="+", choices=choices, default=choices, help="default: all")
+    command.add_argument(
+        "--sizes",
+        type=counts,
+        default=[100, 1000],
+        help="1000 is 1 GB in 10 files, or 50,000 files of 4 kB (default: 100,1000)",
+    )
+    command.add_argument("--runs", type=count, default=3)
+    command.add_argument(
+        "--wifi", type=float, default=0, metavar="MBIT", help="each phone's speed, in Mbit/s"
+    )
 
 
 def _run(arguments: argparse.Namespace, steps: Sequence[BenchStep] = STEPS) -> None:
@@ -213,6 +242,28 @@ def _site(arguments: argparse.Namespace) -> None:
         cluster.remove_phones()
     with_site, without = median(times[site.WITH]), median(times[site.WITHOUT])
     print(f"medians: {with_site:.2f} s and {without:.2f} s, {with_site / without - 1:+.0%}")
+
+
+def _data(arguments: argparse.Namespace) -> None:
+    # With speeds, a cluster would get the large images of `compare`.
+    cluster = replace(_cluster(arguments), speeds=UNLIMITED)
+    speeds = Speeds(wifi=arguments.wifi)
+    samples = [
+        data_files.Sample(kind=kind, size=size)
+        for kind in arguments.kinds
+        for size in arguments.sizes
+    ]
+    phones, rows = data.phones_for(arguments.operations), list[data.Row]()
+    try:
+        for row in data.loop(cluster, speeds, arguments.operations, samples, arguments.runs):
+            rows.append(row)
+            echo(data.line([row]))
+            step = f"{row.operation}, {row.sample}{f', {speeds}' if speeds else ''}"
+            for tool, done in (("cloudlet", row.ours.measured), ("baseline", row.baseline)):
+                _keep(arguments, tool, step, phones, done, os.getloadavg()[0])
+    finally:
+        cluster.remove_phones()
+    print(data.table(rows))
 
 
 def _stack(arguments: argparse.Namespace) -> None:

@@ -16,10 +16,12 @@ import yaml
 from bench import large_images, network
 from bench.measure import Measured, measure
 from bench.network import UNLIMITED, Speeds
+from cloudlet.operations import plain_file
 from cloudlet.pulumi_run.environment import pulumi_environment
 from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.topology import SimulatedLab
 from components.project.layout import current_layout
+from components.remote.ssh import Host
 
 ROOT = Path(__file__).resolve().parent.parent
 STACK_FILE = "bench/stack.yml"
@@ -167,6 +169,17 @@ class Cluster:
         command = [sys.executable, "-m", "cloudlet", "pulumi", "stack", "output", "--json"]
         command += ["--stack", STACK]
         return json.loads(subprocess.check_output(command, cwd=ROOT, env=self.environment()))
+
+    def host(self, phone: str) -> Host:
+        """Returns how SSH reaches a phone, after the first `up`."""
+        written = plain_file.settings(self.config) or {}
+        return Host(
+            name=phone,
+            user=written["ssh"]["user"],
+            key_file=str(ROOT / written["ssh"]["privateKeyFile"]),
+            host_key=self.outputs()["phones"][phone]["hostKey"],
+            **written["phones"][phone]["ssh"],
+        )
 
     def set_stacks(self, stacks: Mapping[str, Any]) -> None:
         values = yaml.safe_load(self.config.read_text())

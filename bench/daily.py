@@ -11,11 +11,9 @@ from statistics import median
 from bench.cluster import AGAIN, EMPTY, ROOT, UP, Cluster
 from bench.measure import Measured
 from bench.results import BenchResult
-from cloudlet.operations import plain_file
 from cloudlet.operations.phones import ssh_command
 from components.base.polling import Deadline, poll
 from components.remote.parallel import in_background
-from components.remote.ssh import Host
 
 FILE = "bench/daily.yml"
 PHONES = 4
@@ -90,14 +88,7 @@ def _with_docker(cluster: Cluster, word: str) -> Callable[[], Measured]:
     def deploy() -> Measured:
         return cluster.command(ssh_command.ssh_command(host, ["sh", "-c", script], terminal=False))
 
-    written = plain_file.settings(cluster.config) or {}
-    host = Host(
-        name="phone-1",
-        user=written["ssh"]["user"],
-        key_file=str(ROOT / written["ssh"]["privateKeyFile"]),
-        host_key=cluster.outputs()["phones"]["phone-1"]["hostKey"],
-        **written["phones"]["phone-1"]["ssh"],
-    )
+    host = cluster.host("phone-1")
     return deploy
 
 

@@ -1,0 +1,152 @@
+"""The lab of `python -m bench data`: a web server with a volume, and a watch on its pauses."""
+
+import http.client
+import itertools
+import os
+import shlex
+import sys
+import tempfile
+import threading
+import time
+from collections.abc import Sequence
+from contextlib import closing, suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from bench import network
+from bench.cluster import Cluster
+from bench.measure import Measured
+from cloudlet.operations.phones.ssh_command import ssh_command
+from cloudlet.operations.prompts import PASSPHRASE
+from cloudlet.simulator import registry
+from cloudlet.simulator.engine import LocalDaemon
+from components.remote.parallel import in_background
+
+STACK, VOLUME = "data", "data_files"
+HOME, OTHER = "phone-1", "phone-2"
+FILES = f"/var/lib/docker/volumes/{VOLUME}/_data"
+_IMAGE = "docker.io/library/busybox:1"
+_PORT = 8000
+_POLL_SECONDS = 0.1
+
+
+@dataclass(frozen=True, kw_only=True)
+class Timed:
+    """A command's measurement, and the longest time for which the service gave no answer."""
+
+    measured: Measured
+    pause: float
+
+
+class DataLab:
+    """A swarm of ``phones``, whose first one has the service. ``folder`` is for local files."""
+
+    def __init__(self, cluster: Cluster, phones: int, folder: Path) -> None:
+        self.folder, self.phones = folder, phones
+        self._cluster, self._image = cluster, _IMAGE
+        self._versions = itertools.count(1)
+        cluster.bare(phones)
+        self.configure()
+        self.run(cloudlet("up"))
+        self._hosts = {
+            phone.name: cluster.host(phone.name) for phone in cluster.names.phones(phones)
+        }
+        if phones > 1:
+            self.run(cloudlet("move", VOLUME, HOME))
+
+    def limit(self, speeds: network.Speeds) -> None:
+        network.limit(LocalDaemon(log=print).ensure(), self._cluster.names, self.phones, speeds)
+
+    def configure(self, *, mirror: Path | None = None, backup: object = False) -> None:
+        """Writes the lab's files for the next `up`. A second stack mounts the folder ``mirror``."""
+        server = {"init": True, "command": "httpd -f -h /etc"}
+        web = server | {
+            "image": self._image,
+            "volumes": ["files:/data"],
+            "ports": [{"target": 80, "published": _PORT, "mode": "host"}],
+        }
+        stacks = {STACK: {"file": self._write("data.yml", {"web": web}, volumes={"files": {}})}}
+        if mirror:
+            site = server | {"image": _IMAGE, "volumes": [f"./{mirror.name}:/www"]}
+            stacks["site"] = {"compose": self._write("compose.yaml", {"web": site})}
+        values = yaml.safe_load(self._cluster.config.read_text())
+        values["config"] |= {
+            "cloudlet:stacks": stacks,
+            "cloudlet:backup": backup,
+            "cloudlet:lock": str(self.folder / "lock.yml"),
+        }
+        self._cluster.config.write_text(yaml.safe_dump(values, sort_keys=False))
+
+    def _write(self, name: str, services: dict[str, Any], **more: object) -> str:
+        (self.folder / name).write_text(yaml.safe_dump({"services": services, **more}))
+        return str(self.folder / name)
+
+    def publish_version(self) -> None:
+        """Pushes a new version of the service's image, which the next `up` installs."""
+        docker, lab = LocalDaemon(log=print).ensure(), self._cluster.names
+        version = next(self._versions)
+        self._image = f"docker.io/library/bench-data:{version}"
+        if registry.missing(lab, [self._image]):
+            base = f"{lab.push_host}/{registry.mirror_name(_IMAGE)}"
+            tag = f"cloudlet-bench/data:{version}"
+            with tempfile.TemporaryDirectory() as folder:
+                Path(folder, "Dockerfile").write_text(f"FROM {base}\nLABEL version={version}\n")
+                docker.build(tag, folder, lambda _: None, what=self._image)
+            registry.put(docker, lab, {self._image: tag}, lambda _: None)
+            docker.run("rmi", tag)
+        self.configure()
+
+    def ssh(self, phone: str, script: str) -> str:
+        """Returns a shell's line that runs ``script`` on a phone, as root."""
+        command = ["sudo", "-n", "sh", "-ec", script]
+        return shlex.join(ssh_command(self._hosts[phone], command, terminal=False))
+
+    def on(self, phone: str, script: str) -> None:
+        self.run(shell(self.ssh(phone, script)))
+
+    def run(self, words: Sequence[str]) -> Measured:
+        return self._cluster.command(words)
+
+    def timed(self, words: Sequence[str]) -> Timed:
+        # Otherwise a command's own `sync` would also write what the commands before it have left.
+        os.sync()
+        ended = threading.Event()
+        pause = in_background(lambda: self._longest_pause(ended))
+        try:
+            measured = self.run(words)
+        finally:
+            ended.set()
+        return Timed(measured=measured, pause=pause())
+
+    def _longest_pause(self, ended: threading.Event) -> float:
+        addresses = [phone.address for phone in self._cluster.names.phones(self.phones)]
+        longest, last = 0.0, time.monotonic()
+        while not ended.wait(_POLL_SECONDS):
+            if any(map(_answers, addresses)):
+                last = time.monotonic()
+            longest = max(longest, time.monotonic() - last)
+        return longest
+
+
+def cloudlet(*words: str | Path) -> list[str]:
+    """Returns a command of cloudlet that asks nothing."""
+    program = [sys.executable, "-m", "cloudlet"]
+    return ["env", f"{PASSPHRASE}=bench", *program, *map(str, words), "--yes"]
+
+
+def shell(line: str) -> list[str]:
+    """Returns a command that fails if any part of the pipeline ``line`` does."""
+    return ["bash", "-o", "pipefail", "-c", line]
+
+
+def _answers(address: str) -> bool:
+    # A slow wifi queues packets for 100 ms in each direction.
+    page = http.client.HTTPConnection(address, _PORT, timeout=0.5)
+    with suppress(OSError, http.client.HTTPException), closing(page):
+        page.request("HEAD", "/")
+        page.getresponse()
+        return True
+    return False
