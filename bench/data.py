@@ -105,14 +105,14 @@ class _Operations:
     def scheduled(self) -> tuple[Timed, Timed]:
         """The first scheduled backup that has the files."""
         lab = self._lab
-        lab.on(HOME, f"{_EMPTY}; rm -rf {_COPIES}/status")
+        lab.on(HOME, _EMPTY)
         lab.configure(backup={"every": "24h"})
         lab.run(cloudlet("up"))
-        # The phone's own loop makes a backup at once, and then none for a day.
-        lab.on(HOME, f"until [ -s {_COPIES}/status/{VOLUME} ]; do sleep 1; done")
+        # The phone's own loop would make the backup at a time of its choice.
+        lab.on(HOME, "rc-service cloudlet-copies stop")
         self.fill()
         ours = lab.timed(shell(lab.ssh(HOME, f"sh {_COPIES}/copies.sh now")))
-        lab.on(HOME, f"! grep '^failed=.' {_COPIES}/status/{VOLUME}")
+        lab.on(HOME, f"grep -x failed= {_COPIES}/status/{VOLUME}")
         lab.configure()
         lab.run(cloudlet("up"))
         lab.on(OTHER, "rm -rf /var/lib/cloudlet-copies")
