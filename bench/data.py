@@ -1,7 +1,7 @@
 """Measures each operation on data, in turns with the least that would move the same files.
 
 That baseline is `tar` over `ssh`, or `cp -a` where the files stay on their phone. It encrypts no
-file, checks and syncs nothing, and pauses no service. Processor time and memory leave out the phones.
+file, checks and syncs nothing, and pauses no service. Processor time and memory omit the phones.
 """
 
 import shlex
