@@ -17,7 +17,7 @@ from typing import Any
 import yaml
 
 from bench import network
-from bench.cluster import Cluster
+from bench.cluster import UP, Cluster
 from bench.measure import Measured
 from cloudlet.operations.phones.ssh_command import ssh_command
 from cloudlet.operations.prompts import PASSPHRASE
@@ -50,7 +50,8 @@ class DataLab:
         self._versions = itertools.count(1)
         cluster.bare(phones)
         self.configure()
-        self.run(cloudlet("up"))
+        # `make` also compiles the modules, which each later command would otherwise do itself.
+        cluster.run(UP)
         self._hosts = {
             phone.name: cluster.host(phone.name) for phone in cluster.names.phones(phones)
         }
@@ -66,9 +67,11 @@ class DataLab:
         web = server | {
             "image": self._image,
             "volumes": ["files:/data"],
-            "ports": [{"target": 80, "published": _PORT, "mode": "host"}],
+            # A published port would keep the service on the first phone.
+            "network_mode": "host",
+            "command": f"httpd -f -p {_PORT} -h /etc",
         }
-        stacks = {STACK: {"file": self._write("data.yml", {"web": web}, volumes={"files": {}})}}
+        stacks = {STACK: {"compose": self._write("data.yml", {"web": web}, volumes={"files": {}})}}
         if mirror:
             site = server | {"image": _IMAGE, "volumes": [f"./{mirror.name}:/www"]}
             stacks["site"] = {"compose": self._write("compose.yaml", {"web": site})}
