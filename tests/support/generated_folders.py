@@ -94,8 +94,8 @@ def _plan(app, deployed, *, is_inferred):
     """Plans the application after the plan ``deployed``, and describes the result."""
     from components.compose import ComposeError, load_compose  # noqa: PLC0415
 
-    is_older = Path("components/mounted_folders").is_dir()
-    package = "components.mounted_folders" if is_older else "components.storage.folders"
+    is_older = Path("components/moving_in/app_folder.py").exists()
+    package = "components.moving_in" if is_older else "components.storage.folders"
     last_deployment = import_module(f"{package}.last_deployment")
     disk = import_module(f"{package}.app_folder").AppFolder(app, app.parent)
     known = dict(last_deployment.parse(deployed.get("state", ())).folders)
