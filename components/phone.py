@@ -11,7 +11,7 @@ from pulumi_command import remote
 
 from .base.arguments import check_one_form
 from .compose import StackSpec
-from .dynamic import interruption
+from .dynamic import interruption, program_state
 from .phones import programs, wifi
 from .phones.commands import PhoneCommands
 from .phones.condition import Condition
@@ -112,7 +112,9 @@ class Phone(pulumi.ComponentResource):
         engine = self._command("engine", [args.host.user], after=online)
         endpoint = [args.host.name, args.address, str(args.data_path_port)]
         network = self._command("network", endpoint, after=online)
-        installed = self._install_programs(after=engine)
+        self._phones_only: PhonesOnly | None = None
+        self._closes_ports_first = program_state.is_first_up()
+        installed = self._install_programs(after=pulumi.Output.from_input(self._turn_after(engine)))
         facts = Facts(
             f"{name}-facts",
             phone=self.host,
@@ -126,6 +128,7 @@ class Phone(pulumi.ComponentResource):
                 address=args.address,
                 opts=pulumi.ResourceOptions(parent=self, depends_on=[engine]),
             )
+        self._runs_docker = [engine, network]
         self._set_up = [engine, network, installed]
         Condition(
             f"{name}-condition",
@@ -141,15 +144,21 @@ class Phone(pulumi.ComponentResource):
             {"address": self.address, "facts": self.facts, "routing": args.routing}
         )
 
-    def admit_only(self, admitted: Admitted) -> None:
-        """Closes the ports of Swarm and the registry to everybody else. The swarm calls this."""
-        PhonesOnly(
+    def admit_only(self, admitted: Admitted) -> pulumi.Resource:
+        """Closes the ports of Swarm and the registry to everybody else. The swarm calls this.
+
+        Returns the resource after which the phone may initialize a swarm. In a first `up`, the
+        phone's other steps fill the three seconds that a new swarm waits for its certificates.
+        """
+        after = self._runs_docker if self._closes_ports_first else self._set_up
+        self._phones_only = PhonesOnly(
             f"{self.name}-phones-only",
             phone=self.host,
             address=self.args.address,
             admitted=admitted,
-            opts=pulumi.ResourceOptions(parent=self, depends_on=self._set_up),
+            opts=pulumi.ResourceOptions(parent=self, depends_on=after),
         )
+        return self._phones_only if self._closes_ports_first else self
 
     def serve(self, stacks: Collection[StackSpec], node: Node, proxied: Collection[int]) -> None:
         """Opens the ports and installs the scheduler that the stacks need. ``proxied`` has further
@@ -209,7 +218,18 @@ class Phone(pulumi.ComponentResource):
             opts=pulumi.ResourceOptions(parent=self, depends_on=[after]),
         )
 
-    def _install_programs(self, *, after: pulumi.Resource) -> Step:
+    async def _turn_after(self, engine: pulumi.Resource) -> pulumi.Resource:
+        """Returns ``engine`` when the programs may be installed. That step and ``PhonesOnly`` take
+        turns, because each makes the init system read all services anew. This wait is no
+        dependency, as later runs have the opposite one."""
+        if self._phones_only is None:
+            # The phone has no swarm so far.
+            self._closes_ports_first = False
+        elif self._closes_ports_first:
+            await self._phones_only.id.future()
+        return engine
+
+    def _install_programs(self, *, after: pulumi.Input[pulumi.Resource]) -> Step:
         script = programs.script(self.args)
         self._steps["programs"] = script.digest()
         opts = pulumi.ResourceOptions(parent=self, depends_on=[after])

@@ -183,9 +183,9 @@ class Swarm(pulumi.ComponentResource):
         workers = [key for key in args.members if key not in self._managers]
 
         # First, because a resource waits only for those parts of a phone that exist by then.
-        self._close_ports()
+        closed = self._close_ports()
         known = self._known_managers(workers)
-        self.init = self._initialize(known)
+        self.init = self._initialize(known, after=[closed[key] for key in self._managers])
         self.access = Access(swarm_id=self.init.id, reachable_through=known.hosts)
         # A hook's name must be unique, and two swarms under different parents may share theirs.
         hook_name = f"{name}/{self.phones[self._managers[0]].name}"
@@ -261,7 +261,7 @@ class Swarm(pulumi.ComponentResource):
         registries = Registries(mirror=mirrors[-1] if mirrors else None)
         return StorageArgs(registries=registries, backup_is_default=self.args.backup)
 
-    def _close_ports(self) -> None:
+    def _close_ports(self) -> dict[str, pulumi.Resource]:
         settings = self.args.settings
         admitted = Admitted(
             phones=[phone.args.address for phone in self.phones.values()],
@@ -269,8 +269,7 @@ class Swarm(pulumi.ComponentResource):
             data_path_port=settings.data_path_port,
             registry=self.phones[self._managers[0]].args.registry,
         )
-        for phone in self.phones.values():
-            phone.admit_only(admitted)
+        return {key: phone.admit_only(admitted) for key, phone in self.phones.items()}
 
     def _known_managers(self, workers: Sequence[str]) -> KnownManagers:
         names = [*self._managers, *workers[: max(0, MAX_KNOWN_PHONES - len(self._managers))]]
@@ -290,7 +289,7 @@ class Swarm(pulumi.ComponentResource):
             opts=pulumi.ResourceOptions(parent=self),
         )
 
-    def _initialize(self, known: KnownManagers) -> SwarmInit:
+    def _initialize(self, known: KnownManagers, after: Sequence[pulumi.Resource]) -> SwarmInit:
         return SwarmInit(
             f"{self.name}-init",
             reachable_through=known.hosts,
@@ -301,9 +300,7 @@ class Swarm(pulumi.ComponentResource):
                 for key, member in self.args.members.items()
             },
             services=self.args.services,
-            opts=pulumi.ResourceOptions(
-                parent=self, depends_on=[self.phones[key] for key in self._managers]
-            ),
+            opts=pulumi.ResourceOptions(parent=self, depends_on=after),
         )
 
     def _cluster(self) -> Cluster:

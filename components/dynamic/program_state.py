@@ -9,6 +9,7 @@ import pulumi
 from components.pulumi_compat import is_inline, is_mocked
 from components.run import shared
 from components.state import saved_state
+from components.state.phones import DeployedPhone
 from components.state.records import Saved
 from components.state.saved_state import UnreadableStateError
 
@@ -51,3 +52,11 @@ def if_readable(*, decrypt: bool = False) -> Saved | None:
         return saved_state.resources(pulumi.get_stack(), pulumi.get_organization(), decrypt=decrypt)
     except UnreadableStateError:
         return None
+
+
+def is_first_up() -> bool:
+    """Returns whether the state is known to have no phone. Only then may steps overlap that
+    otherwise wait for each other: no phone needs a repair first, and no recorded dependency is
+    dropped, which Pulumi would still follow for a resource that ``--target`` leaves out."""
+    saved = if_readable()
+    return saved is not None and not DeployedPhone.all(saved)
