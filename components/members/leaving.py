@@ -67,7 +67,7 @@ def promote(manager: Engine, node_id: str, name: str) -> None:
             )
         update_node(manager, node_id, lambda spec: spec.update(Role="manager"))
         if not wait_past_stall(
-            lambda: is_reachable(nodes_by_id(manager)[node_id]), VOTE_TIMEOUT_SECONDS
+            lambda: is_reachable(nodes_by_id(manager)[node_id]), VOTE_TIMEOUT_SECONDS, every=0.1
         ):
             raise PhoneError(
                 f"{name} did not become a manager within {VOTE_TIMEOUT_SECONDS:.0f} s, and its "

@@ -116,7 +116,7 @@ def _await_rotation(manager: Engine) -> bool:
         return [node for node in _absent_nodes(manager) if node["Status"]["State"] == "down"]
 
     show("swarm: waiting for the phones' new certificates")
-    wait_past_stall(lambda: has_ended() or down(), ROTATION_TIMEOUT_SECONDS)
+    wait_past_stall(lambda: has_ended() or down(), ROTATION_TIMEOUT_SECONDS, every=0.1)
     if has_ended():
         return True
     absent = down()
