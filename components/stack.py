@@ -90,6 +90,8 @@ class Stack(pulumi.ComponentResource):
             parent=self,
             spec=spec,
             swarm=swarm,
+            # The checks of data ask the swarm's members.
+            after=swarm if gate or args.gate else swarm.takes_objects,
             provider=args.docker_provider or swarm.docker_provider,
             links=args.links,
             conceal=partial(_conceal, spec.secret_values),
@@ -98,7 +100,7 @@ class Stack(pulumi.ComponentResource):
         )
         images = Images(scope, args.lock, args.registry, args.contexts, args.registry_auth)
         checks = StackChecks(scope, images)
-        early = EarlyStarts(spec, swarm.access, args.sent_images)
+        early = EarlyStarts(spec, swarm.access, args.sent_images, checks.before_tasks)
         objects = StackObjects(scope, checks, early)
         services = StackServices(
             scope,

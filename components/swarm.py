@@ -1,5 +1,6 @@
 """The component ``Swarm``, which joins phones into one Docker Swarm."""
 
+import asyncio
 import os
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -125,6 +126,9 @@ class Swarm(pulumi.ComponentResource):
     """For Pulumi's ``deleted_with``: deleting this resource deletes all objects in the swarm."""
     end: SwarmEnd
     """For ``deleted_with``, too: deleting this resource stops all tasks and removes all nodes."""
+    takes_objects: pulumi.Input[pulumi.Resource]
+    """After this resource, a stack may create objects that run no task. It is the swarm itself,
+    except in a first `up`, where the docker provider starts and sleeps while the phones join."""
     worker_token: pulumi.Output[str]
     manager_token: pulumi.Output[str]
     """Both join tokens are secret."""
@@ -216,6 +220,9 @@ class Swarm(pulumi.ComponentResource):
         managers = [self._join(key, [self.init, volumes]) for key in self._managers]
         for key in workers:
             self._join(key, [*managers, volumes])
+        self.takes_objects = self
+        if program_state.is_first_up():
+            self.takes_objects = pulumi.Output.from_input(self._first_member())
         # Commands cannot read an own program, but `status` must know whether it wants backups.
         backup = {"backup": True} if storage.backup_is_default else {}
         self.register_outputs({"swarm_id": self.init.id, **backup})
@@ -328,6 +335,13 @@ class Swarm(pulumi.ComponentResource):
 
     async def _volumes(self) -> pulumi.Resource:
         return homes.volumes if (homes := await self.storage.homes) else self.init
+
+    async def _first_member(self) -> pulumi.Resource:
+        # In an adopted swarm, a membership may demote the manager that a request has reached. This
+        # wait is no dependency, because a saved plan cannot know it.
+        if not await self.init.is_new.future():
+            await asyncio.gather(*(node_id.future() for node_id in self.node_ids.values()))
+        return self._memberships[0]
 
     def _join(self, phone_name: str, after: Sequence[pulumi.Input[pulumi.Resource]]) -> Membership:
         member = self.args.members[phone_name]

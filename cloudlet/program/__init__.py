@@ -14,6 +14,8 @@ if TYPE_CHECKING:
     from components.stack import Stack
     from components.swarm import Swarm
 
+    from .resources import LabProvider
+
 
 def deploy() -> Deployed:
     """Creates the lab that the Pulumi stack's configuration describes, and exports its outputs.
@@ -39,15 +41,17 @@ def deploy() -> Deployed:
         images = resources.sent_images(lab, plan, phones)
 
         swarm = resources.swarm(lab, plan, phones)
-        docker = resources.docker_provider(swarm)
+        docker = resources.LabProvider(swarm)
 
         before = host_names.make(lab.names, lab.stacks, phones, swarm)
         registry = resources.registry(lab, phones)
 
-        stacks = resources.stacks(lab, plan, swarm, docker, registry, images, before=before)
+        stacks = resources.stacks(
+            lab, plan, swarm, docker.for_stacks, registry, images, before=before
+        )
         resources.floating_address(lab, phones, swarm, stacks)
         outputs.export(lab, phones, swarm)
-    return Deployed(phones=phones, swarm=swarm, stacks=stacks, docker=docker, registry=registry)
+    return Deployed(phones=phones, swarm=swarm, stacks=stacks, _provider=docker, registry=registry)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -57,5 +61,10 @@ class Deployed:
     phones: Mapping[str, Phone]
     swarm: Swarm
     stacks: Mapping[str, Stack]
-    docker: Provider
+    _provider: LabProvider
     registry: Registry | None = None
+
+    @property
+    def docker(self) -> Provider:
+        """The lab's docker provider. Its resources start when every phone is a member."""
+        return self._provider.for_user()

@@ -99,9 +99,22 @@ def swarm(lab: LabArgs, plan: StackOrder, phones: Mapping[str, Phone]) -> Swarm:
     )
 
 
-def docker_provider(swarm: Swarm) -> docker.Provider:
-    """Creates Pulumi's Docker provider, which connects through any reachable Swarm manager."""
-    return provider("entry", access=swarm.access, after=swarm)
+class LabProvider:
+    """Pulumi's Docker provider, which connects through any reachable Swarm manager."""
+
+    def __init__(self, swarm: Swarm) -> None:
+        self._swarm, self._is_lent = swarm, False
+        after = pulumi.Output.from_input(swarm.takes_objects).apply(self._after)
+        self.for_stacks = provider("entry", access=swarm.access, after=after)
+
+    def for_user(self) -> docker.Provider:
+        """Returns the provider, and makes it wait for all members: a stack's tasks do that by
+        themselves, but those of a user's ``docker.Service`` would all start on the first phone."""
+        self._is_lent = True
+        return self.for_stacks
+
+    def _after(self, takes_objects: pulumi.Resource) -> pulumi.Resource:
+        return self._swarm if self._is_lent else takes_objects
 
 
 def registry(lab: LabArgs, phones: Mapping[str, Phone]) -> Registry | None:
@@ -155,7 +168,9 @@ def stacks(
                 links=links,
                 sent_images=images,
             ),
-            pulumi.ResourceOptions(depends_on=[swarm, *waits.get(name, ()), *gates.turn_of(name)]),
+            pulumi.ResourceOptions(
+                depends_on=[swarm.takes_objects, *waits.get(name, ()), *gates.turn_of(name)]
+            ),
         )
         for name in plan.order
     }

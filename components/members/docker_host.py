@@ -14,12 +14,13 @@ def provider(
     name: str,
     *,
     access: Access,
-    after: pulumi.Resource | None = None,
+    after: pulumi.Input[pulumi.Resource] | None = None,
     opts: pulumi.ResourceOptions | None = None,
 ) -> docker.Provider:
     """Returns a docker provider for the swarm's resources. It connects on first use."""
     if not is_mocked():
         dial_file.update(lab_folder())
+    waits = pulumi.ResourceOptions(depends_on=[] if after is None else [after])
     return docker.Provider(
         name,
         host=access.reachable_through.apply(lambda phones: address(phones[0])),
@@ -33,5 +34,5 @@ def provider(
         ca_material="",
         cert_material="",
         key_material="",
-        opts=pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(depends_on=after)),
+        opts=pulumi.ResourceOptions.merge(opts, waits),
     )

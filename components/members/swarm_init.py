@@ -135,6 +135,7 @@ class _Inputs(TypedDict):
 class _Outputs(_Inputs):
     reachability: NotRequired[dict[str, str]]  # of each manager, at the last refresh
     taken_over: NotRequired[list[str]]  # the stacks that ran before this resource
+    is_new: NotRequired[bool]  # after `create`, whether it has initialized the swarm
     is_expiry_applied: NotRequired[bool]  # whether the nodes' certificates follow `settings`
 
 
@@ -156,7 +157,11 @@ class SwarmInitProvider(Provider):
             else:
                 # Docker has issued the first certificate before it read the spec.
                 stacks, is_applied = [], node_certificates.rotate(client)
-            outputs = {"taken_over": stacks, "is_expiry_applied": is_applied}
+            outputs = {
+                "taken_over": stacks,
+                "is_new": not existing_id,
+                "is_expiry_applied": is_applied,
+            }
             return CreateResult(swarm_id, {**props, **outputs, **_tokens(client)})
 
     def diff(self, _id: str, _olds: _Outputs, _news: _Inputs) -> DiffResult:
@@ -231,6 +236,7 @@ class SwarmInit(Resource, module="cloudlet", name="SwarmInit"):
     worker_token: pulumi.Output[str]
     manager_token: pulumi.Output[str]
     taken_over: pulumi.Output[list[str] | None]
+    is_new: pulumi.Output[bool | None]
 
     def __init__(
         self,
@@ -251,6 +257,7 @@ class SwarmInit(Resource, module="cloudlet", name="SwarmInit"):
             "members": dict(members or {}),
             "services": services,
             "taken_over": None,
+            "is_new": None,
             "reachability": None,
             "worker_token": None,
             "manager_token": None,

@@ -76,18 +76,24 @@ class EarlyStart:
 
 
 class EarlyStarts:
-    """Tracks what the early starts of one stack wait for: its images, and its networks' names.
+    """Tracks what the early starts of one stack wait for: its images, the resource
+    ``before_tasks``, and its networks' names.
 
     A killed `up` may have left a network that Pulumi does not know. A service that refers to it by
     name would keep it from being deleted, and Swarm refuses a second network with that name.
     """
 
     def __init__(
-        self, spec: StackSpec, access: Access, sent_images: pulumi.CustomResource | None
+        self,
+        spec: StackSpec,
+        access: Access,
+        sent_images: pulumi.CustomResource | None,
+        before_tasks: pulumi.CustomResource,
     ) -> None:
         self._networks, self._access = spec.networks, access
         self._cleared = {network.name: Event() for network in spec.networks.values()}
-        self._has_images = Event()
+        self._has_images, self._may_run_tasks = Event(), Event()
+        _set_when_known(self._may_run_tasks, before_tasks.id)
         _set_when_known(self._has_images, sent_images.id if sent_images else "")
 
     def clear_network(self, name: str) -> None:
@@ -100,7 +106,7 @@ class EarlyStarts:
             _set_when_known(self._cleared[network.name], ids[key])
 
     def prepare(self, spec: pulumi.Input[ServiceSpec], login: pulumi.Input[str]) -> EarlyStart:
-        after = [self._has_images, *self._cleared.values()]
+        after = [self._has_images, self._may_run_tasks, *self._cleared.values()]
         return EarlyStart(spec=spec, login=login, access=self._access, after=after)
 
 

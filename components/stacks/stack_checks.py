@@ -18,17 +18,19 @@ class StackChecks:
     """Checks that a stack's external objects exist, and that its images suit the phones.
 
     ``externals`` has those objects by kind and compose key, and ``resources`` has all checks.
+    ``before_tasks`` follows the whole swarm, and must exist before a task pulls an image.
     """
 
     def __init__(self, scope: StackScope, images: Images) -> None:
         self.externals = scope.links.externals(
             scope.name, scope.spec, parent=scope.parent, swarm=scope.swarm
         )
+        self.before_tasks = images.cleanup()
         self.resources: list[pulumi.Resource] = [
             *self.externals.values(),
             *_fixed_names(scope),
             *images.locked(),
-            images.cleanup(),
+            *([self.before_tasks] if scope.after is scope.swarm else []),
             _compatibility(scope, images),
         ]
 
@@ -66,7 +68,7 @@ def _compatibility(scope: StackScope, images: Images) -> Compatibility:
             WATCH: scope.succession.watch(),
         },
         nodes=scope.swarm.nodes,
-        opts=pulumi.ResourceOptions(parent=scope.parent, depends_on=[scope.swarm]),
+        opts=pulumi.ResourceOptions(parent=scope.parent, depends_on=[scope.after]),
     )
 
 

@@ -92,7 +92,7 @@ class Images:
             running=self._scope.is_taken_over.apply(
                 lambda yes: f"{self._stack}_{service.name}" if yes else None
             ),
-            opts=pulumi.ResourceOptions(parent=self._scope.parent, depends_on=[self._swarm]),
+            opts=pulumi.ResourceOptions(parent=self._scope.parent, depends_on=[self._scope.after]),
         )
         return image.reference, image.platforms
 

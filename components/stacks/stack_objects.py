@@ -33,7 +33,7 @@ class StackObjects:
     """The networks, secrets and configs of one stack, which are created after ``checks``.
 
     ``references`` has their ids and names for the services' specs. ``before_services`` must exist
-    before a service is created, and ``networks`` only before its rollout.
+    before a service is created, and ``networks`` and ``before_tasks`` only before its rollout.
     """
 
     def __init__(self, scope: StackScope, checks: StackChecks, early: EarlyStarts) -> None:
@@ -41,6 +41,7 @@ class StackObjects:
         spec, self._access, self._conceal = scope.spec, scope.swarm.access, scope.conceal
         self.networks: list[pulumi.Input[pulumi.Resource]] = []
         self.before_services: list[pulumi.Input[pulumi.Resource]] = [*checks.resources]
+        self.before_tasks = checks.before_tasks
         made = self._create(scope.name, spec)
         self.before_services += scope.links.offer(
             scope.name, spec, parent=scope.parent, swarm=scope.swarm, made=made

@@ -22,12 +22,14 @@ from .succession import Succession
 @dataclass(frozen=True, kw_only=True)
 class StackScope:
     """One stack on its swarm. The names of its resources begin with ``name``, and those of its
-    Docker objects with ``spec.name``. Each text of the compose file must pass ``conceal``."""
+    Docker objects with ``spec.name``. Each text of the compose file must pass ``conceal``.
+    Its checks and objects wait for ``after``, and its tasks for the whole swarm."""
 
     name: str
     parent: pulumi.Resource
     spec: StackSpec
     swarm: Swarm
+    after: pulumi.Input[pulumi.Resource]
     provider: docker.Provider
     links: StackLinks
     conceal: Conceal

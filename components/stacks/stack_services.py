@@ -87,7 +87,7 @@ class StackServices:
             service = updating.with_long_start_period(service)
         # The docker provider waits for two seconds after it creates a network or a service. So both
         # are created in parallel, and only the rollout attaches the service to its networks.
-        after = [*gate, *needs, *self._objects.networks]
+        after = [*gate, *needs, *self._objects.networks, self._objects.before_tasks]
         service_id: pulumi.Input[str] = ""
         if not service.mode.endswith("job"):
             early = None if needs else self._early_start(service)
