@@ -56,7 +56,7 @@ GROWING_STEPS = (UP, CHECK, STATUS)
 EMPTY = "an empty program"
 # One stack with many services, on phones that are already a swarm.
 PREVIEW_STACK = BenchStep(name="preview of a stack to come", arguments=PREVIEW.arguments)
-UP_STACK = BenchStep(name="up of that stack", arguments=UP.arguments)
+UP_STACK = BenchStep(name="up of that stack", arguments=UP.arguments, goals=UP.goals)
 PREVIEW_KEPT = BenchStep(
     name="preview of that stack, nothing to change", arguments=PREVIEW.arguments
 )

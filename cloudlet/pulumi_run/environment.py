@@ -76,6 +76,9 @@ def speed_variables(layout: Layout, given: Mapping[str, str]) -> dict[str, str]:
         # Pulumi makes a copy of the whole state before and after each step.
         # Gain: 0.6 s in an `up` of 200 resources.
         "GOGC": given.get("GOGC", "300"),
+        # With that setting alone, the heap grows to four times the live data, which is 250 MB when
+        # 100 services are added. Near this limit, Go collects more often; it never fails for it.
+        "GOMEMLIMIT": given.get("GOMEMLIMIT", "400MiB"),
     }
 
 

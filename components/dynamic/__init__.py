@@ -52,6 +52,11 @@ class Provider(ResourceProvider):
     resource. A change of another input, such as an SSH port, is applied with the next update.
     """
 
+    # A pickled provider has only the names of its class and organization. For each step with a new
+    # secret, Pulumi encrypts the state's other secrets again, and keeps all results in memory:
+    # https://github.com/pulumi/pulumi/blob/v3.259.0/sdk/go/common/resource/config/crypt.go#L372
+    serialize_as_secret_always = False
+
     updates: ClassVar[Sequence[str]] = ()
     replaces: ClassVar[Sequence[str]] = ()
     # False for a resource that only checks.

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import base64
 import json
+import pickle
 import re
 import shlex
 from dataclasses import replace
@@ -155,6 +157,15 @@ def test_no_secret_stands_in_a_command_line(made: Recorder) -> None:
     lines += [str(step.inputs["script"]) for step in made.of("Step")]
     for secret in (PASSWORD, WIFI_PASSWORD, DATABASE_PASSWORD, "PRIVATE KEY"):
         assert not any(secret in line for line in lines)
+
+
+def test_a_stored_provider_holds_no_data_and_so_costs_no_encryption(made: Recorder) -> None:
+    dynamic = [item for item in made.made if "__provider" in item.inputs]
+    assert dynamic
+    for item in dynamic:
+        provider = pickle.loads(base64.b64decode(item.inputs["__provider"]))
+        assert vars(provider).keys() <= {"organization"}
+        assert "__provider" not in item.secret
 
 
 def test_whatever_holds_a_secret_is_marked_secret(made: Recorder) -> None:

@@ -6,7 +6,12 @@ from pathlib import Path
 
 import pytest
 
-from cloudlet.pulumi_run.environment import difference, pulumi_environment, user_path
+from cloudlet.pulumi_run.environment import (
+    difference,
+    pulumi_environment,
+    speed_variables,
+    user_path,
+)
 from components.project.layout import Layout
 
 
@@ -85,3 +90,8 @@ def test_a_small_computer_waits_for_as_many_phones_at_once_as_a_laptop(
 ) -> None:
     monkeypatch.setattr("os.cpu_count", lambda: cores)
     assert difference(layout, {})["PULUMI_PARALLEL"] == steps
+
+
+def test_pulumis_heap_has_a_soft_limit_that_the_user_can_change(layout: Layout) -> None:
+    assert speed_variables(layout, {})["GOMEMLIMIT"] == "400MiB"
+    assert speed_variables(layout, {"GOMEMLIMIT": "off"})["GOMEMLIMIT"] == "off"
