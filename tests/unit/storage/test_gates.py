@@ -41,7 +41,7 @@ def program(change=lambda spec: spec, text=STACK, **further):
     specs["a"] = change(specs["a"])
     lab = SimpleNamespace(
         stacks=specs,
-        lock=LockFile(),
+        storage=StorageArgs(lock=LockFile()),
         secret_values=frozenset(),
         contexts={},
         registry_auth={},
