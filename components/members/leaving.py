@@ -52,6 +52,9 @@ def awaits_promotion(node: NodeObject) -> bool:
 
 def promote(manager: Engine, node_id: str, name: str) -> None:
     """Promotes the node, and waits until it is a reachable manager. Raises PhoneError."""
+    # A manager need not wait for the promotions of others.
+    if is_reachable(nodes_by_id(manager)[node_id]):
+        return
     with shared(RoleChangeLock):
         node = nodes_by_id(manager)[node_id]
         if is_reachable(node):

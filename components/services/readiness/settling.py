@@ -13,6 +13,7 @@ from components.remote.ssh import PhoneError
 from components.remote.swarm_api import down_node_ids, name_of
 from components.remote.swarm_objects import NodeObject, ServiceObject, TaskObject
 from components.run import shared
+from components.services.sending import wants_tasks
 
 from .convergence import assess, update_state
 from .task_records import restarts_within, tasks_by_service
@@ -36,7 +37,8 @@ def await_tasks(manager: Engine, only: Collection[str] | None = None) -> None:
     stable_polls = 0
     for _ in poll(SETTLE_TIMEOUT_SECONDS, every=0.5):
         try:
-            if not (services := manager.get("/services", status=True)):
+            services = manager.get("/services", status=True)
+            if not any(wants_tasks(service["Spec"]) for service in services):
                 return
             nodes = manager.get("/nodes")
             unknown = _unknown_nodes(nodes)

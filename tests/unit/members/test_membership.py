@@ -497,6 +497,11 @@ def test_a_join_that_leaves_the_managers_without_a_leader_for_moments_is_seen_th
     assert swarm.log.count("w2: POST /swarm/join") == 1
 
 
+def test_a_manager_does_not_wait_for_the_promotion_of_another_phone(swarm: Swarm) -> None:
+    with ThreadPoolExecutor() as pool, shared(leaving.RoleChangeLock):
+        assert pool.submit(PROVIDER.create, props("m1", "manager")).result(10).id == "a"
+
+
 def _joins_anew(node_id: str, phone: str) -> bool:
     """Whether a plan takes away what is left of the membership and makes another one."""
     seen = PROVIDER.read(node_id, props(phone)).outs

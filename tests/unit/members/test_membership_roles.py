@@ -189,7 +189,8 @@ def test_a_dead_manager_is_demoted_without_a_wait_for_it(
     [("m3", "c", "manager", "worker"), ("w1", "d", "worker", "manager")],
 )
 def test_a_role_change_restarts_only_portainers_agent(swarm, name, node, old, new) -> None:
-    swarm.objects["services"] = [{"ID": "s", "Spec": {"Name": "portainer_agent", "Mode": {}}}]
+    spec = {"Name": "portainer_agent", "Mode": {}, "TaskTemplate": {}}
+    swarm.objects["services"] = [{"ID": "s", "Spec": spec}]
     swarm.images = {
         "agent": "docker.io/portainer/agent:2@sha256:00",
         "other": "my/notportainer/agent",

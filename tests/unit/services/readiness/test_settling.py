@@ -133,8 +133,9 @@ def test_an_election_does_not_end_the_wait_for_tasks() -> None:
     assert manager.asked == 1 + settling.STABLE_POLLS
 
 
-def test_without_services_no_task_is_asked_for() -> None:
-    manager = Manager([], [])
+@pytest.mark.parametrize("services", [[], [service("idle", 0)]])
+def test_no_task_is_asked_for_if_no_service_wants_one(services) -> None:
+    manager = Manager(services, [])
     settling.await_tasks(manager)
     assert manager.asked == 0
 
