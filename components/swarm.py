@@ -1,5 +1,6 @@
 """The component ``Swarm``, which joins phones into one Docker Swarm."""
 
+import asyncio
 import os
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -125,6 +126,9 @@ class Swarm(pulumi.ComponentResource):
     """For Pulumi's ``deleted_with``: deleting this resource deletes all objects in the swarm."""
     end: SwarmEnd
     """For ``deleted_with``, too: deleting this resource stops all tasks and removes all nodes."""
+    takes_objects: pulumi.Input[pulumi.Resource]
+    """After this resource, a stack may create objects that run no task. It is the swarm itself,
+    except in a first `up`, where the docker provider starts and sleeps while the phones join."""
     worker_token: pulumi.Output[str]
     manager_token: pulumi.Output[str]
     """Both join tokens are secret."""
@@ -183,9 +187,9 @@ class Swarm(pulumi.ComponentResource):
         workers = [key for key in args.members if key not in self._managers]
 
         # First, because a resource waits only for those parts of a phone that exist by then.
-        self._close_ports()
+        closed = self._close_ports()
         known = self._known_managers(workers)
-        self.init = self._initialize(known)
+        self.init = self._initialize(known, after=[closed[key] for key in self._managers])
         self.access = Access(swarm_id=self.init.id, reachable_through=known.hosts)
         # A hook's name must be unique, and two swarms under different parents may share theirs.
         hook_name = f"{name}/{self.phones[self._managers[0]].name}"
@@ -216,6 +220,9 @@ class Swarm(pulumi.ComponentResource):
         managers = [self._join(key, [self.init, volumes]) for key in self._managers]
         for key in workers:
             self._join(key, [*managers, volumes])
+        self.takes_objects = self
+        if program_state.is_first_up():
+            self.takes_objects = pulumi.Output.from_input(self._first_member())
         # Commands cannot read an own program, but `status` must know whether it wants backups.
         backup = {"backup": True} if storage.backup_is_default else {}
         self.register_outputs({"swarm_id": self.init.id, **backup})
@@ -261,7 +268,7 @@ class Swarm(pulumi.ComponentResource):
         registries = Registries(mirror=mirrors[-1] if mirrors else None)
         return StorageArgs(registries=registries, backup_is_default=self.args.backup)
 
-    def _close_ports(self) -> None:
+    def _close_ports(self) -> dict[str, pulumi.Resource]:
         settings = self.args.settings
         admitted = Admitted(
             phones=[phone.args.address for phone in self.phones.values()],
@@ -269,8 +276,7 @@ class Swarm(pulumi.ComponentResource):
             data_path_port=settings.data_path_port,
             registry=self.phones[self._managers[0]].args.registry,
         )
-        for phone in self.phones.values():
-            phone.admit_only(admitted)
+        return {key: phone.admit_only(admitted) for key, phone in self.phones.items()}
 
     def _known_managers(self, workers: Sequence[str]) -> KnownManagers:
         names = [*self._managers, *workers[: max(0, MAX_KNOWN_PHONES - len(self._managers))]]
@@ -290,7 +296,7 @@ class Swarm(pulumi.ComponentResource):
             opts=pulumi.ResourceOptions(parent=self),
         )
 
-    def _initialize(self, known: KnownManagers) -> SwarmInit:
+    def _initialize(self, known: KnownManagers, after: Sequence[pulumi.Resource]) -> SwarmInit:
         return SwarmInit(
             f"{self.name}-init",
             reachable_through=known.hosts,
@@ -301,9 +307,7 @@ class Swarm(pulumi.ComponentResource):
                 for key, member in self.args.members.items()
             },
             services=self.args.services,
-            opts=pulumi.ResourceOptions(
-                parent=self, depends_on=[self.phones[key] for key in self._managers]
-            ),
+            opts=pulumi.ResourceOptions(parent=self, depends_on=after),
         )
 
     def _cluster(self) -> Cluster:
@@ -331,6 +335,13 @@ class Swarm(pulumi.ComponentResource):
 
     async def _volumes(self) -> pulumi.Resource:
         return homes.volumes if (homes := await self.storage.homes) else self.init
+
+    async def _first_member(self) -> pulumi.Resource:
+        # In an adopted swarm, a membership may demote the manager that a request has reached. This
+        # wait is no dependency, because a saved plan cannot know it.
+        if not await self.init.is_new.future():
+            await asyncio.gather(*(node_id.future() for node_id in self.node_ids.values()))
+        return self._memberships[0]
 
     def _join(self, phone_name: str, after: Sequence[pulumi.Input[pulumi.Resource]]) -> Membership:
         member = self.args.members[phone_name]
