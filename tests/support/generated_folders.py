@@ -5,7 +5,6 @@ applications with the `components` of its working directory, which may be an old
 """
 
 import base64
-import hashlib
 import json
 import random
 import subprocess
@@ -97,6 +96,7 @@ def _plan(app, deployed, *, is_inferred):
     is_older = Path("components/moving_in/app_folder.py").exists()
     package = "components.moving_in" if is_older else "components.storage.folders"
     last_deployment = import_module(f"{package}.last_deployment")
+    fingerprints = import_module(f"components.services{'' if is_older else '.specs'}.fingerprints")
     disk = import_module(f"{package}.app_folder").AppFolder(app, app.parent)
     known = dict(last_deployment.parse(deployed.get("state", ())).folders)
     for volume, folder in known.items():
@@ -118,10 +118,8 @@ def _plan(app, deployed, *, is_inferred):
     return {
         "role": folder.role,
         "mark": folder.mark,
-        "services": {
-            key: hashlib.sha256(repr(service).encode()).hexdigest()
-            for key, service in spec.services.items()
-        },
+        # Unlike a service's repr, its fingerprint stays when the model gains a field.
+        "services": {key: fingerprints.spec_digest(one, ()) for key, one in spec.services.items()},
         "archive": base64.b64encode(b"".join(part.data for part in spec.configs.values())).decode(),
         "state": [
             {"type": "pulumi-python:dynamic/cloudlet:Rollout", "inputs": own} for own in inputs

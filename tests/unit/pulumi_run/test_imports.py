@@ -7,7 +7,10 @@ import pytest
 
 pytestmark = pytest.mark.integration
 
-PROVIDERS = ("stacks.rollout", "stacks.taken_over", "volumes.volume_homes", "volumes.failover")
+PROVIDERS = (
+    *("stacks.rollouts.rollout", "stacks.taken_over"),
+    *("storage.volumes.volume_homes", "storage.failover.failover_resources"),
+)
 
 
 @pytest.mark.parametrize(
