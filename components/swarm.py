@@ -198,12 +198,16 @@ class Swarm(pulumi.ComponentResource):
             pace.allow_stalls()
         self.worker_token = pulumi.Output.secret(self.init.worker_token)
         self.manager_token = pulumi.Output.secret(self.init.manager_token)
+        # A destroy undoes the managers' steps after the swarm's end. In a first `up`, `init` does
+        # not wait for all of them.
+        is_first_up = program_state.is_first_up()
+        set_up = [self.phones[key] for key in self._managers] if is_first_up else []
         self.end = SwarmEnd(
             f"{name}-end",
             phones=[*self.hosts.values()],
             access=self.access,
             taken_over=self.init.taken_over,
-            opts=pulumi.ResourceOptions(parent=self),
+            opts=pulumi.ResourceOptions(parent=self, depends_on=set_up),
         )
 
         storage = args.storage or self._usual_storage()
@@ -221,7 +225,7 @@ class Swarm(pulumi.ComponentResource):
         for key in workers:
             self._join(key, [*managers, volumes])
         self.takes_objects = self
-        if program_state.is_first_up():
+        if is_first_up:
             self.takes_objects = pulumi.Output.from_input(self._first_member())
         # Commands cannot read an own program, but `status` must know whether it wants backups.
         backup = {"backup": True} if storage.backup_is_default else {}

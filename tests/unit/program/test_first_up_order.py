@@ -113,6 +113,14 @@ def test_a_phone_joins_only_after_its_whole_setup(graph_of, state):
         assert steps <= graph.needs[f"swarm-{phone}"]
 
 
+@pytest.mark.parametrize("state", [EMPTY, WITH_PHONE])
+def test_a_destroy_ends_the_swarm_before_it_undoes_a_step_of_a_manager(graph_of, state):
+    graph = graph_of(three_phones, state)
+    steps = {name for name in graph.needs if name.startswith(("one-", "two-"))}
+    assert steps > LATE_STEPS
+    assert steps <= graph.all_needs("swarm-end")
+
+
 def test_two_steps_never_add_services_to_one_phone_at_once(graph_of):
     assert "one-phones-only" in graph_of(three_phones, EMPTY).follows["one-programs"]
 
