@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import importlib
+import inspect
 import pickle
 import re
 import subprocess
@@ -140,6 +141,13 @@ def test_a_stored_provider_opens_and_needs_no_arguments(module: str, name: str) 
     opened = dill.loads(base64.b64decode(stored(module, name)))
     assert isinstance(opened, ResourceProvider)
     assert type(opened) is type(getattr(importlib.import_module(f"components.{module}"), name)())
+
+
+@pytest.mark.parametrize(("module", "name"), PROVIDERS)
+def test_no_provider_takes_or_holds_data_because_it_is_stored_unencrypted(module, name) -> None:
+    provider = getattr(importlib.import_module(f"components.{module}"), name)
+    assert not inspect.signature(provider).parameters
+    assert vars(provider()) == {}
 
 
 @pytest.mark.parametrize(
