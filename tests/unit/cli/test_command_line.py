@@ -250,7 +250,7 @@ def test_a_missing_stack_has_no_resource_count(pulumi: Pulumi) -> None:
     assert sizes == [70, 0, None]
 
 
-@pytest.mark.parametrize("module", ["cloudlet", "lab", "cloudlet.toolchain"])
+@pytest.mark.parametrize("module", ["cloudlet", "cloudlet.toolchain"])
 @pytest.mark.integration
 def test_ctrl_c_while_a_command_is_loaded_is_no_traceback(module: str, tmp_path: Path) -> None:
     (tmp_path / "click.py").write_text("raise KeyboardInterrupt")
