@@ -8,17 +8,17 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parents[4]
-ON_THE_PHONE = (
-    "components/storage/failover/program",
-    "tests/simulation/contract.py",
-    "tests/lab/failover/standby_store/real_rig.py",
-)
+ON_THE_PHONE = {
+    "failover": "components/storage/failover/program",
+    "contract.py": "tests/simulation/contract.py",
+    "real_rig.py": "tests/lab/failover/standby_store/real_rig.py",
+}
 
 
 @pytest.mark.integration
 def test_the_rig_finds_all_that_it_imports_from_the_failover_package(tmp_path):
-    for source in ON_THE_PHONE:
-        (tmp_path / Path(source).name).symlink_to(ROOT / source)
+    for name, source in ON_THE_PHONE.items():
+        (tmp_path / name).symlink_to(ROOT / source)
     command = [sys.executable, "-B", "-S", "-c", "import real_rig"]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr

@@ -72,7 +72,8 @@ def test_no_question_raises_without_a_history(app, monkeypatch, ask, repository)
         git(app.folder, "init")
     elif repository != "none":
         monkeypatch.setenv("PATH", NO_PROGRAMS)
-    assert not ask(app.folder / "d")
+    is_new = ask is git_files.untracked and repository == "without a commit"
+    assert set(ask(app.folder / "d") or ()) == ({"a.py"} if is_new else set())
 
 
 @pytest.mark.parametrize(
