@@ -100,6 +100,12 @@ def _refuse_other_labs(chosen: PulumiStack) -> None:
     ownership.work_for(about.project, lab, lambda: lineages(chosen.resources()))
 
 
+def deployment(stack: PulumiStack) -> None:
+    """Completes the lab's files before a command that a person runs deploys them."""
+    authority(stack)
+    new_secret_files(stack, current_layout().root)
+
+
 def authority(stack: PulumiStack) -> None:
     """Generates the lab's HTTPS certificate authority and basic-auth passwords, if missing."""
     if lab_files.lacks_authority(stack.file):

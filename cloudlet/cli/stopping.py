@@ -12,6 +12,6 @@ def set_and_deploy(stack: str, app: str, *, stopped: bool, yes: bool, verbose: b
 
     prepared = prepare.stack(stack)
     set_stopped(prepared, app, current_layout().root, echo, stopped=stopped)
-    prepare.authority(prepared)
+    prepare.deployment(prepared)
     questions.before_up(prepared, yes=yes)
     return lifecycle.deploy(stack, yes=yes, verbose=verbose)

@@ -17,5 +17,5 @@ def run(yes: bool, stack: str) -> int:
     lab = prepare.lab(stack)
     allow_other_labs_phones(lab, echo, yes=yes)
     forget_state(lab, echo, yes=yes)
-    prepare.authority(lab.stack)
+    prepare.deployment(lab.stack)
     return lifecycle.up(stack, yes=yes)

@@ -83,8 +83,7 @@ def run(  # noqa: PLR0913  one for each option
         from cloudlet.operations.plan import limited
 
         limited.check_names(prepared, apps)
-    prepare.authority(prepared)
-    prepare.new_secret_files(prepared, current_layout().root)
+    prepare.deployment(prepared)
     questions.force(prepared, force)
     questions.prune(prepared, prune)
     questions.renew(prepared, renew, yes=yes)

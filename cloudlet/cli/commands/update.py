@@ -57,7 +57,7 @@ def run(
                 running_lab.RunningStack(lab=lab, stack=app, echo=echo), yes=yes
             )
         return 0
-    prepare.authority(lab.stack)
+    prepare.deployment(lab.stack)
     questions.before_up(lab.stack, yes=yes)
     deploy = partial(lifecycle.deploy, stack, yes=yes, verbose=verbose)
     with running_lab.locked(lab, app, deploy, echo, seconds) as opened:

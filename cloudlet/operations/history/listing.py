@@ -39,8 +39,8 @@ def entries(history: History, app: str) -> list[Deployment]:
             changes=[change for change in run.changes if change.application == app],
         )
         for run in listed
-        # Nobody knows what a killed run has changed.
-        if app in run.applications or run.result is Result.UNFINISHED
+        # Nobody knows what a killed run has changed, or whose files have ended a run early.
+        if app in run.applications or run.result is Result.UNFINISHED or not run.applications
     )
     return [
         run for run in parts if run.changes or run.result not in (Result.DEPLOYED, Result.PARTIAL)

@@ -115,6 +115,11 @@ def test_an_application_lists_only_its_own_changes():
         listing.entries(record, "wki")
 
 
+def test_an_application_lists_a_run_that_failed_before_it_reached_any():
+    record = history(run(A, wiki="deployed"), run(B, "failed", changed=False))
+    assert [one.source for one in listing.entries(record, "wiki")] == [B]
+
+
 @pytest.mark.parametrize(("entry", "error"), [("000002", "git cannot"), ("0", "not the id")])
 def test_no_steps_are_printed_that_would_not_lead_back(entry, error):
     with pytest.raises(OperationError, match=error):

@@ -11,7 +11,7 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from cloudlet.cli import prepare
+from cloudlet.cli import prepare, stopping
 from cloudlet.operations import passphrase
 from cloudlet.operations.configuration import lab_secrets, public_lab, stack_secrets
 from cloudlet.operations.errors import OperationError
@@ -112,6 +112,20 @@ def test_up_keeps_a_hand_written_stacks_env_file_out_of_git(lab, key, web, file)
     git(lab, "add", ".")
     assert PLANTED not in git(lab, "diff", "--cached")
     assert lab.written["stacks"]["notes"]["localFiles"] == [f"notes/{file}"]
+
+
+@pytest.mark.integration
+def test_stop_also_keeps_a_new_env_file_out_of_git(lab, monkeypatch):
+    by_hand(lab, "env_file: db.env", {"db.env": f"DB_PASSWORD={PLANTED}\n"})
+    git(lab, "init")
+    for module in (prepare, stopping):
+        monkeypatch.setattr(module, "current_layout", lambda: Mock(root=lab.root))
+    monkeypatch.setattr(prepare, "stack", lambda _: lab)
+    monkeypatch.setattr(stopping.questions, "before_up", Mock())
+    monkeypatch.setattr(stopping.lifecycle, "deploy", Mock())
+    stopping.set_and_deploy(lab.name, "notes", stopped=True, yes=True, verbose=False)
+    git(lab, "add", ".")
+    assert PLANTED not in git(lab, "diff", "--cached")
 
 
 @pytest.mark.integration
