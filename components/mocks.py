@@ -34,7 +34,7 @@ class Mocks(pulumi.runtime.Mocks):
         try:
             asyncio.get_event_loop()
         except RuntimeError:
-            # `set_mocks` needs a loop, which Python 3.14 and later do not create by themselves.
+            # `set_mocks` needs a loop, which Python does not create by itself.
             asyncio.set_event_loop(asyncio.new_event_loop())
 
     def service(self, name: str) -> dict[str, Any]:

@@ -87,7 +87,7 @@ def pytest_configure(config: pytest.Config) -> None:
     """Runs only the fast tests, unless the command has `-m` or a path below the folder tests."""
     _leave_the_users_choices_alone(config)
     gc.set_threshold(OBJECTS_PER_COLLECTION)
-    # Pulumi's outputs need an event loop, and Python 3.14 creates none on demand.
+    # Pulumi's outputs need an event loop, and Python creates none on demand.
     asyncio.set_event_loop(asyncio.new_event_loop())
     paths = [(config.invocation_params.dir / each).resolve() for each in config.args]
     has_paths = config.args_source == config.ArgsSource.ARGS

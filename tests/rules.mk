@@ -92,9 +92,6 @@ test-examples: ready-packages #@ the examples equal their shipped copies; fails 
 test-go: ready-packages #@ the tests of the Go programs
 	@$(PYTHON) -m tests.go_tests
 
-test-pythons: ready-packages #@ the fast tests on the oldest and the newest supported Python
-	@$(PYTHON) -m tests.pythons
-
 MARKS := not slow
 
 test-lab: ready-packages ready #@ the real Pulumi engine against simulated phones; MARKS=ci runs CI's labs

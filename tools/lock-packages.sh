@@ -17,10 +17,10 @@ lock() {
 		cd "$1"
 		source=$2
 		shift 2
-		"$uv" pip compile --quiet --universal --python-version 3.11 --generate-hashes \
+		"$uv" pip compile --quiet --universal --python-version 3.15 --generate-hashes \
 			--no-emit-index-url --no-annotate --no-header "$@" --output-file requirements.txt "$source"
 		{
-			printf '%s\n' '# Every package that is needed, with the hashes of its files, for CPython 3.11 to 3.14.' \
+			printf '%s\n' '# Every package that is needed, with the hashes of its files, for CPython 3.15.' \
 				'# pip installs these alone (--no-deps). Written by tools/lock-packages.sh.'
 			cat requirements.txt
 		} >requirements.new

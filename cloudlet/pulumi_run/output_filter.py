@@ -28,10 +28,9 @@ _UNCHANGED_ROW: Final = re.compile(
     rb" ~  %(type)s \S+ refresh(?:ing)? \([0-9.]+s\) *\n|    %(type)s \S+ *(running *)?\n"
     % {b"type": _TYPE}
 )
-# Pulumi writes the resource and its status before the first line of a message. An atomic group,
-# because Debian 12's Python 3.11.2 matches `(...)*+` wrongly.
+# Pulumi writes the resource and its status before the first line of a message.
 _ROW: Final = (
-    rb"(?P<row>[ +~=<>-]{4}%(type)s \S+(?>(?: +(?:%(status)s|\([0-9.]+s\)|\[[^]]*\]))*));? +"
+    rb"(?P<row>[ +~=<>-]{4}%(type)s \S+(?: +(?:%(status)s|\([0-9.]+s\)|\[[^]]*\]))*+);? +"
 )
 _STATUS: Final = (
     rb"\*\*[^*]+\*\*|running|(?:creat|updat|delet|replac|refresh|read|import|discard)[a-z]*"

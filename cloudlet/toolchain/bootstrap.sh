@@ -150,12 +150,12 @@ install_packages() {
 }
 
 new_enough() {
-	"$1" -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null
+	"$1" -c 'import sys; sys.exit(sys.version_info < (3, 15))' 2>/dev/null
 }
 
-# The locked packages have wheels for these versions.
+# The locked packages have wheels for this version.
 has_wheels() {
-	"$1" -c 'import sys; sys.exit(not (3, 11) <= sys.version_info < (3, 15))' 2>/dev/null
+	"$1" -c 'import sys; sys.exit(sys.version_info[:2] != (3, 15))' 2>/dev/null
 }
 
 find_python() {
@@ -163,7 +163,7 @@ find_python() {
 	if [ -n "$python" ] && new_enough "$python"; then
 		return 0
 	fi
-	for python in python3 python3.14 python3.13 python3.12 python3.11; do
+	for python in python3 python3.15; do
 		if has_wheels "$python"; then
 			return 0
 		fi
@@ -172,18 +172,13 @@ find_python() {
 	new_enough "$python"
 }
 
-install_python() {
-	if [ "$(uname)" = Darwin ]; then
-		fail 'cloudlet needs Python 3.11 to 3.14; run: brew install python@3.13'
-	elif ! command -v apt-get >/dev/null; then
-		fail "cloudlet needs Python 3.11 to 3.14; install it with this system's package manager"
+require_python() {
+	if find_python; then
+		return 0
+	elif [ "$(uname)" = Darwin ]; then
+		fail 'cloudlet needs Python 3.15; run: brew install python@3.15'
 	fi
-	install_packages 'to run this project' python3 python3-venv
-	# An older release has its newer Python under a name of its own.
-	if ! find_python; then
-		install_packages 'Python 3.11 or newer' python3.11 python3.11-venv
-	fi
-	find_python || fail 'no Python 3.11 or newer is to be had; install one and set PYTHON'
+	fail "cloudlet needs Python 3.15; install it with this system's package manager, or with: uv python install 3.15"
 }
 
 # shellcheck disable=SC2329  # called through `waiting`
@@ -195,11 +190,9 @@ pip_install() {
 
 make_venv() {
 	local version
-	if ! find_python; then
-		install_python
-	fi
+	require_python
 	if ! has_wheels "$python"; then
-		say "warning: with $("$python" --version), pip may need a compiler; if it fails, install Python 3.14 and remove .venv"
+		say "warning: with $("$python" --version), pip may need a compiler; if it fails, install Python 3.15 and remove .venv"
 	fi
 	if ! "$python" -c 'import ensurepip, venv' 2>/dev/null; then
 		version=$("$python" -c 'import sys; print("%d.%d" % sys.version_info[:2])')
@@ -299,7 +292,7 @@ fi
 if [ -n "${PYTHONDONTWRITEBYTECODE-}" ]; then
 	compiled=cloudlet/__pycache__/compiled
 	if [ ! -e "$compiled" ] || [ -n "$(find .venv/installed cloudlet components -newer "$compiled" \( -name installed -o -name '*.py' \))" ]; then
-		.venv/bin/python -m compileall -qq -x rootfs cloudlet components lab || :
+		.venv/bin/python -m compileall -qq -x rootfs cloudlet components || :
 		touch "$compiled" 2>/dev/null || :
 	fi
 fi

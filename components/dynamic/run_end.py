@@ -32,7 +32,7 @@ def register(work: Callable[[], None]) -> None:
         if not engine_address() or work in last.work:
             return
         if not last.work:
-            # In `atexit`, Python 3.12 starts no thread, and so no SSH connection. The stand-in for
+            # In `atexit`, Python starts no thread, and so no SSH connection. The stand-in for
             # Pulumi's plugin calls only `atexit`.
             Thread(target=_after_main_thread, daemon=False).start()
             atexit.register(_do_work)

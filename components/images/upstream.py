@@ -178,7 +178,7 @@ class Upstream:
             # The blob may be on another server, which would refuse a token that it does not know.
             request.add_unredirected_header("Authorization", authorization)
         proxies = urllib.request.ProxyHandler({} if offline.is_local(url) else None)
-        opener = urllib.request.build_opener(proxies, _SameMethod)
+        opener = urllib.request.build_opener(proxies)
         with while_busy(
             lambda: opener.open(request, timeout=self._seconds),
             [HTTPStatus.TOO_MANY_REQUESTS],
@@ -223,15 +223,6 @@ class Upstream:
             if error.code == 404
             else f"answers {error.code} {error.reason}"
         )
-
-
-class _SameMethod(urllib.request.HTTPRedirectHandler):
-    """Before Python 3.13, a redirect turns HEAD into GET, which Docker Hub counts as a pull."""
-
-    def redirect_request(self, req: urllib.request.Request, *args: Any, **keywords: Any) -> Any:
-        if redirected := super().redirect_request(req, *args, **keywords):
-            redirected.method = req.get_method()
-        return redirected
 
 
 def _origin(url: str) -> tuple[str, str]:

@@ -82,8 +82,7 @@ def put_back(
 
 
 def unpack(archive: Path | Iterator[bytes], folder: Path) -> None:
-    """Unpacks files and symlinks into ``folder``. Raises ValueError for other or unsafe entries.
-    It does not use tarfile's extraction filters, because Python before 3.11.4 lacks them."""
+    """Unpacks files and symlinks into ``folder``. Raises ValueError for other or unsafe entries."""
     folder.mkdir()
     size, free = 0, shutil.disk_usage(folder).free
     with (

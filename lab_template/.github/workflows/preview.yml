@@ -79,6 +79,9 @@ jobs:
           submodules: recursive
           # GitHub checks out a merge, whose first parent is the base. A submodule needs the base's commit, too.
           fetch-depth: 0
+      - uses: actions/setup-python@6d4fd22b20465ccc0f7354476588e8df7c9ca0e0 # v7.1.0
+        with:
+          python-version: "3.15"
       # Without a command it only installs Pulumi, which cloudlet then finds.
       - uses: pulumi/actions@8e5e406f4007fca908480587cb9893c07090f58d # v7.0.0
         with:

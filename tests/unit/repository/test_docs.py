@@ -40,7 +40,6 @@ INNER = {
     "test-lab",
     "test-simulation",
     "test-go",
-    "test-pythons",
     "test-long",
     "test-release",
     "test-soak",

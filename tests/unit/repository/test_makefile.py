@@ -477,7 +477,6 @@ def test_no_check_without_a_lab_waits_for_pulumi(checkout, goal):
         "sphinx",
         "tests.clone.examples",
         "tests.go_tests",
-        "tests.pythons",
         "tests/lab",
     ],
 )

@@ -5,12 +5,12 @@ from __future__ import annotations
 import re
 import subprocess
 import sys
+import sysconfig
 from pathlib import Path
 
 import pytest
 from packaging.requirements import Requirement
 
-from tests.pythons import NEWEST, OLDEST
 
 pytestmark = pytest.mark.integration
 
@@ -53,11 +53,11 @@ def downloads(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.mark.slow
 @pytest.mark.parametrize("lock", LOCKS)
 @pytest.mark.parametrize("computer", COMPUTERS)
-@pytest.mark.parametrize("python", [OLDEST, NEWEST])
 def test_every_locked_package_has_a_wheel_with_its_hash(
-    tmp_path, downloads, lock, computer, python
+    tmp_path, downloads, lock, computer
 ):
     """It asks the package registry. Without a wheel, pip would need a compiler."""
+    python = sysconfig.get_python_version()
     system, machine, platforms = COMPUTERS[computer]
     markers = {
         "python_version": python,

@@ -21,8 +21,8 @@ ROOT = Path(__file__).parents[3]
 LOCKS = ("requirements.txt", "tests/requirements.txt", "load_test/requirements.txt")
 MACHINES = [
     {
-        "python_version": version,
-        "python_full_version": f"{version}.1",
+        "python_version": "3.15",
+        "python_full_version": "3.15.1",
         "platform_machine": machine,
         "sys_platform": "linux",
         "platform_system": "Linux",
@@ -30,7 +30,7 @@ MACHINES = [
         "implementation_name": "cpython",
         "platform_python_implementation": "CPython",
     }
-    for version, machine in product(("3.11", "3.12", "3.13", "3.14"), ("x86_64", "aarch64"))
+    for machine in ("x86_64", "aarch64")
 ]
 
 
@@ -106,14 +106,11 @@ def test_users_install_no_tools_of_developers() -> None:
         for machine in MACHINES
         for one in needed([*wanted("requirements.txt")], machine)
     }
-    # Only an installed package says what it needs, so each Python checks its own pins.
-    version = f"{sys.version_info.major}.{sys.version_info.minor}"
-    this_python = {"python_version": version, "python_full_version": f"{version}.1"}
     installed = {
         canonicalize_name(pin.name)
         for machine in MACHINES
         for pin in lines("requirements.txt")
-        if applies(pin, machine) and applies(pin, machine | this_python)
+        if applies(pin, machine)
     }
     assert installed <= used
 

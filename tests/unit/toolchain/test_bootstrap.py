@@ -17,7 +17,7 @@ ROOT = Path(__file__).parents[3]
 # Says that ssh is missing until it is installed, as `python -m cloudlet.toolchain ensure` does.
 PYTHON = """#!/bin/sh
 case "$*" in
---version) echo "Python 3.11.2" ;;
+--version) echo "Python 3.15.1" ;;
 "-m cloudlet.toolchain ensure") [ -e installed ] || exit 3 ;;
 esac
 """
@@ -80,7 +80,7 @@ def test_ssh_is_installed_where_pulumis_own_docker_plugin_needs_it(tmp_path, apt
 NEW_PYTHON = """#!/bin/sh
 for last; do :; done
 case "$*" in
---version) echo "Python 3.11.2" ;;
+--version) echo "Python 3.15.1" ;;
 "-m venv"*) mkdir -p .venv/bin; cp "$0" .venv/bin/python; touch .venv/bin/pip3 ;;
 "-m pip install"*) cp "$last" "installed-${last##*/}" ;;
 "-m cloudlet.toolchain ensure") echo ensured; touch .cloudlet/toolchain ;;
@@ -157,26 +157,34 @@ def without_apt(folder: Path, system: str, pythons: dict[str, str], **variables:
 
 @pytest.mark.parametrize(("system", "advice"), [("Darwin", "brew install"), ("Linux", "manager")])
 def test_without_apt_the_advice_for_an_old_python_names_no_debian_package(tmp_path, system, advice):
-    printed = without_apt(tmp_path, system, {"python3": "3.9"})
-    assert "Python 3.11 to 3.14" in printed
+    printed = without_apt(tmp_path, system, {"python3": "3.14"})
+    assert "needs Python 3.15" in printed
     assert advice in printed
     assert "python3-venv" not in printed
+
+
+def test_an_environment_of_an_older_python_is_made_anew(tmp_path):
+    (old := tmp_path / ".venv/bin/python").parent.mkdir(parents=True)
+    old.write_text(VERSIONED.format(python=sys.executable, version="3, 11", dotted="3.11"))
+    old.chmod(0o755)
+    printed = without_apt(tmp_path, "Linux", {"python3": "3.11", "python3.15": "3.15"})
+    assert "Making .venv with Python 3.15" in printed
 
 
 @pytest.mark.parametrize(
     ("others", "variables", "chosen"),
     [
-        ({"python3.13": "3.13"}, {}, "3.13"),
-        ({"python3.13": "3.13"}, {"PYTHON": "python3"}, "3.15"),
-        ({}, {}, "3.15"),
+        ({"python3.15": "3.15"}, {}, "3.15"),
+        ({"python3.15": "3.15"}, {"PYTHON": "python3"}, "3.16"),
+        ({}, {}, "3.16"),
     ],
 )
 def test_a_python_that_is_newer_than_the_locks_is_the_last_choice(
     tmp_path, others, variables, chosen
 ):
-    printed = without_apt(tmp_path, "Linux", {"python3": "3.15", **others}, **variables)
+    printed = without_apt(tmp_path, "Linux", {"python3": "3.16", **others}, **variables)
     assert f"Making .venv with Python {chosen}" in printed
-    assert ("may need a compiler" in printed) == (chosen == "3.15")
+    assert ("may need a compiler" in printed) == (chosen == "3.16")
 
 
 @pytest.mark.parametrize(
