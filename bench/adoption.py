@@ -20,9 +20,9 @@ def compare(cluster: Cluster, phones: int, runs: int, echo: Callable[[str], None
     times: dict[int, list[float]] = {1: [], phones: []}
     try:
         for _ in range(runs):
-            for count, seconds in times.items():
-                seconds.append(_adopt(cluster, count))
-                echo(f"adopt --all, {count} on USB: {seconds[-1]:.1f} s")
+            for cables, seconds in times.items():
+                seconds.append(_adopt(cluster, cables))
+                echo(f"adopt --all, {cables} on USB: {seconds[-1]:.1f} s")
     finally:
         cluster.remove_phones()
     one, many = median(times[1]), median(times[phones])

@@ -47,7 +47,7 @@ def up(
     refresh_first: bool = False,
     verbose: bool = False,
     unattended: bool = False,
-    only: "LimitedRun | None" = None,
+    only: LimitedRun | None = None,
 ) -> int:
     """Creates or updates the lab, or ``only`` some of its stacks, and prints its web addresses.
     Returns the exit code."""

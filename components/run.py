@@ -10,9 +10,7 @@ No other module keeps state in a module variable (tests/unit/repository/test_mod
 """
 
 from threading import Lock
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 _instances: dict[type, Any] = {}
 
@@ -30,7 +28,7 @@ class RunLock:
         self._lock.release()
 
 
-def shared(cls: type[T]) -> T:
+def shared[T](cls: type[T]) -> T:
     """Returns the only instance of ``cls`` in this Pulumi run or command; creates it on first use.
 
     Threads that race may each call ``cls()``, so it must have no side effect. They all get the same

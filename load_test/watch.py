@@ -101,7 +101,7 @@ class Recorder:
                             self.samples.append(_sample(host.name, now, cores, reported))
                         before = now, spent
                         self._ended.wait(POLL_SECONDS)
-            except (PhoneError, KeyError, ValueError):
+            except PhoneError, KeyError, ValueError:
                 self._ended.wait(POLL_SECONDS)
 
     def _record_swarm(self) -> None:

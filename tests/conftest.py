@@ -120,7 +120,7 @@ def pytest_collection_finish() -> None:
     gc.freeze()
 
 
-def _checked(report: Report) -> Report:
+def _checked[Report: (pytest.TestReport, pytest.CollectReport)](report: Report) -> Report:
     # An expected failure also counts as skipped, but has no such tuple.
     if report.skipped and isinstance(report.longrepr, tuple):
         reason = report.longrepr[2].removeprefix("Skipped: ")

@@ -97,7 +97,7 @@ class Suite:
         """The newest result of each part, for whichever source. A damaged record has none."""
         try:
             return {part: Result(**it) for part, it in json.loads(self.record.read_bytes()).items()}
-        except (OSError, ValueError, TypeError, AttributeError):
+        except OSError, ValueError, TypeError, AttributeError:
             return {}
 
     def current(self) -> dict[str, Result]:

@@ -65,6 +65,6 @@ def _read(file: Path) -> Map:
     """Returns a YAML file's content, or {} on an error: shell completion must not print errors."""
     try:
         content: object = user_files.read_yaml(file)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return {}
     return cast("Map", content) if isinstance(content, dict) else {}

@@ -77,7 +77,7 @@ def since(text: str) -> str:
         return text
     try:
         return str(max(1, int(datetime.fromisoformat(text).timestamp())))
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         raise click.BadParameter(
             f"{text!r} is not a time; write one like 10m, 2h, 1d or 2026-12-24T18:00"
         ) from None

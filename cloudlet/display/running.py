@@ -134,7 +134,7 @@ class _Live(Watcher):
         self._board, self._title, self._fallback = board, title, Fallback()
 
     @cached_property
-    def _screen(self) -> "Screen":
+    def _screen(self) -> Screen:
         from .screen import Screen  # noqa: PLC0415  Rich loads slowly, so Pulumi starts first
 
         screen = Screen(self._board, self._title, printing.console(sys.stdout))

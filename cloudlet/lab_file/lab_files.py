@@ -106,7 +106,7 @@ def check_limits(file: Path, name: str = "") -> None:
         raise SetupError(f"{name or file.name}: cannot be read: {error.strerror}") from None
     except user_files.YamlLimitError as error:
         raise SetupError(f"{name or file.name}: {error}") from None
-    except (OSError, ValueError):
+    except OSError, ValueError:
         pass
 
 

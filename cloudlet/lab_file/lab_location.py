@@ -162,7 +162,7 @@ def state_file(state: Path, project: str, stack: str) -> Path | None:
     for path in candidates:
         try:
             times[path] = path.stat().st_mtime_ns
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             continue
         except OSError as error:
             raise UnreadableStateError(stack, f"{path}: {error.strerror}") from None

@@ -3,7 +3,6 @@
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TypeVar
 
 from components.compose.identifiers import DRAINED_LABEL, PHONE_LABEL
 from components.remote.engine_api import engine
@@ -13,8 +12,6 @@ from components.remote.swarm_api import has_joined, nodes_by_id
 from components.remote.swarm_objects import NodeObject
 
 from .errors import OperationError
-
-T = TypeVar("T")
 
 LIST_TIMEOUT_SECONDS = 8.0
 # By then, a new leader has had a heartbeat from each node, or marks it as down.
@@ -107,7 +104,7 @@ def first_list(answers: Iterable[list[SwarmNode] | PhoneError]) -> list[SwarmNod
     return next((answer for answer in answers if not isinstance(answer, PhoneError)), None)
 
 
-def first_answer(
+def first_answer[T](
     managers: Sequence[Host], ask: Callable[[Host, float], T], seconds: float, what: str
 ) -> tuple[Host, T]:
     """Queries all managers in parallel, and returns the first that answers, with its answer.

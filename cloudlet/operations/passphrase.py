@@ -220,7 +220,7 @@ def is_correct(passphrase: str, salt: str) -> bool:
     try:
         key = key_of(passphrase, b64decode(random))
         AESGCM(key).decrypt(b64decode(nonce), b64decode(proof), None)
-    except (InvalidTag, ValueError):
+    except InvalidTag, ValueError:
         return False
     return True
 

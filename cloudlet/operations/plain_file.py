@@ -28,7 +28,7 @@ def settings(file: Path) -> dict[str, Any] | None:
             for key, value in _with_defaults(written).items()
             if key.startswith(NAMESPACE)
         }
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
 
 
@@ -68,7 +68,7 @@ def may_lack_name_passwords(file: Path) -> bool:
         }
         known = written.get("namePasswords", ())
         return any(target.get("login") and key not in known for key, target in entries.items())
-    except (AttributeError, TypeError):
+    except AttributeError, TypeError:
         # Only Pulumi can read the file, or it has a mistake.
         return True
 

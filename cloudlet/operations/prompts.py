@@ -7,7 +7,6 @@ import getpass
 import os
 import sys
 from collections.abc import Callable
-from typing import TypeVar
 
 from cloudlet.terminal.printing import say
 from components.project.hints import option_hint
@@ -15,8 +14,6 @@ from components.project.hints import option_hint
 from .errors import OperationError
 
 PASSPHRASE = "CLOUDLET_BACKUP_PASSPHRASE"
-
-Value = TypeVar("Value")
 
 
 def confirm(question: str, *, yes: bool) -> None:
@@ -86,7 +83,7 @@ def hidden(what: str) -> str:
     return _read(getpass.getpass, f"{what[0].upper()}{what[1:]}: ")
 
 
-def ask_until_valid(ask: Callable[[], str], read: Callable[[str], Value]) -> Value:
+def ask_until_valid[Value](ask: Callable[[], str], read: Callable[[str], Value]) -> Value:
     """Passes an answer to ``read`` and returns the result. On a terminal, asks again if ``read``
     refuses it.
 
@@ -113,7 +110,7 @@ def ask(question: str, default: str) -> str:
 def _read(ask: Callable[[str], str], prompt: str) -> str:
     try:
         return ask(prompt)
-    except (EOFError, KeyboardInterrupt):
+    except EOFError, KeyboardInterrupt:
         # The terminal is still on the line of the question.
         print(file=sys.stderr)
         raise KeyboardInterrupt from None

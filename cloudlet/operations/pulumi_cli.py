@@ -62,7 +62,7 @@ class PulumiStack:
         """Returns all configuration values, for redacting logs; None if decryption fails."""
         try:
             return {key: setting.get("value") for key, setting in self.configuration().items()}
-        except (OperationError, saved_state.UnreadableStateError):
+        except OperationError, saved_state.UnreadableStateError:
             return None
 
     def start_log(self) -> None:

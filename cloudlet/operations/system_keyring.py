@@ -65,7 +65,7 @@ def request(action: Action, account: str, secret: str = "", *, interactive: bool
     return reply["secret"]
 
 
-def _communicate(child: "subprocess.Popen[bytes]", message: bytes, seconds: float) -> bytes:
+def _communicate(child: subprocess.Popen[bytes], message: bytes, seconds: float) -> bytes:
     try:
         return child.communicate(message, min(seconds, _NOTICE_DELAY_SECONDS))[0]
     except subprocess.TimeoutExpired:

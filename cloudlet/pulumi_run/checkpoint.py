@@ -57,7 +57,7 @@ def _keys(path: Path) -> Collection[str]:
     """Returns the keys of a JSON file; none if it is missing or damaged."""
     try:
         return json.loads(path.read_bytes()).keys()
-    except (FileNotFoundError, ValueError, AttributeError, RecursionError):
+    except FileNotFoundError, ValueError, AttributeError, RecursionError:
         return ()
     except OSError as error:
         raise SetupError(f"cannot read {path}: {error.strerror}") from None

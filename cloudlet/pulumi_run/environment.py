@@ -135,7 +135,7 @@ def _listens(path: str) -> bool:
         connection.settimeout(1)
         try:
             connection.connect(path)
-        except (BlockingIOError, TimeoutError):
+        except BlockingIOError, TimeoutError:
             # The agent exists, but is busy.
             return True
         except OSError:

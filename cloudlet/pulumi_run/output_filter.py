@@ -29,9 +29,7 @@ _UNCHANGED_ROW: Final = re.compile(
     % {b"type": _TYPE}
 )
 # Pulumi writes the resource and its status before the first line of a message.
-_ROW: Final = (
-    rb"(?P<row>[ +~=<>-]{4}%(type)s \S+(?: +(?:%(status)s|\([0-9.]+s\)|\[[^]]*\]))*+);? +"
-)
+_ROW: Final = rb"(?P<row>[ +~=<>-]{4}%(type)s \S+(?: +(?:%(status)s|\([0-9.]+s\)|\[[^]]*\]))*+);? +"
 _STATUS: Final = (
     rb"\*\*[^*]+\*\*|running|(?:creat|updat|delet|replac|refresh|read|import|discard)[a-z]*"
     rb"|(?:for )?replacement|original"

@@ -134,7 +134,7 @@ class _EventReader:
     def _take(self, line: bytes) -> None:
         try:
             event = events.parse(json.loads(line))
-        except (ValueError, KeyError):
+        except ValueError, KeyError:
             self._watcher.event(None)
         else:
             self._watcher.event(event)

@@ -10,7 +10,6 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypeVar
 
 from cloudlet.simulator import (
     alpine_busybox,
@@ -36,8 +35,6 @@ from cloudlet.simulator.system import FOLDER, STATE, Log, Notice
 from cloudlet.simulator.topology import LABEL, REGISTRY_PUSH_PORT, SimulatedLab, SimulatedPhone
 from components.base.polling import wait_until
 from components.project.hints import DEFAULT_STACK, hint, simulator_hint
-
-T = TypeVar("T")
 
 # What the wifi's DHCP gives a phone; read by phone/rootfs/usr/local/lib/phone/link.py.
 _LEASE = "/run/phone/lease"
@@ -430,7 +427,7 @@ def _runs(container: Container | None) -> bool:
     return container is not None and container.running
 
 
-def _for_each_phone(items: Iterable[T], action: Callable[[T], object]) -> None:
+def _for_each_phone[T](items: Iterable[T], action: Callable[[T], object]) -> None:
     with ThreadPoolExecutor(max_workers=8) as pool:
         futures = [pool.submit(action, item) for item in items]
     failed = [error for future in futures if (error := future.exception()) is not None]

@@ -77,7 +77,7 @@ def _recorded() -> dict[str, bool]:
     """Returns, whether each image in the simulator's registry is a locally built replacement."""
     try:
         record = json.loads(_RECORD.read_bytes())
-    except (FileNotFoundError, ValueError):
+    except FileNotFoundError, ValueError:
         return {}
     return record["is_stand_in"] if record["made_of"] == _sources_hash() else {}
 

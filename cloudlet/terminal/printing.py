@@ -96,7 +96,7 @@ def say(message: object, file: TextIO | None = None) -> None:
             return
         try:
             columns = os.get_terminal_size(stream.fileno()).columns
-        except (OSError, ValueError):
+        except OSError, ValueError:
             columns = 0
         # One write, because other threads may use `print`.
         stream.write(f"{wrapped(text, columns) if columns else text}\n")

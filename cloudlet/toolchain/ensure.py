@@ -185,6 +185,6 @@ def version_of(program: Path) -> tuple[int, int, int] | None:
         environment = {**os.environ, "PULUMI_SKIP_UPDATE_CHECK": "true", "PULUMI_HOME": home}
         try:
             done = capture([program, "version"], env=environment, timeout=60)
-        except (OSError, subprocess.TimeoutExpired):
+        except OSError, subprocess.TimeoutExpired:
             return None
     return versions.parse(done.stdout)

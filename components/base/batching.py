@@ -1,7 +1,7 @@
 """Splits a transfer of files into batches, so that an interruption loses little work."""
 
 from collections.abc import Iterator, Mapping
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 
 class _HasSize(Protocol):
@@ -9,10 +9,7 @@ class _HasSize(Protocol):
     def size(self) -> int: ...
 
 
-File = TypeVar("File", bound=_HasSize)
-
-
-def batches(
+def batches[File: _HasSize](
     files: Mapping[str, File], max_bytes: float, max_files: int
 ) -> Iterator[dict[str, File]]:
     """Yields ``files`` in order, in batches. A file over ``max_bytes`` gets its own batch."""

@@ -17,7 +17,7 @@ class ChunkReader(io.RawIOBase):
     def readable(self) -> bool:
         return True
 
-    def readinto(self, buffer: "WriteableBuffer", /) -> int:
+    def readinto(self, buffer: WriteableBuffer, /) -> int:
         view = memoryview(buffer).cast("B")
         waiting = self._rest or memoryview(next(self._chunks, b""))
         count = min(len(view), len(waiting))

@@ -7,12 +7,8 @@ import asyncio
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from typing import ParamSpec, TypeVar
 
 from components.run import shared
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
 class _HookThreads:
@@ -26,7 +22,7 @@ def is_any_running() -> bool:
     return bool(shared(_HookThreads).in_flight)
 
 
-async def in_thread(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+async def in_thread[**P, T](work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
     """Runs ``work`` in the thread pool for Pulumi resource hooks, and returns its result."""
     call = partial(work, *args, **kwargs)
     hooks = shared(_HookThreads)

@@ -1,12 +1,10 @@
 """Retries an operation that failed for a temporary reason."""
 
 from collections.abc import Callable, Collection, Iterator, Sequence
-from typing import Final, TypeVar
+from typing import Final
 from urllib.error import HTTPError
 
 from .polling import Deadline, clock
-
-T = TypeVar("T")
 
 _MAX_RETRY_AFTER_SECONDS: Final = 60
 
@@ -19,7 +17,7 @@ def attempts(pauses: Sequence[float]) -> Iterator[bool]:
     yield True
 
 
-def while_failing(
+def while_failing[T](
     work: Callable[[], T], errors: tuple[type[Exception], ...], seconds: float, *, pause: float
 ) -> T:
     """Calls ``work``, and again while it raises one of ``errors``. No attempt begins later than
@@ -35,7 +33,9 @@ def while_failing(
         clock.sleep(pause)
 
 
-def while_busy(request: Callable[[], T], statuses: Collection[int], pauses: Sequence[float]) -> T:
+def while_busy[T](
+    request: Callable[[], T], statuses: Collection[int], pauses: Sequence[float]
+) -> T:
     """Calls ``request``, and retries it while it fails with one of the HTTP ``statuses``.
 
     Each retry waits for the server's Retry-After, or else for the next of ``pauses``. Raises

@@ -197,7 +197,7 @@ class LimitedLoader(_Composer, _CLoader):
             return _CLoader.construct_object(self, node, deep)
         except YamlError:
             raise
-        except (ValueError, LookupError, AttributeError, ArithmeticError):
+        except ValueError, LookupError, AttributeError, ArithmeticError:
             kind = node.tag.rpartition(":")[2]
             raise YamlError(
                 f"{position(node.start_mark)}not a valid {kind}; write it in quotes"
@@ -211,5 +211,5 @@ def _parse(content: str | bytes, read: Callable[[LimitedLoader], Any]) -> Any:
         text = content if isinstance(content, str) else decoded(content, "replace")
         mark, what = explain(error, text)
         raise YamlError(f"{position(mark)}not valid YAML: {what}") from None
-    except (yaml.YAMLError, UnicodeError):
+    except yaml.YAMLError, UnicodeError:
         raise YamlError("not valid YAML: it contains characters that YAML forbids") from None

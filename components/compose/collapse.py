@@ -4,27 +4,25 @@ The rule is the Docker CLI's (``mergeSlice`` in its ``cli/compose/loader/merge.g
 """
 
 from collections.abc import Callable, Iterable
-from typing import TypeAlias, TypeVar
 
 from .node import YamlNode
 
-_Item = TypeVar("_Item")
-_Placed: TypeAlias = tuple[_Item, YamlNode]
+type _Placed[Item] = tuple[Item, YamlNode]
 
 
-def collapse(
+def collapse[Item](
     nodes: Iterable[YamlNode | None],
-    read: Callable[[YamlNode], Iterable[_Placed[_Item]]],
+    read: Callable[[YamlNode], Iterable[_Placed[Item]]],
     *,
-    key: Callable[[_Item], str],
+    key: Callable[[Item], str],
     what: str,
-) -> list[_Placed[_Item]]:
+) -> list[_Placed[Item]]:
     """Merges a service's list, such as its ports, from several compose files.
 
     ``nodes`` has each file's list, or ``None``. Of items with the same ``key``, the last is kept.
     As in Docker, a merge also drops duplicates within one file, with a warning that names ``what``.
     """
-    merged: list[_Placed[_Item]] | None = None
+    merged: list[_Placed[Item]] | None = None
     for node in nodes:
         items = [] if node is None else list(read(node))
         if merged is None:

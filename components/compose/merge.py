@@ -8,7 +8,6 @@ the CLI reads as unset. A warning names each value that the merge ignores or dro
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import TypeAlias
 
 from .node import YamlNode
 from .report import KEPT
@@ -16,7 +15,7 @@ from .substitution import Text
 from .translation.nodes import node_like
 from .units import parse_duration, parse_size
 
-Rule: TypeAlias = Callable[[YamlNode, YamlNode], YamlNode]
+type Rule = Callable[[YamlNode, YamlNode], YamlNode]
 _NO = ("", "n", "no", "false", "off")
 
 

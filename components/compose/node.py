@@ -8,7 +8,6 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
-from typing import TypeVar
 
 from components.base.yaml_mistakes import glued_key
 from components.project.program_terms import lab_source
@@ -27,10 +26,6 @@ _MAX_SHOWN_LENGTH = 80
 _ONE_LETTER = 0.88
 # This word looks like a typo of `ulimits`, but it is the key deploy.resources.limits.
 _NOT_A_TYPO = "limits"
-
-_Word = TypeVar("_Word", bound=str)
-_T = TypeVar("_T")
-_Default = TypeVar("_Default")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -202,7 +197,7 @@ class YamlNode:
     def ratio(self) -> float:
         try:
             value = float(self.value) if isinstance(self.value, int | float | str) else -1.0
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             value = -1.0
         if isinstance(self.value, bool) or not 0 <= value <= 1:
             self.problem(f"{self.shown} is not a fraction; write a number from 0 to 1")
@@ -222,7 +217,7 @@ class YamlNode:
             return False
         return value
 
-    def choice(self, *options: _Word) -> _Word:
+    def choice[Word: str](self, *options: Word) -> Word:
         for option in options:
             if self.value == option:
                 return option
@@ -269,13 +264,17 @@ class YamlNode:
 class Fields(dict[str, YamlNode]):
     """The entries of a mapping with known keys."""
 
-    def read(self, key: str, how: Callable[[YamlNode], _T], default: _Default) -> _T | _Default:
+    def read[Default, T](
+        self, key: str, how: Callable[[YamlNode], T], default: Default
+    ) -> T | Default:
         return how(self[key]) if key in self else default
 
     def string_map(self, key: str) -> dict[str, str]:
         return self[key].string_map() if key in self else {}
 
-    def choice(self, key: str, options: Iterable[_Word], default: _Default) -> _Word | _Default:
+    def choice[Default, Word: str](
+        self, key: str, options: Iterable[Word], default: Default
+    ) -> Word | Default:
         return self[key].choice(*options) if key in self else default
 
 

@@ -1,7 +1,6 @@
 """Merges the sections of several compose files, as ``docker stack deploy -c one -c two`` does."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TypeAlias
 
 from components.project.program_terms import setting_name
 
@@ -45,7 +44,7 @@ _GUESSES = {
 _KEYS_OF_SERVICES = frozenset({*SERVICE_KEYS, *SERVICE_IGNORED, *SERVICE_REFUSED})
 
 # A file's sections by name.
-Part: TypeAlias = Mapping[str, YamlNode]
+type Part = Mapping[str, YamlNode]
 
 
 def without_extensions(value: Value) -> Value:

@@ -27,7 +27,7 @@ def is_same_time(one: str, other: str) -> bool:
     """Returns whether both names are time zones whose clocks agree, as UTC and Etc/UTC do."""
     try:
         zones = zoneinfo.ZoneInfo(one), zoneinfo.ZoneInfo(other)
-    except (KeyError, ValueError, OSError):
+    except KeyError, ValueError, OSError:
         return False
     days = (datetime.now(UTC).replace(month=month, day=15) for month in range(1, 13))
     return all(len({day.astimezone(zone).utcoffset() for zone in zones}) == 1 for day in days)

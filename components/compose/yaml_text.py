@@ -10,7 +10,7 @@ from collections.abc import Generator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from decimal import Decimal
-from typing import Any, TypeAlias, cast
+from typing import Any, cast
 
 import yaml
 
@@ -20,8 +20,8 @@ from components.base.yaml_mistakes import explain
 from .report import ComposeError, one_line, use_compose
 from .yaml_blanks import ODD_BLANK, cause, has_odd_blank
 
-Scalar: TypeAlias = "bool | int | float | str | None"
-Value: TypeAlias = "Scalar | list[Value] | dict[str, Value]"
+type Scalar = bool | int | float | str | None
+type Value = Scalar | list[Value] | dict[str, Value]
 
 _TAG = "tag:yaml.org,2002:"
 _NO_TEXT = "a key must be text; write it in quotes"
@@ -119,7 +119,7 @@ def _explained(text: str, source: str) -> Generator[None]:
         raise _error(source, f"not valid YAML: {what}", mark) from None
     except YamlLimitError as error:
         raise _error(source, str(error)) from None
-    except (yaml.YAMLError, ValueError, OverflowError):
+    except yaml.YAMLError, ValueError, OverflowError:
         raise _error(source, "not valid YAML: it contains characters that YAML forbids") from None
 
 

@@ -125,7 +125,7 @@ class EncryptedValues:
 def _decoded(text: str) -> object:
     try:
         value = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text
     return cast("object", value) if isinstance(value, dict | list) else text
 

@@ -200,7 +200,7 @@ def _host_key(value: str) -> str:
         raise ValueError(f"is a key of type {quoted(kind)}; write the phone's ed25519 key: {how}")
     try:
         blob = base64.b64decode(words[1], validate=True) if words[0] == kind else b""
-    except (IndexError, binascii.Error):
+    except IndexError, binascii.Error:
         blob = b""
     if not (blob.startswith(_ED25519_BLOB_HEAD) and len(blob) == len(_ED25519_BLOB_HEAD) + 32):
         raise ValueError(f"is not in the form ssh-ed25519 AAAA…; {how}")

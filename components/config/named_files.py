@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator
 from os.path import normpath
 from pathlib import Path
-from typing import TypeAlias, cast
+from typing import cast
 
 from components.compose.spelling import TYPING_MISTAKE, nearest
 from components.project import submodules
@@ -14,7 +14,7 @@ from .model import WrittenStack
 from .paths import portable
 from .problems import ConfigProblem
 
-_Place: TypeAlias = tuple[str | int, ...]
+type _Place = tuple[str | int, ...]
 
 
 def check_files(written: Document, root: Path) -> Iterator[ConfigProblem]:
@@ -82,7 +82,7 @@ def _similar_file(path: str, root: Path) -> str:
     for folder in (Path("stacks"), Path(path).parent):
         try:
             names = [file.name for file in fields.from_root(root, str(folder)).glob("*.y*ml")]
-        except (OSError, ValueError):  # the name is invalid, or the folder may not be read
+        except OSError, ValueError:  # the name is invalid, or the folder may not be read
             continue
         there |= {name: folder / name for name in names}
     written = Path(path).name

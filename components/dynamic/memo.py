@@ -3,12 +3,10 @@
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field
 from threading import Lock
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from components.base.polling import clock
 from components.run import shared
-
-T = TypeVar("T")
 
 
 @dataclass(kw_only=True)
@@ -27,7 +25,7 @@ class _Cache:
         self.mutex = Lock()
 
 
-def cached(key: Hashable, make: Callable[[], T], seconds: float) -> T:
+def cached[T](key: Hashable, make: Callable[[], T], seconds: float) -> T:
     """Returns the result of ``make()``, or raises its exception; caches either for ``seconds``.
 
     Concurrent threads share one call. ``key`` must contain everything that affects the result.

@@ -91,7 +91,7 @@ class Claims:
         }
         return {key: value for key, value in fields.items() if value}
 
-    def __or__(self, other: "Claims") -> "Claims":
+    def __or__(self, other: Claims) -> Claims:
         return Claims(
             ports=self.ports | other.ports,
             volumes=self.volumes | other.volumes,
@@ -99,7 +99,7 @@ class Claims:
             nano_cpus=max(self.nano_cpus, other.nano_cpus),
         )
 
-    def __sub__(self, other: "Claims") -> "Claims":
+    def __sub__(self, other: Claims) -> Claims:
         return Claims(
             ports=self.ports - other.ports,
             volumes=self.volumes - other.volumes,

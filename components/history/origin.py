@@ -21,7 +21,7 @@ def admin() -> str:
     """Returns ``user@computer``."""
     try:
         user = getpass.getuser()
-    except (KeyError, OSError):
+    except KeyError, OSError:
         user = "somebody"
     return printable(f"{user}@{socket.gethostname()}")
 
@@ -63,6 +63,6 @@ def _git(folder: Path, *words: str) -> str | None:
             timeout=_GIT_TIMEOUT_SECONDS,
             check=True,
         )
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return None
     return done.stdout.decode(errors="replace")

@@ -32,7 +32,7 @@ class DeclaredVolumes:
         """Returns the last answer for the image, without any request."""
         try:
             return [str(path) for path in json.loads(self._file(image).read_bytes())]
-        except (OSError, TypeError, ValueError):
+        except OSError, TypeError, ValueError:
             return None
 
     def query(self, image: str) -> list[str] | None:

@@ -12,7 +12,7 @@ import urllib.request
 from collections.abc import Callable, Iterator
 from http import HTTPStatus
 from http.client import HTTPException, HTTPMessage
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 from urllib.parse import urlencode, urlsplit
 
 from components.base.errors import CloudletError
@@ -27,7 +27,6 @@ from .media_types import ACCEPT
 if TYPE_CHECKING:
     from _typeshed import SupportsWrite
 
-T = TypeVar("T")
 
 TIMEOUT_SECONDS = 20.0
 HUB = "https://registry-1.docker.io"
@@ -133,7 +132,7 @@ class Upstream:
     def download(self, digest: str, file: SupportsWrite[bytes]) -> None:
         self._request(f"blobs/{digest}", lambda response: shutil.copyfileobj(response, file))
 
-    def _request(self, what: str, read: Callable[[Any], T], method: str = "GET") -> T:
+    def _request[T](self, what: str, read: Callable[[Any], T], method: str = "GET") -> T:
         url = f"{self._base}/v2/{self._repository}/{what}"
         try:
             return self._open_authorized(url, read, method)
@@ -147,7 +146,7 @@ class Upstream:
             remedy = "" if self._base == HUB else _tls_remedy(error)
             raise NoResponseError(f"does not answer ({reason}){remedy}") from None
 
-    def _open_authorized(self, url: str, read: Callable[[Any], T], method: str) -> T:
+    def _open_authorized[T](self, url: str, read: Callable[[Any], T], method: str) -> T:
         """Answers a 401 with a token of the server that has sent it. After a redirect, that is not
         the registry, and does not get the registry's login."""
         renewed: set[str] = set()
@@ -165,7 +164,7 @@ class Upstream:
                     self._authorizations[_origin(url)] = self._authorize(challenge, login)
         raise RefusedError("redirects too often")
 
-    def _open(
+    def _open[T](
         self, url: str, authorization: str, read: Callable[[Any], T], method: str = "GET"
     ) -> T:
         if not url.startswith(("https://", "http://")):

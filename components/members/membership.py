@@ -6,7 +6,7 @@ A phone is a member if a manager lists its node id, and the phone itself reports
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Address
-from typing import Any, NotRequired, TypeVar
+from typing import Any, NotRequired
 
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, ReadResult, Resource, UpdateResult
@@ -36,8 +36,6 @@ from components.services.readiness.settling import await_tasks
 from components.storage.volumes.in_swarm import data_labels
 
 from . import joining, leaving, portainer_agents, unlisted
-
-T = TypeVar("T")
 
 # DOWN: the phone is reachable, but the managers get no heartbeat. LEFT: the managers do not list
 # the phone, it reports another node id, or its promotion has failed.
@@ -207,7 +205,7 @@ class Membership(Resource, module="cloudlet", name="Membership"):
         super().__init__(MembershipProvider(), name, inputs, opts)
 
 
-def _with_manager(props: _Props, work: Callable[[Engine], T]) -> T:
+def _with_manager[T](props: _Props, work: Callable[[Engine], T]) -> T:
     """Calls ``work`` with a manager's client, and again after a temporary error. The client repeats
     its own requests, but not those to the joining or leaving phone."""
 

@@ -137,7 +137,7 @@ def _parse_pem(text: str) -> tuple[list[x509.Certificate], PrivateKeyTypes]:
         key = serialization.load_pem_private_key(
             key_match[0].encode(), password=None, unsafe_skip_rsa_key_validation=True
         )
-    except (ValueError, TypeError, UnsupportedAlgorithm):
+    except ValueError, TypeError, UnsupportedAlgorithm:
         raise CertificateError("has a key that is damaged or needs a password") from None
     if key.public_key() != chain[0].public_key():
         raise CertificateError("has a key that does not belong to its first certificate")

@@ -154,7 +154,7 @@ class Condition(Resource, module="cloudlet", name="Condition"):
     def __init__(
         self,
         name: str,
-        args: "PhoneArgs",
+        args: PhoneArgs,
         *,
         phone: pulumi.Input[dict[str, Any]],
         steps: Mapping[str, str],

@@ -27,7 +27,7 @@ def selected_lab() -> str:
     """Returns the name of the selected lab; empty if none is selected."""
     try:
         return selection_file().read_text("utf-8", "replace").strip()
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return ""
 
 

@@ -83,7 +83,7 @@ def text_or_empty(file: Path) -> str:
     """Returns a file's text; empty if it is missing or unreadable."""
     try:
         return user_files.read_text(file)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return ""
 
 
@@ -91,7 +91,7 @@ def yaml_or_none(file: Path) -> Any:
     """Returns a YAML file's content; ``None`` if it is missing, unreadable or invalid."""
     try:
         return user_files.read_yaml(file)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
 
 

@@ -34,9 +34,9 @@ def has_passphrase(path: str) -> bool:
     """Returns whether the SSH key at ``path`` is encrypted; false if it is missing or invalid."""
     try:
         paramiko.PKey.from_path(Path(path).expanduser())
-    except (paramiko.PasswordRequiredException, TypeError):
+    except paramiko.PasswordRequiredException, TypeError:
         return True
-    except (paramiko.SSHException, UnsupportedAlgorithm, ValueError, OSError):
+    except paramiko.SSHException, UnsupportedAlgorithm, ValueError, OSError:
         pass
     return False
 
@@ -63,7 +63,7 @@ def _public_blob(path: str) -> bytes:
         if "OPENSSH" not in lines[0]:
             return base64.b64decode(Path(f"{file}.pub").read_bytes().split()[1])
         message = paramiko.Message(base64.b64decode("".join(lines[1:-1])).removeprefix(_OPENSSH))
-    except (OSError, ValueError, IndexError):
+    except OSError, ValueError, IndexError:
         raise AgentError(
             f"{setting_name('ssh.privateKeyFile')}: {path} has a passphrase, so cloudlet needs "
             f"its public key; run `ssh-keygen -y -f {path} >{path}.pub`"

@@ -268,7 +268,7 @@ def _parameter(value: Any) -> str:
 def _message(payload: bytes) -> str:
     try:
         return json.loads(payload)["message"]
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return payload.decode("utf-8", "replace").strip() or "no reason given"
 
 

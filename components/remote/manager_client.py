@@ -12,14 +12,12 @@ from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager, ExitStack, suppress
 from functools import partial
 from http import HTTPStatus
-from typing import Any, TypeVar
+from typing import Any
 
 from components.base.retries import while_failing
 
 from .engine_api import NAME_TAKEN, NOT_FOUND, TEMPORARY_ERRORS, Engine, EngineError, asks_registry
 from .errors import NoAnswerError
-
-T = TypeVar("T")
 
 # The managers miss their leader after at most 20 s. With two of them, a stall of one lasts until it
 # answers again, and an election follows.
@@ -28,7 +26,7 @@ _RETRY_PAUSE_SECONDS = 0.25
 _CREATE = re.compile(r"/(services|networks|secrets|configs)/create")
 
 
-def until_answered(work: Callable[[], T]) -> T:
+def until_answered[T](work: Callable[[], T]) -> T:
     """Calls ``work``, and again after a timeout, a lost leader or a lost reply, for a limited time.
     ``work`` must be safe to repeat."""
     return while_failing(work, TEMPORARY_ERRORS, OUTAGE_TIMEOUT_SECONDS, pause=_RETRY_PAUSE_SECONDS)

@@ -12,7 +12,7 @@ def takes_only_keys(transport: paramiko.Transport, user: str) -> bool:
         transport.auth_none(user)
     except paramiko.BadAuthenticationType as error:
         return error.allowed_types == ["publickey"]
-    except (paramiko.SSHException, OSError, EOFError):
+    except paramiko.SSHException, OSError, EOFError:
         pass
     return False
 

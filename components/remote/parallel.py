@@ -13,27 +13,22 @@ from concurrent.futures import FIRST_COMPLETED, Future, wait
 from functools import partial
 from math import inf
 from threading import Semaphore, Thread
-from typing import TypeVar
 
 from . import pace
 from .ssh import Host, PhoneError
 
-K = TypeVar("K", bound=Hashable)
-Item = TypeVar("Item")
-T = TypeVar("T")
-
-Answers = dict[K, T | PhoneError]
+type Answers[K, T] = dict[K, T | PhoneError]
 
 # Registries limit the concurrent requests of a client.
 REGISTRY_LIMIT = 8
 
 
-def in_background(job: Callable[[], T]) -> Callable[[], T]:
+def in_background[T](job: Callable[[], T]) -> Callable[[], T]:
     """Starts ``job``. The returned function waits for its result, or raises its error."""
     return _start(job).result
 
 
-def map_all(work: Callable[[Item], T], items: Iterable[Item], limit: int = 64) -> list[T]:
+def map_all[Item, T](work: Callable[[Item], T], items: Iterable[Item], limit: int = 64) -> list[T]:
     """Returns the results of ``work`` in the order of ``items``; ``limit`` jobs run at a time.
     Raises the first error, but only after all jobs have ended."""
     slots = Semaphore(limit)
@@ -46,7 +41,7 @@ def map_all(work: Callable[[Item], T], items: Iterable[Item], limit: int = 64) -
     return [job.result() for job in running]
 
 
-def gather(
+def gather[K: Hashable, T](
     jobs: Mapping[K, Callable[[], T]],
     seconds: float | Callable[[K], float],
     enough: Callable[[Answers[K, T]], bool] = lambda _answers: False,
@@ -73,7 +68,7 @@ def gather(
     return answers
 
 
-def query_all(
+def query_all[T](
     query: Callable[[Host], T],
     hosts: Mapping[str, Host],
     seconds: float = inf,
@@ -85,7 +80,7 @@ def query_all(
     return {name: answers.get(name, PhoneError(f"{name} {late}")) for name in hosts}
 
 
-def query_reachable(
+def query_reachable[T](
     query: Callable[[Host], T], hosts: Mapping[str, Host], seconds: float = inf
 ) -> dict[str, T]:
     """Runs :func:`query_all`, and returns only the successful results."""
@@ -93,7 +88,7 @@ def query_reachable(
     return {name: answer for name, answer in answers.items() if not isinstance(answer, PhoneError)}
 
 
-def _start(job: Callable[[], T]) -> Future[T]:
+def _start[T](job: Callable[[], T]) -> Future[T]:
     future: Future[T] = Future()
 
     def run() -> None:

@@ -58,7 +58,7 @@ class Session:
     def answers(self, seconds: float) -> bool:
         try:
             self._transport.open_session(timeout=seconds).close()
-        except (paramiko.SSHException, OSError, EOFError):
+        except paramiko.SSHException, OSError, EOFError:
             return False
         return True
 

@@ -103,7 +103,7 @@ class SigningAgent:
             return _FAILURE
         try:
             signature = self._key.sign_ssh_data(data, algorithm)
-        except (paramiko.SSHException, OSError):
+        except paramiko.SSHException, OSError:
             # The user's own agent has ended, or has refused.
             return _FAILURE
         return _SIGNED + _with_length(bytes(signature))

@@ -171,12 +171,12 @@ def load_key(path: str) -> paramiko.PKey:
             f"{setting_name('ssh.privateKeyFile')}: {path} does not exist; make one with "
             "ssh-keygen -t ed25519"
         ) from None
-    except (paramiko.PasswordRequiredException, TypeError):
+    except paramiko.PasswordRequiredException, TypeError:
         try:
             return agent.key_for(path)
         except agent.AgentError as error:
             raise PrivateKeyError(str(error)) from None
-    except (paramiko.SSHException, ValueError, OSError):
+    except paramiko.SSHException, ValueError, OSError:
         raise PrivateKeyError(
             f"{setting_name('ssh.privateKeyFile')}: {path} is not a readable private key"
         ) from None
@@ -255,7 +255,7 @@ def _authenticates(
     deadline = Deadline(LOGIN_TIMEOUT_SECONDS)
     try:
         attempt()
-    except (paramiko.SSHException, OSError, EOFError):
+    except paramiko.SSHException, OSError, EOFError:
         if transport.is_active() and deadline.expired:
             raise UnreachableError(
                 f"{host.name} answers at {host.host}:{host.port}, but did not finish the login "

@@ -296,7 +296,7 @@ def leader_of(manager: Engine) -> tuple[str, str]:
     """Returns the id and name of the leader; both are empty if there is no leader."""
     try:
         nodes = nodes_by_id(manager)
-    except (NoLeaderError, NoManagerError):
+    except NoLeaderError, NoManagerError:
         return "", ""
     for key, node in nodes.items():
         status = node.get("ManagerStatus") or {}

@@ -92,7 +92,7 @@ def state_of(
         return None
     try:
         due = cron.next_run(schedule, last_run_time(spec))
-    except (ValueError, KeyError):
+    except ValueError, KeyError:
         # Somebody has edited the labels. The job counts as overdue, and `refresh up` repairs it.
         schedule, due = Schedule(cron=schedule.cron), 0
     last = _last_run(spec, tasks, down)

@@ -7,14 +7,12 @@ the loader gets a placeholder text for each Output, and the resources' inputs ge
 import hashlib
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import fields, is_dataclass, replace
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 import pulumi
 
 from components.compose import StackSpec
 from components.compose.templates import literal
-
-T = TypeVar("T")
 
 # The fields of the compose model whose texts only Docker interprets.
 _OPEN: Final = frozenset(
@@ -58,12 +56,12 @@ class Placeholders:
         whole = " ".join(text for _, text in _texts(value)).lower() if self._outputs else ""
         return [placeholder for placeholder in self._outputs if placeholder in whole]
 
-    def fill(self, value: T) -> T | pulumi.Output[T]:
+    def fill[T](self, value: T) -> T | pulumi.Output[T]:
         """Returns a text or a part of the compose model with the Outputs' values, as a secret;
         unchanged if it needs none."""
         return self._fill(value, "")
 
-    def fill_each(self, spec: T, source: object) -> T:
+    def fill_each[T](self, spec: T, source: object) -> T:
         """Fills each text of ``spec`` separately, so that a preview knows all the others. ``spec``
         may have Outputs of its own, and ``source`` is its part of the compose model."""
 
@@ -85,7 +83,7 @@ class Placeholders:
 
         return walk(spec, "") if self.used_in(source) else spec
 
-    def _fill(self, value: T, key: str) -> T | pulumi.Output[T]:
+    def _fill[T](self, value: T, key: str) -> T | pulumi.Output[T]:
         if not (used := self.used_in(value)):
             return value
         known = pulumi.Output.all(
@@ -108,7 +106,7 @@ class Placeholders:
         """Replaces each placeholder in a text by ``mask``."""
         return _filled(text, dict.fromkeys(self._outputs, mask))
 
-    async def resolve(self, value: T) -> T:
+    async def resolve[T](self, value: T) -> T:
         """Waits for the result of :meth:`fill`. If a preview does not know it, returns ``value``
         with its placeholders, so that the preview can still show a resource for it."""
         known = await pulumi.Output.from_input(self.fill(value)).future()

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
-from typing import Any, TypeVar
+from typing import Any
 
 import pulumi
 
@@ -28,8 +28,6 @@ from components.swarm import Swarm
 from components.unrecorded.ledger import Ledger
 from components.unrecorded.objects import Found, Wanted
 from components.unrecorded.verdict import Verdict
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -77,7 +75,7 @@ class Succession:
         swarm.storage.gates.handed_over[spec.name] = self._volumes_predecessors
         swarm.storage.gates.givers[spec.name] = self._givers
 
-    def before(self, value: pulumi.Output[T]) -> pulumi.Output[T]:
+    def before[T](self, value: pulumi.Output[T]) -> pulumi.Output[T]:
         """Returns an Output that has ``value`` once the handovers are planned."""
         return self._output.apply(lambda _: value)
 

@@ -5,15 +5,12 @@ A secret address encrypts each input that has a phone. Ids, dependencies and the
 """
 
 from collections.abc import Collection
-from typing import TypeVar
 
 from .phones import DeployedPhone, endpoint
 from .records import Props, Record, Saved
 from .stacks import DeployedStack, StackComponent
 from .storage import DeployedVolumes
 from .swarms import DeployedManagers, DeployedMember, DeployedSwarm
-
-R = TypeVar("R", bound=Record)
 
 
 def contact(saved: Saved, id_: str | None, login: Props) -> DeployedPhone | None:
@@ -36,7 +33,7 @@ def has_swarm(saved: Saved, swarm_id: object) -> bool:
     return any(swarm.id == swarm_id for swarm in DeployedSwarm.all(saved))
 
 
-def in_swarm(saved: Saved, kind: type[R], swarm_id: str | None) -> list[R]:
+def in_swarm[R: Record](saved: Saved, kind: type[R], swarm_id: str | None) -> list[R]:
     """Returns one swarm's records of a class."""
     records = kind.all(saved)
     if kind.TYPES != DeployedVolumes.TYPES:

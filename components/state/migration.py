@@ -6,11 +6,10 @@ names, because those must not follow a change of today's.
 """
 
 from collections.abc import Iterable, Sequence
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 from .raw import SavedResource, at, dynamic, plain
 
-T = TypeVar("T")
 _Resource = dict[str, Any]
 
 # The present name of each property that an older release stored under a different name.
@@ -18,7 +17,7 @@ _RENAMED: Final = {"amiss": "drift"}
 _MIRROR_LABEL: Final = "cloudlet-files."
 
 
-def properties(stored: T) -> T:
+def properties[T](stored: T) -> T:
     """Converts a resource's inputs or outputs. Returns anything but a dictionary as it is."""
     props = cast("dict[str, Any]", stored)
     if not isinstance(stored, dict) or _RENAMED.keys().isdisjoint(props):

@@ -2,13 +2,12 @@
 
 import json
 from dataclasses import dataclass
-from typing import Any, Final, Generic, Never, NewType, Protocol, TypeVar, cast
+from typing import Any, Final, Never, NewType, Protocol, cast
 
 from components.base.errors import CloudletError
 
 # Opaque, so that pyright refuses code that indexes a resource instead of asking a record.
 SavedResource = NewType("SavedResource", object)
-T = TypeVar("T")
 
 # The key by which Pulumi marks a secret, whether encrypted or not.
 SECRET: Final = "4dabf18193072939515e22adb298388d"
@@ -34,14 +33,14 @@ class _Field:
         raise AttributeError(f"{self.path} is read-only")
 
 
-class Maybe(_Field, Generic[T]):
+class Maybe[T](_Field):
     """None if the value is missing or encrypted. Parts of a value may still be encrypted."""
 
     def __get__(self, record: _HasResource, _owner: type) -> T | None:
         return _readable(record.resource, self.path)
 
 
-class Always(_Field, Generic[T]):
+class Always[T](_Field):
     """Raises MissingValueError where :class:`Maybe` is None."""
 
     def __get__(self, record: _HasResource, _owner: type) -> T:

@@ -62,7 +62,7 @@ class Record:
     def is_child_of(self, urns: Container[str]) -> bool:
         return at(self.resource, "parent") in urns
 
-    def comes_from(self, key: str, sources: Iterable["Record | None"]) -> bool:
+    def comes_from(self, key: str, sources: Iterable[Record | None]) -> bool:
         """Returns whether the input ``key`` depends on one of the ``sources``."""
         urns: Sequence[str] = at(self.resource, f"propertyDependencies.{key}") or ()
         return any(source.urn in urns for source in sources if source)

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 import pulumi
 from pulumi.output import UNKNOWN
@@ -35,8 +35,6 @@ from .objects import (
     wanted_by,
 )
 from .verdict import Verdict, judge
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -169,7 +167,7 @@ class Inventory:
         if strays:
             await self._in_swarm(run)
 
-    async def _in_swarm(self, run: Callable[[sweep.Connect], T]) -> T:
+    async def _in_swarm[T](self, run: Callable[[sweep.Connect], T]) -> T:
         access = await pulumi.Output.from_input(self._access.to_inputs()).future()
         if access is None:
             # Only with --continue-on-error.

@@ -2,7 +2,7 @@
 
 import random
 from collections.abc import Sequence
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 SAFE, PLAIN = STACKS = ("safe", "plain")
 # A step targets a role, because only the running lab shows which phone has it.
@@ -10,8 +10,6 @@ HOME, STANDBY, PLAIN_HOME, OTHER = "home", "standby", "plain-home", "other"
 FAULTS = ("power", "wifi", "frozen", "cut", "split", "dockerd")
 # This many rounds of one seed cover all short actions, and half of the long ones.
 HAND = 5
-
-Card = TypeVar("Card")
 
 
 class RoundStep(NamedTuple):
@@ -90,7 +88,7 @@ def _places_for_update(steps: Sequence[RoundStep]) -> list[int]:
     return [place for place in range(len(steps) + 1) if not halves[0] < place <= halves[-1]]
 
 
-def _deal(deck: Sequence[Card], count: int, seed: int, number: int) -> list[Card]:
+def _deal[Card](deck: Sequence[Card], count: int, seed: int, number: int) -> list[Card]:
     """Picks ``count`` of the actions in ``deck`` for round ``number``. Each random seed continues
     in the shuffled list where the previous one stopped, so a few seeds in a row cover them all."""
     series, within = divmod(number - 1, HAND)

@@ -112,7 +112,7 @@ def _read_header(file: BinaryIO, passphrase: str) -> bytes:
         file_key = ChaCha20Poly1305(key).decrypt(bytes(12), _decoded(lines[2].strip()), None)
         mark, mac = lines[3].split()
         _mac(file_key, b"".join(lines[:3]) + mark).verify(_decoded(mac))
-    except (ValueError, InvalidTag, InvalidSignature):
+    except ValueError, InvalidTag, InvalidSignature:
         raise AgeError from None
     return file_key
 

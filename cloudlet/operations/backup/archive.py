@@ -258,7 +258,7 @@ def read(file: Path, secret: Callable[[], str]) -> Backup:
     }
     try:
         return _backup(members)
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         raise _unknown(file) from None
 
 
@@ -297,7 +297,7 @@ def _members(file: Path, secret: Callable[[], str]) -> Iterator[tuple[str, Itera
         raise OperationError(
             f"{file} cannot be opened: the passphrase is wrong, or the file is damaged"
         ) from None
-    except (tarfile.TarError, EOFError, gzip.BadGzipFile, _DeflateError):
+    except tarfile.TarError, EOFError, gzip.BadGzipFile, _DeflateError:
         raise _unknown(file) from None
     except OSError as error:
         raise OperationError(f"{file} cannot be read: {error.strerror}") from None

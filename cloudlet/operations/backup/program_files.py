@@ -39,7 +39,7 @@ def named_by_program(root: Path) -> list[Path]:
 def _named_in(file: Path, root: Path) -> Iterator[Path]:
     try:
         tree = ast.parse(user_files.read_bytes(file))
-    except (OSError, RecursionError, SyntaxError, ValueError):
+    except OSError, RecursionError, SyntaxError, ValueError:
         return
     for node in ast.walk(tree):
         match node:

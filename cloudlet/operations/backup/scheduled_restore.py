@@ -93,7 +93,7 @@ def parse_at(text: str, now: datetime) -> datetime:
             return now - timedelta(**{_UNITS[ago[2][0]]: int(ago[1])})
         is_date = len(text) <= len("2026-12-01")
         return datetime.fromisoformat(f"{text}T23:59:59" if is_date else text).astimezone(UTC)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         raise OperationError(
             f"AT: {text!r} is not a time; write one like 2026-12-01T08:00, or an age like 12h or 3d"
         ) from None

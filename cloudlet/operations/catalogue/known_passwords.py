@@ -10,11 +10,10 @@ import hmac
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import TypeAlias
 
 from components.compose.yaml_text import Value
 
-Services: TypeAlias = Mapping[str, Mapping[str, Value]]
+type Services = Mapping[str, Mapping[str, Value]]
 
 _NAME = r"(?:PASSWORD|PASSWD|(?<![A-Z])(?:PASS|PWD?)|SECRET(?:_?ACCESS)?(?:_?KEY)?)"
 _PASSWORD_NAME = re.compile(rf"(?i)(?!(?:.*_)?(?:ALLOW|ENABLE|DISABLE)_).*{_NAME}")

@@ -118,5 +118,5 @@ def _about(files: Mapping[str, str]) -> tuple[str, str]:
         about = json.loads(files[source.ABOUT])
         description = " ".join(about.get("description", "").split())
         return one_line(description), " ".join([about.get("name", ""), *about.get("tags", ())])
-    except (KeyError, ValueError, TypeError, AttributeError, RecursionError):
+    except KeyError, ValueError, TypeError, AttributeError, RecursionError:
         return "", ""

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
-from typing import Any, TypeVar
+from typing import Any
 
 from cloudlet.operations.errors import OperationError, RegistryOutageError
 from components.compose.image_references import familiar, registry_of, untagged
@@ -29,8 +29,6 @@ from components.images.versions import image_facts, version_choice
 from components.images.versions.image_lock import Locked
 from components.images.versions.tag_versions import tag_of
 from components.remote.parallel import REGISTRY_LIMIT, map_all
-
-T = TypeVar("T")
 
 
 class MissingImageError(OperationError):
@@ -83,7 +81,7 @@ def newer(
 
 def _fitting_choice(
     image: str,
-    repository: "_CachedRepository",
+    repository: _CachedRepository,
     built_before: datetime | None,
     fits: Callable[[Sequence[str]], bool] | None,
 ) -> version_choice.VersionChoice:
@@ -104,7 +102,7 @@ def _fitting_choice(
     return replace(choice, remark="; ".join(filter(None, (lack, choice.remark))))
 
 
-def query_all(
+def query_all[T](
     query: Callable[[str, str | None, tuple[str, str] | None], T],
     images: Iterable[str],
     lab: LabConfig,
@@ -172,7 +170,7 @@ class _CachedRepository:
         return self._dates[digest]
 
 
-def _query_registries(
+def _query_registries[T](
     image: str, mirror: str | None, login: tuple[str, str] | None, ask: Callable[[Upstream], T]
 ) -> T:
     reasons: list[str] = []

@@ -4,7 +4,7 @@ import json
 import re
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any, TypeAlias, cast
+from typing import Any, cast
 
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import NAMESPACE, own_values
@@ -16,8 +16,8 @@ from components.project.selection import is_simulated
 
 from . import public_lab
 
-Key: TypeAlias = tuple[str, ...]
-Value: TypeAlias = "str | bool | float | list[str]"
+type Key = tuple[str, ...]
+type Value = str | bool | float | list[str]
 # Pulumi writes such a string as a number or a boolean.
 _TYPED = re.compile(r"[-+]?[0-9]+|true|false")
 
@@ -49,7 +49,7 @@ class LabEdit:
             node: Any = json.loads(self._values[key[0]])
             for part in key[1:]:
                 node = node[part]
-        except (KeyError, TypeError, ValueError):
+        except KeyError, TypeError, ValueError:
             return {}
         return cast("dict[str, Any]", node) if isinstance(node, dict) else {}
 

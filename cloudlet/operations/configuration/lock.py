@@ -207,7 +207,7 @@ def _read_for_overwrite(stack: PulumiStack, lab: LabConfig) -> tuple[LockFile, _
     lab_files.check_limits(_path(stack, lab), name)
     try:
         content = user_files.read_bytes(_path(stack, lab))
-    except (FileNotFoundError, NotADirectoryError, IsADirectoryError):
+    except FileNotFoundError, NotADirectoryError, IsADirectoryError:
         return LockFile(), None
     except OSError as error:
         raise OperationError(

@@ -69,13 +69,13 @@ class LastRun:
         """Returns whether only `update` can end the last update, because the commit has failed."""
         return not self.is_open and self.update_status in _UNFINISHED and self._may_retry(now)
 
-    def started(self, commit: str, now: float) -> "LastRun":
+    def started(self, commit: str, now: float) -> LastRun:
         attempts = self.attempts + 1 if self.is_open and commit == self.commit else 1
         return replace(
             self, commit=commit, status=None, update_status=0, attempts=attempts, began=now
         )
 
-    def updating(self, now: float) -> "LastRun":
+    def updating(self, now: float) -> LastRun:
         attempts = self.attempts + 1 if self.update_status in _UNFINISHED else 0
         return replace(self, update_status=None, attempts=attempts, began=now)
 
@@ -231,7 +231,7 @@ class Follower:
     def _load(self) -> LastRun:
         try:
             return LastRun(**json.loads(self._record().read_bytes()))
-        except (FileNotFoundError, TypeError, ValueError):
+        except FileNotFoundError, TypeError, ValueError:
             # The commit is then deployed again, which changes nothing if it runs.
             return LastRun()
 

@@ -54,7 +54,7 @@ def _marked(stack: PulumiStack) -> tuple[str, int]:
     try:
         revision, dependents = marker(stack).read_text("ascii").split()
         return revision, int(dependents)
-    except (FileNotFoundError, ValueError):
+    except FileNotFoundError, ValueError:
         return "", 0
 
 

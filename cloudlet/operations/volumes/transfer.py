@@ -84,7 +84,7 @@ class Move:
 
         try:
             replacing.replace(replacements, stage_all, self.echo, handover, stops_first=True)
-        except (NoRoomError, ServiceFailedError):
+        except NoRoomError, ServiceFailedError:
             raise
         except CloudletError as error:
             raise OperationError(

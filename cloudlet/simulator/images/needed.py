@@ -34,7 +34,7 @@ def needed_by(lab_file: Path, project: Path) -> tuple[Image, ...]:
                     text += user_files.read_text(file)
                     if (dockerfile := file.with_name("Dockerfile")).is_file():
                         text += user_files.read_text(dockerfile)
-    except (OSError, ValueError, LookupError, TypeError, AttributeError):
+    except OSError, ValueError, LookupError, TypeError, AttributeError:
         # The program reads these files next, and names the mistake.
         return IMAGES
     compiler = (GOLANG,) if GOLANG.reference.rpartition("/")[2] in text else ()

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 from functools import cache
-from typing import Any, TypeAlias, cast
+from typing import Any, cast
 
 from components.compose.keys.supported_keys import SERVICE_IGNORED, SERVICE_REFUSED
 from components.compose.spelling import TYPING_MISTAKE, nearest
@@ -10,7 +10,7 @@ from components.compose.spelling import TYPING_MISTAKE, nearest
 from .published import schema, service_keys
 
 # The path of a key below the entry of its section; for a list, the path of its first item.
-Place: TypeAlias = tuple[str, ...]
+type Place = tuple[str, ...]
 _ITEM = "[0]"
 _ANY_NAME = "NAME"
 _SECTIONS = {"networks": "network", "volumes": "volume", "secrets": "secret", "configs": "config"}

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from components.compose.model import Mode, Placement, Resources, RestartPolicy, UpdatePolicy
 from components.compose.node import Fields, YamlNode
@@ -10,7 +10,7 @@ from components.compose.units import MILLISECOND, parse_cpus, parse_duration, pa
 
 from .supported_keys import NO_GPU
 
-EndpointMode: TypeAlias = Literal["vip", "dnsrr"]
+type EndpointMode = Literal["vip", "dnsrr"]
 _ENDPOINT_MODES: tuple[EndpointMode, ...] = ("vip", "dnsrr")
 _MODES: tuple[Mode, ...] = ("replicated", "global", "replicated-job", "global-job")
 _POLICY = {"parallelism", "delay", "failure_action", "monitor", "max_failure_ratio", "order"}

@@ -31,7 +31,7 @@ def check_format(data: bytes, wanted: YamlNode, source: YamlNode) -> None:
     except yaml.MarkedYAMLError as error:
         line = error.problem_mark.line + 1 if error.problem_mark else 1
         remedy = f"check spaces and quotes in line {line} and above it"
-    except (UnicodeError, yaml.YAMLError):
+    except UnicodeError, yaml.YAMLError:
         remedy = "save it as UTF-8 text"
     else:
         return

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import re
 from dataclasses import replace
-from typing import TypeAlias, cast
+from typing import cast
 
 from components.compose.node import YamlNode
 from components.compose.substitution import Text
 from components.compose.yaml_text import Value
 
 # The keys of one service, or the entries of one section.
-Keys: TypeAlias = dict[str, YamlNode]
+type Keys = dict[str, YamlNode]
 _OCTAL = re.compile(r"(?:0o?)?[0-7]{1,4}")
 
 

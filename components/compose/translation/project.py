@@ -81,7 +81,7 @@ class Project:
                     return None
                 self._texts[path] = user_files.decoded(data)
             return self._texts[path]
-        except (FileNotFoundError, IsADirectoryError):
+        except FileNotFoundError, IsADirectoryError:
             if required:
                 place.problem(
                     f"there is no file {place.shown}; make it, for example from a sample that "

@@ -110,7 +110,7 @@ def _has_requested_platforms(manifest: str, platforms: Sequence[str]) -> bool:
     shown = capture(["buildah", "manifest", "inspect", manifest])
     try:
         listed = [build["platform"] for build in json.loads(shown.stdout)["manifests"]]
-    except (ValueError, KeyError):
+    except ValueError, KeyError:
         return True
     built_platforms = ["/".join(filter(None, map(platform.get, _PLATFORM))) for platform in listed]
     # arm64 and arm64/v8 are the same platform.

@@ -72,7 +72,7 @@ def _merged(config: dict[str, Any], logins: Mapping[str, str]) -> dict[str, Any]
 def _read(file: Path) -> dict[str, Any]:
     try:
         config: object = json.loads(file.read_text(encoding="utf-8"))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return {}
     return cast("dict[str, Any]", config) if isinstance(config, dict) else {}
 

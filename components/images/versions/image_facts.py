@@ -84,7 +84,7 @@ def _read(upstream: Upstream, digest: str) -> tuple[dict[str, Any], list[object]
             annotated += [chosen, manifest]
         dates = [part["annotations"].get(_CREATED) for part in annotated if part.get("annotations")]
         return {**parsed(upstream.get(f"blobs/{manifest['config']['digest']}")[1])}, dates
-    except (AttributeError, KeyError, TypeError):
+    except AttributeError, KeyError, TypeError:
         raise NotFoundError("has no configuration of this image") from None
 
 

@@ -108,7 +108,7 @@ def read(text: str, *, source: str) -> LockFile:
     try:
         written: dict[object, Any] = document.pop(STACKS, None) or {}
         stacks = {str(name): _stack_lock(lock, source) for name, lock in written.items()}
-    except (AttributeError, KeyError, OverflowError, TypeError, ValueError):
+    except AttributeError, KeyError, OverflowError, TypeError, ValueError:
         raise image_lock.LockError(
             f"{source}: {STACKS}: is damaged; revert your edit, or {image_lock.remedy()}"
         ) from None

@@ -67,7 +67,7 @@ class Version:
     def variant_numbers(self) -> tuple[int, ...]:
         return _numbers(self.variant)
 
-    def is_above(self, other: "Version") -> bool:
+    def is_above(self, other: Version) -> bool:
         """Returns whether this version is higher. Extra numbers are ignored: 17.2 ties with 17."""
         common = min(len(self.numbers), len(other.numbers))
         return self.numbers[:common] > other.numbers[:common]

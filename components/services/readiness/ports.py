@@ -37,7 +37,7 @@ class AwaitedPorts:
     def __bool__(self) -> bool:
         return bool(self.ports)
 
-    def without(self, opened: Collection[ContainerPort]) -> "AwaitedPorts":
+    def without(self, opened: Collection[ContainerPort]) -> AwaitedPorts:
         """Returns what is still awaited of a task that listens on the ``opened`` ports."""
         if not self.needs_all and not self.ports.isdisjoint(opened):
             return AwaitedPorts()

@@ -6,7 +6,7 @@ are left out, and lists have Docker's order, so that reordering the file restart
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, replace
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from components.compose import Attachment, FileReference, Mount, Port, Service, UpdatePolicy
 from components.compose.identifiers import NAMESPACE_LABEL, PERIODIC_LABEL
@@ -42,7 +42,6 @@ from components.remote.swarm_objects import (
 from .idle import as_deployed
 from .periodic import is_periodic
 
-_Fields = TypeVar("_Fields", bound=Mapping[str, object])
 # Marks a string as a Pulumi secret if it contains one of the lab's secrets.
 Conceal = Callable[[str], Any]
 # The default delay between two task updates: long enough for a manager to see a failed task.
@@ -129,10 +128,10 @@ def set_constraints(spec: ServiceSpec, constraints: list[str]) -> None:
     spec["TaskTemplate"].setdefault("Placement", {})["Constraints"] = constraints
 
 
-def _omit_empty(fields: _Fields) -> _Fields:
+def _omit_empty[Fields: Mapping[str, object]](fields: Fields) -> Fields:
     """Drops empty fields, which Docker treats like missing ones."""
     kept = {key: value for key, value in fields.items() if value not in (None, "", 0, [], {})}
-    return cast("_Fields", kept)
+    return cast("Fields", kept)
 
 
 def _texts(values: Mapping[str, str], around: ServiceReferences) -> dict[str, Any]:

@@ -141,7 +141,7 @@ def parse(text: str) -> ImageRecord:
     """Parses a volume's image history. A damaged one reads as empty, so `up` rebuilds it."""
     try:
         return {name: _history(history) for name, history in json.loads(text)["services"].items()}
-    except (AttributeError, KeyError, TypeError, ValueError):
+    except AttributeError, KeyError, TypeError, ValueError:
         return {}
 
 

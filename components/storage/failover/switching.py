@@ -4,7 +4,6 @@ primary phone. The phones then move the data, so an interrupted `up` leaves no h
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
-from typing import TypeVar
 
 from components.dynamic import echo, show
 from components.dynamic.props import SwarmProps
@@ -21,10 +20,8 @@ from .program.lineage import Epoch, begun_at
 from .program.record import OFF, Record
 from .standby import SETUP, Protected
 
-T = TypeVar("T")
 
-
-def with_latest_record(work: Callable[[], T]) -> T:
+def with_latest_record[T](work: Callable[[], T]) -> T:
     """Runs ``work``, and retries if the phones change a stack's primary or standby meanwhile. Two
     retries suffice: after a fault, one change names a new primary phone, and one its standby."""
     for _ in range(2):

@@ -47,5 +47,5 @@ def _read(cache: Path) -> _Cache:
     try:
         stored = json.loads(cache.read_bytes()).items()
         return {stamp: (checksum, is_sqlite) for stamp, (checksum, is_sqlite) in stored}
-    except (AttributeError, OSError, RecursionError, TypeError, ValueError):
+    except AttributeError, OSError, RecursionError, TypeError, ValueError:
         return {}

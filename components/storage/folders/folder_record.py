@@ -32,7 +32,7 @@ def parse(text: str) -> FolderRecord | None:
             sources=tuple(map(str, written["sources"])),
             is_pending=bool(written["is_pending"]),
         )
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         return None
 
 
@@ -42,6 +42,6 @@ def with_folder(text: str, folder: FolderRecord | None) -> str:
         return text
     try:
         whole: dict[str, Any] = {**json.loads(text)}
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         whole = {"services": {}}
     return json.dumps(whole | {_KEY: asdict(folder)}, separators=(",", ":"))

@@ -82,7 +82,7 @@ def _listed_keys(folder: DataFolder, keys: Collection[bytes]) -> list[str]:
         return []
     try:
         files = folder.list_files()
-    except (OSError, PackError):
+    except OSError, PackError:
         # The transfer fails with the same error, and reports it.
         return []
     checksums = {hashlib.sha256(key).hexdigest() for key in keys}

@@ -37,7 +37,7 @@ class Receipts:
             receipt = Receipt(**json.loads(self._file(volume, phone).read_bytes()))
             kept = {path: KeptBecause(why) for path, why in receipt.kept.items()}
             return replace(receipt, had={**receipt.had}, kept=kept, unsent={**receipt.unsent})
-        except (AttributeError, OSError, RecursionError, TypeError, ValueError):
+        except AttributeError, OSError, RecursionError, TypeError, ValueError:
             return Receipt()
 
     def phones(self, volume: str) -> list[str]:

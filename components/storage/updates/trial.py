@@ -43,7 +43,7 @@ class _GivenUpError(PhoneError):
 class Trial:
     """The rollouts that take part in an ``attempt``."""
 
-    def __init__(self, attempt: Attempt, trials: "_Trials") -> None:
+    def __init__(self, attempt: Attempt, trials: _Trials) -> None:
         self.attempt, self._trials = attempt, trials
         self.is_open = False
         """Whether the stack may be stopped."""

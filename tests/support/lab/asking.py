@@ -68,7 +68,7 @@ def ready(lab: Lab, phone: str) -> bool:
     try:
         own = lab.on(phone, "docker info --format '{{.Swarm.LocalNodeState}}'").strip()
         listed = lab.on("phone-1", "docker node ls --format '{{.Hostname}} {{.Status}}'")
-    except (AssertionError, subprocess.TimeoutExpired):
+    except AssertionError, subprocess.TimeoutExpired:
         return False
     return own == "active" and f"{phone} Ready" in listed.splitlines()
 

@@ -371,7 +371,7 @@ def command_lines(lab: Lab) -> Iterator[set[str]]:
                         known.add((pid, line))
                         if is_ours(Path("/proc", pid)):
                             seen.add(line.replace(b"\0", b" ").decode())
-                except (OSError, UnicodeDecodeError):
+                except OSError, UnicodeDecodeError:
                     continue
             stop.wait(0.05)
 

@@ -63,7 +63,7 @@ def version(port=PORT):
     """The version that answers; None if none does."""
     try:
         answer = http(port, "/")[1]
-    except (OSError, HTTPException):
+    except OSError, HTTPException:
         return None
     # A task that stops may cut its answer off, which then is no JSON.
     return answer["version"] if isinstance(answer, dict) else None

@@ -26,7 +26,7 @@ def test_random_text_gives_the_values_of_pyyaml_or_a_yaml_error():
         text = "".join(chance.choices(pieces, k=chance.randint(1, 7)))
         try:
             expected = yaml.load(text, yaml.CSafeLoader)
-        except (yaml.YAMLError, ValueError, LookupError):
+        except yaml.YAMLError, ValueError, LookupError:
             with pytest.raises(YamlError, match=r"^line \d"):
                 load_yaml(text)
         else:

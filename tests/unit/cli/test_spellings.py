@@ -190,7 +190,7 @@ def test_each_command_in_the_manual_is_understood():
     for line in sorted(lines):
         try:
             read(line.replace("$STACK", "school"))
-        except (AssertionError, KeyError, targets.UsageError, subprocess.CalledProcessError):
+        except AssertionError, KeyError, targets.UsageError, subprocess.CalledProcessError:
             wrong.append(line)
     assert wrong == []
 

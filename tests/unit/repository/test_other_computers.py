@@ -11,7 +11,6 @@ from pathlib import Path
 import pytest
 from packaging.requirements import Requirement
 
-
 pytestmark = pytest.mark.integration
 
 
@@ -53,9 +52,7 @@ def downloads(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.mark.slow
 @pytest.mark.parametrize("lock", LOCKS)
 @pytest.mark.parametrize("computer", COMPUTERS)
-def test_every_locked_package_has_a_wheel_with_its_hash(
-    tmp_path, downloads, lock, computer
-):
+def test_every_locked_package_has_a_wheel_with_its_hash(tmp_path, downloads, lock, computer):
     """It asks the package registry. Without a wheel, pip would need a compiler."""
     python = sysconfig.get_python_version()
     system, machine, platforms = COMPUTERS[computer]

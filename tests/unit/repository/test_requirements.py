@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 import re
-import sys
 import tomllib
 from collections.abc import Iterator, Mapping
 from functools import cache
 from importlib.metadata import PackageNotFoundError, requires
-from itertools import product
 from pathlib import Path
 from typing import Any
 

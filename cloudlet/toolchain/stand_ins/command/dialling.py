@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import paramiko
 from paramiko.ssh_exception import IncompatiblePeer
@@ -27,8 +27,6 @@ _AUTH_TIMEOUT_SECONDS: Final = 30.0
 _KEEPALIVE_SECONDS: Final = 15
 # Drops the connection to a phone that has left the wifi. A change of networks takes less time.
 _LOST_MILLISECONDS: Final = 90_000
-
-T = TypeVar("T")
 
 
 class DialError(Exception):
@@ -89,7 +87,7 @@ def dial(
         raise DialError(f"proxy: {error}") from None
 
 
-def retry(
+def retry[T](
     what: str,
     connection: SshConnection,
     cancellation: Cancellation,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Callable
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 import grpc
 from google.protobuf import empty_pb2
@@ -37,10 +37,8 @@ NAME: Final = "pulumi-resource-docker"
 _GET_NETWORK: Final = "docker:index/getNetwork:getNetwork"
 _MODES: Final = {0: "propose", 1: "enforce", 2: "disable"}
 
-_Method = TypeVar("_Method", bound=Callable[..., Any])
 
-
-def _reporting_errors(method: _Method) -> _Method:
+def _reporting_errors[Method: Callable[..., Any]](method: Method) -> Method:
     """Decorates a gRPC method, so that its exceptions reach Pulumi as one readable sentence, and
     its requests to Docker end with the call."""
 
@@ -57,7 +55,7 @@ def _reporting_errors(method: _Method) -> _Method:
             kind = type(error).__name__
             answers.abort(context, f"the stand-in docker plugin failed in {where} ({kind})")
 
-    return cast("_Method", answer)
+    return cast("Method", answer)
 
 
 def _managers(credentials: dict[str, Values]) -> dict[str, Manager]:

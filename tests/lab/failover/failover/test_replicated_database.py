@@ -47,7 +47,7 @@ class Customer:
         while not self.stop.wait(0.1):
             try:
                 self.order()
-            except (OSError, urllib.error.URLError):
+            except OSError, urllib.error.URLError:
                 continue
 
 

@@ -55,7 +55,10 @@ def test_broken_and_stopped_services_cause_no_repair_and_an_idle_lab_writes_litt
     half = IDLE_SECONDS // 2
     start = {phone: costs(web, phone) for phone in PHONES}
     time.sleep(half)
-    spent = {phone: [*map(operator.sub, costs(web, phone), start[phone])] for phone in PHONES}
+    spent = {
+        phone: [*map(operator.sub, costs(web, phone), start[phone], strict=True)]
+        for phone in PHONES
+    }
     print(f"full checks, bytes of Docker's log and ticks in {half} s: {spent}", flush=True)
     web.on(
         "phone-1", f"{create} --name crashes --restart-delay 20s busybox:1 sh -c 'sleep 9; false'"

@@ -92,7 +92,7 @@ def is_back(lab, phone, old_task):
     try:
         has_new_task = calm_task(lab, phone) not in ("", old_task)
         return has_new_task and ready(lab, phone) and is_full(lab, phone)
-    except (AssertionError, subprocess.TimeoutExpired):
+    except AssertionError, subprocess.TimeoutExpired:
         return False
 
 

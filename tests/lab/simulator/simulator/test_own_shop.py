@@ -74,7 +74,7 @@ class Containers:
         try:
             with ask(f"{self._at(counter, 5002)}/orders", order, {"Order-Id": str(uuid.uuid4())}):
                 return True
-        except (OperationError, subprocess.CalledProcessError):
+        except OperationError, subprocess.CalledProcessError:
             return False
 
     def waiting(self, broker: str) -> int:
@@ -82,7 +82,7 @@ class Containers:
         try:
             page = Shop(api="", broker=self._at(broker, 15672), login=f"coffee:{PASSWORD}")
             return page.depth().least
-        except (OperationError, subprocess.CalledProcessError):
+        except OperationError, subprocess.CalledProcessError:
             return 0
 
     def _at(self, name: str, port: int) -> str:

@@ -85,7 +85,7 @@ class TestFilesAndEdits:
         before = edited.tasks()
         edited.deploy(step)
         assert unexplained(*edited.specs()) == []
-        by_docker, by_us = map(edits.restarted, before, edited.tasks())
+        by_docker, by_us = map(edits.restarted, before, edited.tasks(), strict=True)
         assert by_docker
         assert by_us == by_docker
 

@@ -274,7 +274,7 @@ def live(world):
         world.trouble = world.chance.choice((0, 0.02, 0.05, 0.15))
         try:
             outcomes.add(world.command(undo=world.chance.random() < 0.3))
-        except (KilledError, UpdateError):
+        except KilledError, UpdateError:
             world.between_runs()
     world.trouble = 0
     world.switch_on()
