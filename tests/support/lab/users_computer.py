@@ -6,6 +6,7 @@ import json
 import shutil
 import ssl
 import subprocess
+import sys
 import tarfile
 import time
 from contextlib import contextmanager
@@ -91,6 +92,7 @@ def started():
     try:
         computer = Computer(docker)
         docker.run("cp", str(current_layout().cache / "registry"), f"{CONTAINER}:/srv/registry")
+        _lend_python(computer)
         authorities = ssl.get_default_verify_paths().cafile or "/etc/ssl/certs/ca-certificates.crt"
         computer.write("/srv/outer.crt", Path(authorities).read_bytes())
         for address, data in _downloads(docker.architecture()):
@@ -101,6 +103,22 @@ def started():
         yield computer
     finally:
         docker.try_run("rm", "--force", "--volumes", CONTAINER)
+
+
+def _lend_python(computer):
+    """Debian has no Python that is new enough, so the computer gets a copy of the tests' own."""
+    home = Path(sys.base_prefix).resolve()
+    assert home != Path("/usr"), (
+        "this part needs a Python in a folder of its own, as uv installs it"
+    )
+    computer.as_root(f"mkdir -p {home.parent}; chmod a+x {' '.join(map(str, home.parents))}")
+    computer.docker.run("cp", str(home), f"{CONTAINER}:{home}")
+    # It must trust the authority that boot.sh adds.
+    authorities = Path(ssl.get_default_verify_paths().openssl_cafile)
+    computer.as_root(
+        f"ln -s {home}/bin/python3.15 /usr/local/bin/; mkdir -p {authorities.parent}; "
+        f"ln -sf /etc/ssl/certs/ca-certificates.crt {authorities}"
+    )
 
 
 def _downloads(architecture):

@@ -90,7 +90,7 @@ def test_without_sudo_make_up_builds_nothing_and_names_preview(computer, first_u
 def test_without_sudo_the_documented_pip_install_and_pytest_pass(computer, first_up):
     page = (ROOT / "tests/README.md").read_text()
     (install,) = re.findall(r"^pip install .*", page, re.MULTILINE)
-    fresh = "rm -rf .venv .cloudlet && python3 -m venv ~/fresh && export PATH=~/fresh/bin"
+    fresh = "rm -rf .venv .cloudlet && python3.15 -m venv ~/fresh && export PATH=~/fresh/bin"
     computer.type(f"{fresh} && {install} && pytest -q", "guest").ok()
 
 

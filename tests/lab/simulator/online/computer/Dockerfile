@@ -1,4 +1,4 @@
-# A user's computer, without Docker, Go and python3-venv. `owner` may use sudo, and `guest` may not.
+# A user's computer, without Docker and Go. Its python3 is too old for cloudlet. `owner` may use sudo, and `guest` may not.
 ARG BASE=debian:trixie-slim
 FROM ${BASE}
 RUN printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d && chmod +x /usr/sbin/policy-rc.d \
