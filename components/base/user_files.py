@@ -6,7 +6,8 @@ stack of a parser. No real file comes near the limits. docs/reference/settings.m
 
 import errno
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Generator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -98,13 +99,25 @@ def check_yaml_syntax(content: bytes) -> None:
     Raises PyYAML's errors, or :class:`YamlLimitError`.
     """
     parser, depth = _CLoader(content), 0
-    while parser.check_event():
-        event: Any = parser.get_event()
-        mark = event.start_mark
-        depth += isinstance(event, yaml.CollectionStartEvent)
-        depth -= isinstance(event, yaml.CollectionEndEvent)
-        if depth > MAX_DEPTH:
-            raise YamlLimitError(position(mark) + _TOO_DEEP)
+    with naming_depth_limit():
+        while parser.check_event():
+            event: Any = parser.get_event()
+            mark = event.start_mark
+            depth += isinstance(event, yaml.CollectionStartEvent)
+            depth -= isinstance(event, yaml.CollectionEndEvent)
+            if depth > MAX_DEPTH:
+                raise YamlLimitError(position(mark) + _TOO_DEEP)
+
+
+@contextmanager
+def naming_depth_limit() -> Generator[None]:
+    """Reports libyaml's own, higher limit like ours. It reads ahead, and so may stop first."""
+    try:
+        yield
+    except yaml.MarkedYAMLError as error:
+        if error.problem == "exceeded maximum nesting depth":
+            raise YamlLimitError(position(error.problem_mark) + _TOO_DEEP) from None
+        raise
 
 
 def position(mark: yaml.Mark | None) -> str:
@@ -206,7 +219,8 @@ class LimitedLoader(_Composer, _CLoader):
 
 def _parse(content: str | bytes, read: Callable[[LimitedLoader], Any]) -> Any:
     try:
-        return read(LimitedLoader(content))
+        with naming_depth_limit():
+            return read(LimitedLoader(content))
     except yaml.MarkedYAMLError as error:
         text = content if isinstance(content, str) else decoded(content, "replace")
         mark, what = explain(error, text)

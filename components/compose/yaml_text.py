@@ -14,7 +14,7 @@ from typing import Any, cast
 
 import yaml
 
-from components.base.user_files import LimitedLoader, YamlLimitError, position
+from components.base.user_files import LimitedLoader, YamlLimitError, naming_depth_limit, position
 from components.base.yaml_mistakes import explain
 
 from .report import ComposeError, one_line, use_compose
@@ -110,7 +110,8 @@ def _error(source: str, what: str, mark: yaml.Mark | None = None) -> ComposeErro
 def _explained(text: str, source: str) -> Generator[None]:
     """Turns the errors of parsing ``text`` into ComposeError."""
     try:
-        yield
+        with naming_depth_limit():
+            yield
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark
         if mark and (why := cause(text, mark.line)):

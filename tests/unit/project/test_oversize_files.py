@@ -28,7 +28,11 @@ ALIASES = "a0: &a0 [x]\n" + "".join(
 )
 OVERSIZE = {
     "aliases": (ALIASES, "line 6, column 40: more than 100000 values"),
-    "nesting": ("\na: " + "[" * 5000 + "]" * 5000, "line 2, column 104: nested more than 100 deep"),
+    "nesting": ("\na: " + "[" * 500 + "]" * 500, "line 2, column 104: nested more than 100 deep"),
+    "nesting beyond libyaml's limit": (
+        "\na: " + "[" * 5000 + "]" * 5000,
+        "line 2, column 1003: nested more than 100 deep",
+    ),
     "long alias": (
         f"a: &a {'x' * 100_000}\nb: [{'*a, ' * 200}]",
         r"line 2, column \d+: more than 16 MiB of text",

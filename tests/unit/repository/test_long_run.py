@@ -27,7 +27,7 @@ echo "${last##*/}" >>.cloudlet/ran
 """
 FILES = {
     ".gitignore": ".cloudlet\n.venv\n",
-    "code.py": "",
+    "source.py": "",
     "tests/unit/test_it.py": "",
     "docs/page.md": "",
     "docs/Pulumi.schema.json": "",
@@ -237,7 +237,7 @@ def test_no_two_parts_of_this_checkout_have_one_name_and_each_lab_test_is_in_a_p
         ("docs/page.md", ["unit", "manual"]),
         ("README.md", ["unit", "manual"]),
         ("docs/Pulumi.schema.json", ALL),
-        ("code.py", ALL),
+        ("source.py", ALL),
         ("new.py", ALL),
         (".cloudlet/test-long.json", ALL),
         ("tests/support/lab/new.py", ALL),
@@ -256,7 +256,7 @@ def test_an_edit_repeats_only_the_parts_that_it_can_affect(run, edited, again):
 
 @pytest.mark.integration
 def test_a_part_during_which_the_source_changed_has_no_result(run):
-    Path(".cloudlet/on-swarm").write_text("echo new >code.py")
+    Path(".cloudlet/on-swarm").write_text("echo new >source.py")
     code, _, rows = run()
     assert (code, words(rows)) == (1, ["not run"] * 4)
 
@@ -294,7 +294,7 @@ def test_make_hands_on_the_parts_and_the_command_for_unit_tests(tmp_path):
 
 def commit(year=2020):
     """Commits a new version of the code, and returns its id."""
-    Path("code.py").write_text(str(year))
+    Path("source.py").write_text(str(year))
     git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.org"]
     environment = os.environ | {"GIT_COMMITTER_DATE": f"{year}-01-01T00:00:00Z"}
     for command in (["add", "."], ["commit", "-qm", "edit"]):
@@ -326,7 +326,7 @@ def test_a_pass_says_whether_it_was_on_the_official_plugins(run):
     assert plugins == dict.fromkeys(ALL, "official") | {"power": "stand-ins"}
 
 
-@pytest.mark.parametrize("edited", ["code.py", "new.py"])
+@pytest.mark.parametrize("edited", ["source.py", "new.py"])
 @pytest.mark.integration
 def test_a_pass_of_uncommitted_code_is_no_pass_of_a_commit(run, edited):
     commit()
