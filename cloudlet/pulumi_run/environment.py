@@ -1,6 +1,5 @@
 """Builds the environment variables with which Pulumi runs for a lab."""
 
-import locale
 import os
 import socket
 from collections.abc import Mapping
@@ -114,9 +113,6 @@ def path_without(folder: Path, given: Mapping[str, str]) -> list[str]:
 def _defaults(layout: Layout) -> dict[str, str]:
     # A checkout's Pulumi.yaml names the Python environment. Other projects may have none.
     python = {} if is_checkout(layout.root) else {"PULUMI_PYTHON_CMD": str(layout.python)}
-    # Pulumi passes the configuration in UTF-8, but Python would read it in the locale's encoding.
-    if locale.getencoding().lower() != "utf-8":
-        python["PYTHONUTF8"] = "1"
     return {
         **python,
         "PULUMI_HOME": str(layout.pulumi_home),

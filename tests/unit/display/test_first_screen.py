@@ -68,7 +68,6 @@ def test_each_message_and_each_finished_row_appears_once(tmp_path, messages):
     environment = {
         "PATH": f"{tmp_path}:/usr/bin:/bin",
         "PYTHONPATH": str(ROOT),
-        "PYTHONUTF8": "1",
         "TERM": "xterm",
         "MESSAGES": str(messages),
     }

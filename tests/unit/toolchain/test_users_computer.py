@@ -205,7 +205,6 @@ def test_a_latin1_locale_changes_no_text(latin1):
         return subprocess.check_output(command, cwd=SOURCE, env=latin1 | more, encoding="utf-8")
 
     read = ("-c", "import os; print(ascii(os.environ['PULUMI_CONFIG']))")
-    assert run(*read, PULUMI_CONFIG="ü") == "'\\xc3\\xbc'\n"
-    assert "export PYTHONUTF8=1" in run("-m", "cloudlet", "env")
-    assert run(*read, PULUMI_CONFIG="ü", PYTHONUTF8="1") == "'\\xfc'\n"
+    # Pulumi passes the configuration in UTF-8.
+    assert run(*read, PULUMI_CONFIG="ü") == "'\\xfc'\n"
     assert "…" in run("-c", PRINTING_COMMAND)
