@@ -82,10 +82,7 @@ def back_up(
                     project=project,
                 )
             )
-    by_phone: dict[str, list[str]] = {}
-    for volume in saved:
-        by_phone.setdefault(volume.phone, []).append(volume.name)
-    unsaved.record(lab, by_phone, made.timestamp(), echo)
+    unsaved.record(lab, [(volume.name, volume.phone) for volume in saved], made.timestamp(), echo)
     for line in omitted:
         echo(line)
     return file

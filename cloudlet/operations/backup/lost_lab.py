@@ -4,6 +4,7 @@
 """
 
 from collections.abc import Callable, Collection
+from dataclasses import replace
 from itertools import chain
 from pathlib import Path
 
@@ -36,7 +37,7 @@ from components.remote.swarm_api import delete_node, nodes_by_id, swarm_state
 from components.state import ssh_keys, state_edits
 from components.storage.folders.receipts import Receipts
 
-from . import backup_passwords, newer_data, restore_plan, volume_restore
+from . import backup_passwords, newer_data, restore_plan, unsaved, volume_restore
 from .archive import Backup, OpenedBackup
 from .inspection import LabBeforeRestore, with_host_keys
 
@@ -121,6 +122,8 @@ def _rebuild(
     for phone in sorted({place for *_, place in (*plan.places, *plan.sealed)} - {host.name}):
         _prepare(lab, hosts[phone], echo)
     volume_restore.restore_to_phones(hosts, file, opened.secret, plan, backup.made, echo)
+    restored = [(volume.name, phone) for volume, phone in plan.places]
+    unsaved.record(replace(lab, hosts=hosts), restored, backup.made.timestamp(), echo)
     _restore_swarm(lab, host, backup, echo)
     newer_data.hold(host, older, echo)
     newer_data.unlabel(host, sealed)

@@ -28,12 +28,14 @@ def relies_on_files(lab: LabConfig) -> bool:
 
 
 def record(
-    lab: DeployedLab, saved: Mapping[str, Collection[str]], made: float, echo: Callable[[str], None]
+    lab: DeployedLab, saved: Collection[tuple[str, str]], made: float, echo: Callable[[str], None]
 ) -> None:
-    """Tells each phone which of its volumes a backup file of the Unix time ``made`` has."""
+    """Tells each phone which of its volumes a backup file of the Unix time ``made`` has.
+    ``saved`` has (volume, phone) pairs."""
     if not relies_on_files(lab.configured):
         return
-    for phone, volumes in saved.items():
+    for phone in sorted({phone for _, phone in saved}):
+        volumes = [volume for volume, holder in saved if holder == phone]
         try:
             on_phones.run(lab.hosts[phone], SCRIPT, "mark", str(int(made)), *volumes)
         except PhoneError as error:

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from cloudlet.operations.backup import inspection, lost_lab, restore, restore_plan
+from cloudlet.operations.backup import inspection, lost_lab, restore, restore_plan, unsaved
 from cloudlet.operations.backup.inspection import inspect_lab
 from cloudlet.operations.swarm import recover
 from tests.support.advised import advised, arguments
@@ -124,3 +124,10 @@ def test_the_file_can_be_chosen_over_a_scheduled_backup_from_the_future(lab, req
     monkeypatch.setattr(restore, "inspect_lab", lambda *_: SimpleNamespace(alive=True, known=1))
     lab.follow(refusal, "run `` after that", file=lab.folder / "my backup")
     assert lab.serves() == ("b", 8)
+
+
+def test_a_volume_that_comes_from_a_file_counts_as_saved_in_it(lab, lost, monkeypatch):
+    monkeypatch.setattr(unsaved, "relies_on_files", lambda _: True)
+    lab.type(lost.line)
+    _, saved = lab.machines["b"].fake.succeeds(unsaved.SCRIPT, "list", "app_data").split()
+    assert int(saved) > 0
