@@ -173,7 +173,7 @@ def before_down(stack: PulumiStack, *, yes: bool) -> None:
     raises PhoneError if the lab is locked, or was last deployed from a different Pulumi state."""
     if real_phones.is_disposable(stack):
         return
-    from cloudlet.operations.lifecycle import removals, take_over
+    from cloudlet.operations.lifecycle import removals, take_over, unfinished_down
     from cloudlet.operations.services import foreign_lookup
 
     state = stack.read_state()
@@ -181,8 +181,12 @@ def before_down(stack: PulumiStack, *, yes: bool) -> None:
     question = removals.removed_by_down(stack.name, resources_in(state))
     if not question:
         return
-    foreign = removals.foreign_stacks(foreign_lookup.stacks(stack))
-    if _may_ask(stack, yes=yes):
+    listed = foreign_lookup.stacks(stack)
+    foreign = removals.foreign_stacks(listed)
+    # Nothing brings foreign stacks back, so a script must say yes, too. An interrupted `down` had
+    # that consent, and may have left no manager to ask.
+    may_lose = not unfinished_down.marker(stack).exists() if listed is None else bool(listed)
+    if _may_ask(stack, yes=yes) or (may_lose and not yes):
         confirm("\n".join([question, *foreign]), yes=False)
     elif foreign:
         say("\n".join(foreign))

@@ -1,5 +1,6 @@
 """The commands know what somebody made or changed in Portainer."""
 
+from contextlib import nullcontext
 from dataclasses import replace
 from types import SimpleNamespace
 from unittest.mock import Mock
@@ -195,3 +196,28 @@ def test_down_says_that_it_cannot_name_those_stacks_without_a_manager(monkeypatc
     state = {"deployment": {"resources": [{"type": "cloudlet:index:Phone", "urn": "urn::p1"}]}}
     questions.before_down(SimpleNamespace(name="school", read_state=lambda: state), yes=True)
     assert "cannot ask a manager" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("listed", "is_repeated", "goes_on"),
+    [
+        ([], False, True),
+        (["the service alone"], False, False),
+        (["the service alone"], True, False),
+        (None, False, False),
+        (None, True, True),
+    ],
+)
+def test_a_script_ends_no_foreign_stack_without_yes(
+    monkeypatch, tmp_path, listed, is_repeated, goes_on
+):
+    marker = tmp_path / "down"
+    if is_repeated:
+        marker.touch()
+    monkeypatch.setattr(unfinished_down, "marker", lambda _: marker)
+    monkeypatch.setattr(foreign_lookup, "stacks", lambda _: listed)
+    monkeypatch.setattr(take_over, "refuse_old", lambda _: None)
+    monkeypatch.setattr("sys.stdin.isatty", lambda: False)
+    state = {"deployment": {"resources": [{"type": "cloudlet:index:Phone", "urn": "urn::p1"}]}}
+    with nullcontext() if goes_on else pytest.raises(OperationError, match="YES=1"):
+        questions.before_down(SimpleNamespace(name="school", read_state=lambda: state), yes=False)
