@@ -19,6 +19,7 @@ from cloudlet.operations.prompts import confirm
 from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.operations.swarm import sole_manager, swarm_folder
 from cloudlet.operations.updates import from_backup
+from cloudlet.operations.volumes import mounted
 from components.history import store
 from components.history.record import Result, Source
 from components.phones.admission import apply_passwords
@@ -58,7 +59,7 @@ def restore(
 ) -> None:
     """Restores what the lab has lost, after confirmation. Raises OperationError or PhoneError."""
     stack, backup = lab.stack, opened.backup
-    target = lab.host(backup.phone)
+    target, named = lab.host(backup.phone), _named_volumes(backup, wanted)
     if target.name in remains.unreachable and not remains.alive:
         connect = by_form(
             lab=f"`{hint('adopt', phone=target.name, stack=stack.name)}` connects",
@@ -76,12 +77,29 @@ def restore(
         _install_keys(lab, remains, echo)
         echo("reading the running swarm, which may have changed since the backup")
         stack.refresh()
+        kept = named
     else:
-        _rebuild(lab, opened, remains, wanted, echo, with_images=with_images, yes=yes)
+        plan = _rebuild(lab, opened, remains, wanted, echo, with_images=with_images, yes=yes)
+        kept = named - {volume.name for volume, _ in plan.places}
     echo(
         f"Now run `{hint('up', stack=stack.name)}`: it prepares the phones and joins them to the "
         "swarm"
     )
+    if kept:
+        echo(
+            f"Not restored yet: {', '.join(sorted(kept))}. After that `up`, "
+            f"`{_replace_hint(opened.file, kept)}` puts the file's data there"
+        )
+
+
+def _named_volumes(backup: Backup, wanted: str) -> set[str]:
+    """Returns the volumes whose data the user has explicitly asked to replace."""
+    known = {volume.name: volume.stack for volume in backup.volumes}
+    return mounted.select_volumes(wanted, known) if wanted and known else set()
+
+
+def _replace_hint(file: Path, volumes: Collection[str]) -> str:
+    return hint("restore", file=str(file), volumes=",".join(sorted(volumes)))
 
 
 def _rebuild(
@@ -93,13 +111,21 @@ def _rebuild(
     *,
     with_images: bool,
     yes: bool,
-) -> None:
+) -> restore_plan.RestorePlan:
     """Restores the state, the volumes and the swarm of a lab that no longer runs."""
     file, backup = opened.file, opened.backup
     hosts = with_host_keys(lab.hosts, remains.new_keys)
     host = hosts[backup.phone]
     scan = restore_plan.scan_phones(lab, backup, remains.shown, remains.blank)
     plan = restore_plan.plan(lab, backup, wanted, scan)
+    named, restored = _named_volumes(backup, wanted), {volume.name for volume, _ in plan.places}
+    # After `down`, the state is empty, and `up` starts the lab of today, not that of the backup.
+    if not remains.known and (kept := sorted(filter(scan.holders, named - restored))):
+        raise OperationError(
+            f"the lab is not up, and its phones still have {', '.join(kept)}, so nothing was "
+            f"restored. Run `{hint('up')}`, and then `{_replace_hint(file, named)}`. If the lab "
+            f"is lost, begin with `{hint('restore', file=str(file))}`"
+        )
     older = newer_data.check(backup, file, plan, scan, hosts)
     to_lock, notes = _about_images(lab, backup, file, plan, with_images=with_images)
     notes += newer_data.warnings(older)
@@ -122,12 +148,13 @@ def _rebuild(
     for phone in sorted({place for *_, place in (*plan.places, *plan.sealed)} - {host.name}):
         _prepare(lab, hosts[phone], echo)
     volume_restore.restore_to_phones(hosts, file, opened.secret, plan, backup.made, echo)
-    restored = [(volume.name, phone) for volume, phone in plan.places]
-    unsaved.record(replace(lab, hosts=hosts), restored, backup.made.timestamp(), echo)
+    saved = [(volume.name, phone) for volume, phone in plan.places]
+    unsaved.record(replace(lab, hosts=hosts), saved, backup.made.timestamp(), echo)
     _restore_swarm(lab, host, backup, echo)
     newer_data.hold(host, older, echo)
     newer_data.unlabel(host, sealed)
     _remove_replaced(host, remains.new_keys.keys() - {host.name}, echo)
+    return plan
 
 
 def _restore_state(

@@ -5,6 +5,7 @@ Of `adopt`, `docker swarm leave` and the start of a swarm, only the effects are 
 
 import copy
 import time
+from dataclasses import replace
 from pkgutil import resolve_name
 from types import SimpleNamespace
 
@@ -131,3 +132,25 @@ def test_a_volume_that_comes_from_a_file_counts_as_saved_in_it(lab, lost, monkey
     lab.type(lost.line)
     _, saved = lab.machines["b"].fake.succeeds(unsaved.SCRIPT, "list", "app_data").split()
     assert int(saved) > 0
+
+
+def with_its_volume(lab, request, monkeypatch, *, resources):
+    """The swarm is gone, but not the volume. Pulumi's state has so many ``resources``."""
+    monkeypatch.setattr(lab, "lose", lambda: None)
+    line = request.getfixturevalue("lost").line
+    monkeypatch.setattr(
+        restore, "inspect_lab", lambda *asked: replace(inspect_lab(*asked), known=resources)
+    )
+    return f"{line} APP=app"
+
+
+def test_a_lab_that_is_down_is_not_rebuilt_to_restore_one_application(lab, request, monkeypatch):
+    refusal = lab.refuses(with_its_volume(lab, request, monkeypatch, resources=0))
+    assert "Run `make up" in refusal
+    assert "VOLUMES=app_data" in refusal
+    assert not lab.swarm
+
+
+def test_a_rebuilt_lab_says_how_to_replace_the_data_that_it_kept(lab, request, monkeypatch):
+    said = lab.type(with_its_volume(lab, request, monkeypatch, resources=9))
+    assert "VOLUMES=app_data" in said.partition("Now run")[2]
