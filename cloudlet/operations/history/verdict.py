@@ -29,6 +29,8 @@ def what_runs(history: History) -> str:
         return f"The lab has no record of deployments; the next `{hint('up')}` begins it."
     if source := history.running:
         return f"The lab runs {source}{f': {source.subject}' if source.subject else '.'}"
+    if history.runs[-1].result is Result.RESTORED:
+        return f"The lab runs the swarm of a backup; `{hint('up')}` deploys your files."
     names = defaultdict[Source, list[str]](list)
     for name, source in history.sources.items():
         names[source].append(name)

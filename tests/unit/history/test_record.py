@@ -153,3 +153,8 @@ def test_a_minority_of_the_managers_is_not_taken_for_the_whole_record(monkeypatc
     monkeypatch.setattr(store, "_read", read)
     reading = store.read([Host(name=name, host="", port=1, user="", key_file="") for name in "abc"])
     assert (reading.history.running, not reading.doubt) == (A if is_certain else None, is_certain)
+
+
+def test_a_restored_lab_names_the_backup_and_the_next_step():
+    said = verdict.what_runs(history(run(A), run(Source(), "restored")))
+    assert said.startswith("The lab runs the swarm of a backup; `make up")
