@@ -146,6 +146,8 @@ def _check_lab(target: str, make: MakeCall) -> None:
     if target in TARGETS and target not in ("new-lab", "use"):
         _refuse_lab_as_word_or_lab_variable(target, make)
         _refuse_lab_in_name(target, make)
+    if target in ("up", "preview", "backup", "restore"):
+        _refuse_empty_app(make)
     if target == "clean":
         _refuse_lab_for_clean(make)
     if target in ("remove", "stop", "start"):
@@ -163,6 +165,12 @@ def _require_lab_name(make: MakeCall) -> None:
     if fnmatchcase(make.stack, "Pulumi.*.yaml"):
         name = make.stack.removeprefix("Pulumi.").removesuffix(".yaml")
         raise UsageError(f"STACK is a lab's name, not its file; write STACK={name}")
+
+
+def _refuse_empty_app(make: MakeCall) -> None:
+    """Refuses `make up APP=$name` with an unset shell variable."""
+    if "APP" in make.given and not make.value("APP"):
+        raise UsageError("APP is empty; name a stack, or leave it out for the whole lab")
 
 
 def _refuse_lab_as_word_or_lab_variable(target: str, make: MakeCall) -> None:

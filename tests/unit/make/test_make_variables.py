@@ -204,3 +204,9 @@ def test_a_variable_that_the_target_lacks_gets_one_warning_and_the_command_runs(
         assert main(goal) == 0
         assert sys.argv[1] == goal
     assert capsys.readouterr().err == (warning and f"warning: {warning}\n")
+
+
+@pytest.mark.parametrize("level", ["1", "2"])
+@pytest.mark.parametrize("target", ["up", "preview", "backup", "restore"])
+def test_an_empty_app_does_not_mean_the_whole_lab(target, level):
+    assert "APP is empty" in refusal(f"{target} APP=", level)
