@@ -86,7 +86,7 @@ def settings(name: str, saved: Saved, root: Path) -> LabConfig:
             if phone.password is not None
         },
         battery=_battery(saved),
-        routing=_routing(saved),
+        routing=routing(saved),
         swarm=_swarm(swarms[0].settings if swarms else {}),
     )
     registries = (
@@ -157,7 +157,7 @@ def _phone(host: Host, member: DeployedMember | None, *, is_manager: bool) -> Wr
     )
 
 
-def _routing(saved: Saved) -> Routing:
+def routing(saved: Saved) -> Routing:
     """Returns ``host`` if any phone has it, as the Swarm does."""
     return "host" if any(phone.routing == "host" for phone in PhoneComponent.all(saved)) else "mesh"
 

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 
-from cloudlet.operations import labs, recorded
+from cloudlet.operations import labs, program_lab, recorded
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.compose.identifiers import PROXY_STACKS
@@ -14,6 +14,7 @@ from components.project.hints import hint
 from components.project.own_program import is_own_program
 from components.project.run_limit import Limit
 from components.state import identities
+from components.state.phones import PhoneComponent
 
 from . import events, preview, selection, shared_parts
 from .model import ItemKind, Plan
@@ -45,7 +46,8 @@ def check_names(lab: PulumiStack, names: Sequence[str]) -> Collection[str]:
             "a stack that your program declares in code may need the program's other resources; "
             "leave out its name, or use Pulumi's `--target`"
         )
-    deployed = identities.docker_stacks(lab.resources()).values()
+    saved = lab.resources()
+    deployed = identities.docker_stacks(saved).values()
     known = sorted({*configured.stacks, *deployed} - {*PROXY_STACKS})
     for name in (name for name in names if name not in known):
         if meant := owner(name, known):
@@ -55,6 +57,9 @@ def check_names(lab: PulumiStack, names: Sequence[str]) -> Collection[str]:
         else:
             advice = f"it has {', '.join(known) or 'none'}"
         raise OperationError(f"{lab.file.name} has no stack {name!r}; {advice}")
+    if PhoneComponent.all(saved) and program_lab.routing(saved) != configured.routing:
+        reason = "the edit of routing changes how all stacks publish their ports"
+        raise OperationError(Limit(stacks=names).refusal(reason))
     return configured.stacks
 
 

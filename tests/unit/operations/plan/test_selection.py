@@ -136,3 +136,15 @@ def test_a_wrong_name_or_a_lab_that_is_not_up_starts_no_run(monkeypatch, tmp_pat
     with pytest.raises(OperationError) as refusal:
         limited.prepare(lab, [name])
     assert message in str(refusal.value)
+
+
+@pytest.mark.parametrize(("deployed", "written"), [("mesh", "host"), ("host", "mesh")])
+def test_no_stack_gets_a_routing_that_the_lab_lacks(monkeypatch, deployed, written):
+    phone = {"urn": "p", "type": "cloudlet:index:Phone", "outputs": {"routing": deployed}}
+    lab = SimpleNamespace(name="school", resources=lambda: [phone])
+    configured = SimpleNamespace(stacks=DEPLOYED, program_stacks={}, routing=deployed)
+    monkeypatch.setattr(labs, "configured", lambda _: configured)
+    limited.check_names(lab, ["site"])
+    configured.routing = written
+    with pytest.raises(OperationError, match=r"the edit of routing .*\. Run `make up`"):
+        limited.check_names(lab, ["site"])
