@@ -9,17 +9,19 @@ import shlex
 import sys
 from collections.abc import Callable, Generator
 from contextlib import ExitStack, contextmanager, redirect_stdout, suppress
+from http import HTTPStatus
 from threading import Event, Thread
 
-from cloudlet.operations import prompts
+from cloudlet.operations import labs, prompts
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import RecordedLab
 from cloudlet.operations.phones import ssh_command
 from components.base.polling import poll, wait_until
 from components.compose.identifiers import ONE_OFF_LABEL
+from components.images import registry_login
 from components.project.hints import hint, option_hint
 from components.remote import shell
-from components.remote.engine_api import Engine, engine
+from components.remote.engine_api import Engine, EngineError, auth_headers, engine
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, Session, connect, connection_error
 from components.remote.swarm_api import force_update, update_spec
@@ -64,6 +66,7 @@ def run(
         if place.stops_service and not yes:
             _confirm(place, snapshot, job_runs.time_of(client))
     host, carrier = lab.hosts[place.phone], one_off.name_for(service.name, secrets.token_hex(3))
+    login = _login(lab, host, place.spec["TaskTemplate"]["ContainerSpec"]["Image"])
     with ExitStack() as stack:
         phone = stack.enter_context(connect(host))
         busybox = run_script(phone, _SCRIPT, "busybox_files", root=False).splitlines()
@@ -73,7 +76,7 @@ def run(
         stack.enter_context(_lease(session, remover, shell.script(_SCRIPT)))
         stack.callback(_remove, lab, host, spec, echo)
         with engine(manager) as client:
-            client.post("/services/create", spec)
+            client.post("/services/create", spec, headers=auth_headers(login))
             container = _await_start(client, carrier, place, echo)
         attach = shlex.join(["docker", "attach", "--sig-proxy=false", container])
         stack.enter_context(_lease(phone, attach))
@@ -91,6 +94,27 @@ def run(
             terminal=terminal,
         )
         return ssh_command.run_attached(host, line, terminal=terminal)
+
+
+def _login(lab: RecordedLab, host: Host, image: str) -> str:
+    """Returns the header with which the phone pulls the image; empty if it needs none. Swarm does
+    not reveal a service's login, so it comes from the lab's file, which needs the passphrase."""
+    registry = registry_login.host_of(image)
+    if registry not in lab.configured.logins or _has_image(host, image):
+        return ""
+    login = labs.configured(lab.stack).logins[registry]
+    return registry_login.header(registry, login.username, login.password.get_secret_value())
+
+
+def _has_image(host: Host, image: str) -> bool:
+    try:
+        with engine(host) as client:
+            client.get(f"/images/{image}/json")
+    except EngineError as error:
+        if error.status != HTTPStatus.NOT_FOUND:
+            raise
+        return False
+    return True
 
 
 def _confirm(place: Place, snapshot: running.SwarmSnapshot, now: float) -> None:

@@ -5,20 +5,27 @@ from __future__ import annotations
 import os
 import shlex
 import subprocess
+from contextlib import nullcontext
+from dataclasses import replace
 from typing import Any
 from unittest.mock import Mock
 
 import pytest
+from pydantic import SecretStr
 
 from cloudlet import cli
 from cloudlet.cli import prepare
 from cloudlet.make.targets import MakeCall, command
+from cloudlet.operations import labs
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import RecordedLab
 from cloudlet.operations.monitoring import service_problems
 from cloudlet.operations.recorded import RecordedState
 from cloudlet.operations.services import foreign, one_off_place, run_one_off, running
 from components.compose.identifiers import NOWHERE, ONE_WRITER_LABEL, OWNER_STOPPED_LABEL
+from components.config import RegistryLogin
+from components.images import registry_login
+from components.remote.engine_api import EngineError
 from components.remote.ssh import PhoneError
 from components.services import carriers, one_off, sending
 from components.services.holds import Hold
@@ -245,3 +252,38 @@ def test_a_stopped_job_without_a_command_is_still_refused(monkeypatch, tmp_path,
 def test_variables_in_the_environment_do_not_change_the_run_of_a_job() -> None:
     variables = {"SERVICE": "tidy", "PHONE": "p", "FROM_MAKE_CMD": "id", "FROM_MAKE_STACK": "lab"}
     assert command("run", MakeCall(variables)) == ["run", "--stack", "lab", "tidy"]
+
+
+@pytest.mark.parametrize(
+    ("image", "has_image", "login"),
+    [
+        ("ghcr.io/anna/db:1", False, ("anna", "token")),
+        ("ghcr.io/anna/db:1", True, None),
+        ("postgres:18", False, None),
+    ],
+)
+def test_only_a_phone_that_lacks_a_private_image_costs_the_passphrase(
+    monkeypatch, tmp_path, image, has_image, login
+) -> None:
+    def with_password(password: str) -> Any:
+        known = RegistryLogin(username="anna", password=SecretStr(password))
+        return replace(sample.configured, logins={"ghcr.io": known})
+
+    sample, db = lab(tmp_path, {"phone-1": "manager", "phone-2": "worker"}), database(Image=image)
+    reach = RecordedLab(
+        **vars(replace(sample, configured=with_password("hidden"))), recorded=RecordedState()
+    )
+    docker = Mock(post=Mock(side_effect=PhoneError("created")))
+    docker.get.side_effect = None if has_image else EngineError("phone-2", 404, "no such image")
+    monkeypatch.setattr(labs, "configured", decrypt := Mock(return_value=with_password("token")))
+    monkeypatch.setattr(running, "read_from", lambda *_: swarm([db], [task(db, 2)]))
+    monkeypatch.setattr(carriers, "sweep", Mock())
+    monkeypatch.setattr(run_one_off, "engine", lambda _: nullcontext(docker))
+    monkeypatch.setattr(run_one_off, "run_script", lambda *_, **__: "/bin/busybox")
+    for name in ("connect", "_lease", "_remove"):
+        monkeypatch.setattr(run_one_off, name, lambda *_: nullcontext())
+    with pytest.raises(PhoneError, match="created"):
+        run_one_off.run(reach, "shop_db", OneOff(read_only=True), print, terminal=False, yes=True)
+    headers = docker.post.call_args.kwargs.get("headers", {})
+    assert registry_login.read(headers.get("X-Registry-Auth", "")) == login
+    assert decrypt.called == bool(login)
