@@ -3,17 +3,20 @@
 The phones record when a backup file got each volume, so that every computer gives the same answer.
 """
 
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 
 from cloudlet.operations.labs import DeployedLab, RecordedLab
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.volumes import conflicts
 from components.base.durations import format_duration
+from components.compose.storage import leaves_volume
 from components.config import LabConfig
 from components.project.hints import hint
 from components.project.program_terms import setting_name
 from components.remote.parallel import query_reachable
 from components.remote.ssh import Host, PhoneError
+from components.remote.swarm_objects import ServiceObject
+from components.services.one_off import written_data
 from components.storage.volumes import on_phones
 
 SCRIPT = "saved_volumes.sh"
@@ -75,3 +78,17 @@ def problems(lab: LabConfig, saved: Mapping[str, int], now: float) -> Iterator[P
         f"so this data is lost with its phone; `{hint('backup')}` saves it in a file. {by_phones}. "
         f"If the data needs no backup, write {setting_name('cloudlet:backup: false')}",
     )
+
+
+def bind_mounts(lab: LabConfig, services: Iterable[ServiceObject]) -> Iterator[str]:
+    """Yields a note for each folder of a phone in which a service keeps data. It is no problem,
+    because the user may back it up in a different way."""
+    if lab.declines_backup:
+        return
+    for spec in (service["Spec"] for service in services):
+        paths = [mount.get("Source", "") for mount in written_data(spec) if mount["Type"] == "bind"]
+        if paths and not leaves_volume(spec.get("Labels") or {}):
+            yield (
+                f"no backup has {' or '.join(paths)}, a bind mount of {spec['Name']}; copy those "
+                "files yourself, or keep them in a volume"
+            )

@@ -338,6 +338,9 @@ def notes(seen: HealthReport) -> list[str]:
         *(comparison.message() for comparison in seen.compared if not comparison.newer),
         *foreign.old_fillers(seen.running or running.NOTHING, seen.recorded),
         *seen.folder_notes,
+        *unsaved.bind_mounts(
+            seen.lab.configured, (seen.running or running.NOTHING).service_objects
+        ),
         *backup_status.with_unknown_password(seen.recorded.resources),
         *backup_status.shrink_warnings(seen.copied, time.time()),
         *(
