@@ -7,7 +7,7 @@ import click
 
 from cloudlet.operations.errors import OperationError
 from components.project.folder import lab_folder
-from components.project.hints import option_hint
+from components.project.hints import hint, option_hint
 
 from . import completers, daily_options
 
@@ -19,12 +19,29 @@ def _check(context: click.Context, _parameter: click.Parameter, words: tuple[str
     if not all(names([word]) for word in words):
         raise click.UsageError("APP is empty; name a stack, or leave it out for the whole lab")
     for name in names(words):
-        if "/" in name or name.endswith(".age"):
-            raise click.UsageError(f"APP is the name of a stack, not a file such as {name}")
+        if _is_file(name):
+            raise click.UsageError(
+                f"APP is the name of a stack, not a file such as {name}"
+                + _advice(context, name, words)
+            )
         is_lab = (lab_folder() / f"Pulumi.{name}.yaml").exists()
         if is_lab and name not in (daily_options.lab_settings(context).get("stacks") or ()):
             raise click.UsageError(f"to choose the lab, write {option_hint('stack', name)}")
     return words
+
+
+def _is_file(word: str) -> bool:
+    return "/" in word or word.endswith(".age")
+
+
+def _advice(context: click.Context, file: str, words: Sequence[str]) -> str:
+    """Returns the right form for a command that takes a file. `restore` has taken its first word
+    for that file."""
+    if context.info_name not in ("backup", "restore"):
+        return ""
+    first = context.params["file"] if context.info_name == "restore" else ""
+    apps = ",".join(word for word in names([first, *words]) if not _is_file(word))
+    return f"; write `{hint(context.info_name, file=file, app=apps)}`"
 
 
 argument = click.argument("app", nargs=-1, callback=_check, shell_complete=completers.stacks)

@@ -6,6 +6,7 @@ import pytest
 
 from cloudlet import cli
 from cloudlet.cli.commands import restore
+from components.project.hints import hint
 
 
 @pytest.fixture
@@ -64,3 +65,16 @@ def test_a_file_in_the_place_of_the_application_is_refused(restored, capsys, typ
 def test_an_option_for_an_application_that_waits_is_refused(restored, capsys, option):
     assert cli.main(["up", "wiki", *option.split()]) == 1
     assert "but this command deploys only wiki" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("typed", "variables"),
+    [
+        ("backup x.age", {"file": "x.age"}),
+        ("backup notes x.age", {"file": "x.age", "app": "notes"}),
+        ("restore notes x.age", {"file": "x.age", "app": "notes"}),
+    ],
+)
+def test_the_refusal_of_a_file_has_the_line_that_works(restored, capsys, typed, variables):
+    assert cli.main(typed.split())
+    assert f"`{hint(typed.split()[0], **variables)}`" in " ".join(capsys.readouterr().err.split())
