@@ -41,6 +41,10 @@ class AgeError(CloudletError):
     """The passphrase is wrong, or the file is damaged or incomplete."""
 
 
+class PayloadError(AgeError):
+    """The passphrase has opened the header, but the rest is damaged or incomplete."""
+
+
 class AgeWriter:
     """Encrypts what is written into ``file``. Only :meth:`finish` makes the file complete."""
 
@@ -95,7 +99,7 @@ def _decrypted(file: BinaryIO, cipher: ChaCha20Poly1305) -> Iterator[bytes]:
         try:
             yield cipher.decrypt(_chunk_nonce(count, last=not following), chunk, None)
         except InvalidTag:
-            raise AgeError from None
+            raise PayloadError from None
         if not following:
             return
 

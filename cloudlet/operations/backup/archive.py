@@ -293,6 +293,11 @@ def _members(file: Path, secret: Callable[[], str]) -> Iterator[tuple[str, Itera
                 # Read to the end: only the last chunk's mark shows that the file is complete.
                 while packed.read(_PIECE):
                     pass
+    except age_file.PayloadError:
+        raise OperationError(
+            f"{file} cannot be opened: the passphrase is right, but the file is damaged or "
+            "incomplete; copy it again, or use a different backup"
+        ) from None
     except age_file.AgeError:
         raise OperationError(
             f"{file} cannot be opened: the passphrase is wrong, or the file is damaged"

@@ -305,3 +305,11 @@ def test_a_restore_derives_its_key_once_and_no_other_passphrase_gets_it(tmp_path
     assert scrypt.call_count == 1
     with pytest.raises(OperationError, match="the passphrase is wrong"):
         archive.read(file, lambda: "y")
+
+
+def test_a_truncated_file_does_not_cast_doubt_on_the_right_passphrase(tmp_path: Path) -> None:
+    file = tmp_path / "backup"
+    with_files(file, [b"data"])
+    file.write_bytes(file.read_bytes()[:-20])
+    with pytest.raises(OperationError, match="passphrase is right, but the file is damaged"):
+        archive.read(file, lambda: "x")
