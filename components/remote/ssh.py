@@ -145,8 +145,8 @@ def _authenticate(host: Host, password: str | None) -> Session:
             if password is None:
                 raise AuthenticationError(
                     f"{host.name}: {host.user}@{host.host} does not accept the key "
-                    f"{host.key_file}; set {setting_name('cloudlet:password')}, which cloudlet "
-                    "needs for first contact"
+                    f"{host.key_file}; `{hint('up')}` installs it, and needs "
+                    f"{setting_name('cloudlet:password')} for that first contact"
                 )
             if not transport.is_active():
                 transport.close()

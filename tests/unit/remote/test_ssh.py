@@ -65,7 +65,7 @@ def test_a_refused_key_asks_for_the_password_to_be_configured(
 ) -> None:
     with (
         phone(key=server_key) as served,
-        pytest.raises(AuthenticationError, match="set cloudlet:"),
+        pytest.raises(AuthenticationError, match=r"`make up.*` installs it, and needs cloudlet:"),
     ):
         with ssh.connect(replace(host, port=served.port)):
             pass
