@@ -308,10 +308,11 @@ def problems(seen: HealthReport) -> list[Problem]:
     found = [problem for check in CHECKS for problem in check(seen)]
     if seen.recorded.outputs:
         return found
-    # No phone accepts the lab's key before `up` or after `down`. Otherwise the lab may run, and
+    # No phone is in a swarm before `up` or after `down`. Otherwise the lab may run, and
     # only this computer lacks its state.
     cause = Problem(kind="not-up", subject="", message=not_up(seen.lab.stack.name))
-    return [cause, *found] if seen.cluster.surveys else [cause]
+    may_run = any(survey.swarm.node_id for survey in seen.cluster.surveys.values())
+    return [cause, *found] if may_run else [cause]
 
 
 def notes(seen: HealthReport) -> list[str]:

@@ -300,3 +300,18 @@ def test_a_server_is_not_told_where_to_listen_while_its_own_database_is_down(
     assert ("must listen" in text) is (database == "wiki_db")
     assert ("restart SERVICE=shop_web" in text) is (database == "wiki_db")
     assert (f"first solve the problem of {database}" in text) is (database == "shop_db")
+
+
+def test_phones_that_down_has_left_are_no_further_problem(tmp_path: Path) -> None:
+    alone = replace(seen("phone-1").swarm, state="inactive", node_id="")
+    phones = {name: seen(name, swarm=alone) for name in ("phone-1", "phone-2")}
+    looked = HealthReport(
+        lab=lab_of(tmp_path, {"phone-1": "manager", "phone-2": "worker"}),
+        recorded=RecordedState(),
+        cluster=ClusterStatus(phones=phones, nodes=None, no_nodes="no manager answers"),
+        running=None,
+        reports={},
+        pages={},
+        copied=[],
+    )
+    assert [problem.kind for problem in health.problems(looked)] == ["not-up"]
