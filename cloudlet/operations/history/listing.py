@@ -73,6 +73,13 @@ def steps_back(history: History, entry: str) -> Iterator[str]:
     """Yields the steps to the files of the run with this id. Raises OperationError if it has none
     that git could bring back."""
     found = [run for run in history.runs if run.is_listed and run.id.startswith(entry)]
+    of_commit = [run for run in entries(history, "") if run.source.commit.startswith(entry)]
+    if of_commit and not found:
+        best = max(of_commit, key=lambda run: (run.source.is_commit, run.result is Result.DEPLOYED))
+        raise OperationError(
+            f"{entry} is a commit, not the id of an entry; for its entry, write "
+            f"`{hint('history', back=best.id[:_ID_LENGTH])}`"
+        )
     if len(found) != 1:
         raise OperationError(
             f"{entry!r} is not the id of one entry; `{hint('history')}` lists them"

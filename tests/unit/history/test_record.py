@@ -158,3 +158,9 @@ def test_a_minority_of_the_managers_is_not_taken_for_the_whole_record(monkeypatc
 def test_a_restored_lab_names_the_backup_and_the_next_step():
     said = verdict.what_runs(history(run(A), run(Source(), "restored")))
     assert said.startswith("The lab runs the swarm of a backup; `make up")
+
+
+def test_a_commit_in_the_place_of_an_id_gets_its_newest_deployed_entry():
+    record = history(run(A), run(B), run(A), run(A, "failed"))
+    with pytest.raises(OperationError, match=r"is a commit.*`make history BACK=000003"):
+        list(listing.steps_back(record, "aaaaaaaa"))
