@@ -32,6 +32,7 @@ from components.storage.volumes.scan_model import Copy
 
 from . import on_computer, place
 from .arguments import CopyRequest
+from .container_paths import NoSuchPathError, explained
 from .plan import ROOT_USER, CopyPlan, compare, owner_for
 
 _MB = 1024 * 1024
@@ -55,7 +56,8 @@ def copy_files(
             on_computer.resolved(request.local).stat()
     elif request.volume.endswith(kept_files.SUFFIX):
         request, phone = only_kept(Receipts(lab_folder(), lab.stack.name), request, phone)
-    location = place.find(lab, request, phone)
+    with explained(lab, request, OperationError):
+        location = place.find(lab, request, phone)
 
     def replace_volume(size: int, stage: Callable[[], None]) -> None:
         stack = on_phones.stack_of(location.host, request.volume)
@@ -64,7 +66,7 @@ def copy_files(
         )
         in_place.replace_contents(lab, [target], stage, echo, stops_first=True, yes=yes)
 
-    with connect(location.host) as session:
+    with explained(lab, request, NoSuchPathError), connect(location.host) as session:
         FileCopy(
             session=session,
             request=request,
@@ -274,7 +276,7 @@ class FileCopy:
             name: tree[name] for name in tree if name != KEEP_FILE and (name in only or not only)
         }
         if path not in tree:
-            raise OperationError(f"{self.request.volume} has no file or folder /{shown(path)}")
+            raise NoSuchPathError(f"{self.request.volume} has no file or folder /{shown(path)}")
         if tree[path].is_folder:
             start = f"{path}/" if path else ""
             below = (name for name in tree if name and name.startswith(start))

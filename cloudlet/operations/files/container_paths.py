@@ -1,0 +1,56 @@
+"""Explains an argument of `cp` that has a container's path, as for ``docker cp``."""
+
+from collections.abc import Generator, Iterable
+from contextlib import contextmanager
+from pathlib import PurePosixPath
+
+from cloudlet.operations.errors import OperationError
+from cloudlet.operations.labs import DeployedLab
+from cloudlet.operations.services import running
+from components.remote.swarm_objects import ServiceSpec
+from components.services.specs.disk_marks import mounts_of
+
+from .arguments import CopyRequest
+
+
+class NoSuchPathError(OperationError):
+    """The volume lacks the file or folder to download."""
+
+
+@contextmanager
+def explained(
+    lab: DeployedLab, request: CopyRequest, kind: type[OperationError]
+) -> Generator[None]:
+    """Adds the right argument to an error of this ``kind``, if the request names a service, or a
+    missing path below the volume's mount point."""
+    try:
+        yield
+    except kind as error:
+        try:
+            _, swarm = running.ask_manager(lab.managers)
+        except OperationError:
+            raise error from None
+        specs = (service["Spec"] for service in swarm.service_objects)
+        if meant := _in_volume(request, specs, is_missing=isinstance(error, NoSuchPathError)):
+            raise OperationError(
+                f"{error}\n`cp` takes a volume and a path from its top; write {meant}"
+            ) from None
+        raise
+
+
+def _in_volume(request: CopyRequest, specs: Iterable[ServiceSpec], *, is_missing: bool) -> str:
+    path = PurePosixPath("/", request.path)
+    mounts = [
+        mount
+        for spec in specs
+        for mount in mounts_of(spec)
+        if request.volume == (mount.get("Source") if is_missing else spec["Name"])
+        if mount["Type"] == "volume"
+        and mount.get("Source")
+        and path.is_relative_to(mount["Target"])
+    ]
+    if not mounts:
+        return ""
+    mount = max(mounts, key=lambda mount: len(mount["Target"]))
+    top = mount.get("VolumeOptions", {}).get("Subpath", "")
+    return f"{mount.get('Source')}:{PurePosixPath('/', top, path.relative_to(mount['Target']))}"
