@@ -8,6 +8,9 @@ from cloudlet.cli import daily_options, options, prepare
 from cloudlet.cli.root import Section, command, echo
 from cloudlet.terminal.printing import say
 
+# Docker and shells end with these if they cannot start the program.
+_NOT_STARTED = (126, 127)
+
 
 def _words(line: str) -> list[str]:
     try:
@@ -56,4 +59,7 @@ def run(  # noqa: PLR0913, PLR0917  one for each option
         return 0
     terminal = daily_options.has_terminal(no_tty=no_tty)
     note = partial(say, file=sys.stderr)
-    return run_one_off.run(lab, service, asked, note, terminal=terminal, yes=yes)
+    code = run_one_off.run(lab, service, asked, note, terminal=terminal, yes=yes)
+    if code in _NOT_STARTED and len(cmd) == 1 and " " in cmd[0]:
+        note(f"No shell splits COMMAND; for a shell's line, write: sh -c {shlex.quote(cmd[0])}")
+    return code

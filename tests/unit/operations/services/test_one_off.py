@@ -287,3 +287,16 @@ def test_only_a_phone_that_lacks_a_private_image_costs_the_passphrase(
     headers = docker.post.call_args.kwargs.get("headers", {})
     assert registry_login.read(headers.get("X-Registry-Auth", "")) == login
     assert decrypt.called == bool(login)
+
+
+@pytest.mark.parametrize(
+    ("words", "code", "hints"),
+    [(["ls /bin"], 127, True), (["ls /bin"], 0, False), (["sh", "-c", "lss /bin"], 127, False)],
+)
+def test_a_shells_line_in_the_place_of_a_program_gets_a_hint(
+    monkeypatch, capsys, words, code, hints
+) -> None:
+    monkeypatch.setattr(prepare, "reach", Mock())
+    monkeypatch.setattr(run_one_off, "run", lambda *_, **__: code)
+    assert cli.main(["run", "wiki", *words]) == code
+    assert ("sh -c 'ls /bin'" in capsys.readouterr().err) == hints
