@@ -6,6 +6,7 @@ import json
 import socketserver
 import threading
 from collections.abc import Iterator
+from contextlib import suppress
 from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from types import SimpleNamespace
@@ -67,6 +68,11 @@ class _Handler(BaseHTTPRequestHandler):
     def setup(self) -> None:
         super().setup()
         self.server.connections += 1
+
+    def handle(self) -> None:
+        # The tests of timeouts close the connection before the answer.
+        with suppress(ConnectionError):
+            super().handle()
 
     def _answer(self) -> None:
         length = int(self.headers.get("Content-Length") or 0)
