@@ -3,17 +3,20 @@
 The phones record when a backup file got each volume, so that every computer gives the same answer.
 """
 
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 
 from cloudlet.operations.labs import DeployedLab, RecordedLab
 from cloudlet.operations.problems import Problem
 from cloudlet.operations.volumes import conflicts
 from components.base.durations import format_duration
+from components.compose.storage import leaves_volume
 from components.config import LabConfig
 from components.project.hints import hint
 from components.project.program_terms import setting_name
 from components.remote.parallel import query_reachable
 from components.remote.ssh import Host, PhoneError
+from components.remote.swarm_objects import ServiceObject
+from components.services.one_off import written_data
 from components.storage.volumes import on_phones
 
 SCRIPT = "saved_volumes.sh"
@@ -28,12 +31,14 @@ def relies_on_files(lab: LabConfig) -> bool:
 
 
 def record(
-    lab: DeployedLab, saved: Mapping[str, Collection[str]], made: float, echo: Callable[[str], None]
+    lab: DeployedLab, saved: Collection[tuple[str, str]], made: float, echo: Callable[[str], None]
 ) -> None:
-    """Tells each phone which of its volumes a backup file of the Unix time ``made`` has."""
+    """Tells each phone which of its volumes a backup file of the Unix time ``made`` has.
+    ``saved`` has (volume, phone) pairs."""
     if not relies_on_files(lab.configured):
         return
-    for phone, volumes in saved.items():
+    for phone in sorted({phone for _, phone in saved}):
+        volumes = [volume for volume, holder in saved if holder == phone]
         try:
             on_phones.run(lab.hosts[phone], SCRIPT, "mark", str(int(made)), *volumes)
         except PhoneError as error:
@@ -73,3 +78,17 @@ def problems(lab: LabConfig, saved: Mapping[str, int], now: float) -> Iterator[P
         f"so this data is lost with its phone; `{hint('backup')}` saves it in a file. {by_phones}. "
         f"If the data needs no backup, write {setting_name('cloudlet:backup: false')}",
     )
+
+
+def bind_mounts(lab: LabConfig, services: Iterable[ServiceObject]) -> Iterator[str]:
+    """Yields a note for each folder of a phone in which a service keeps data. It is no problem,
+    because the user may back it up in a different way."""
+    if lab.declines_backup:
+        return
+    for spec in (service["Spec"] for service in services):
+        paths = [mount.get("Source", "") for mount in written_data(spec) if mount["Type"] == "bind"]
+        if paths and not leaves_volume(spec.get("Labels") or {}):
+            yield (
+                f"no backup has {' or '.join(paths)}, a bind mount of {spec['Name']}; copy those "
+                "files yourself, or keep them in a volume"
+            )
