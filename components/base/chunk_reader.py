@@ -25,6 +25,20 @@ class ChunkReader(io.RawIOBase):
         return count
 
 
+def in_groups(chunks: Iterable[bytes], size: int) -> Iterator[list[bytes]]:
+    """Yields ``chunks`` in lists of at least ``size`` bytes, but for the last. Copies nothing."""
+    group: list[bytes] = []
+    length = 0
+    for chunk in chunks:
+        group.append(chunk)
+        length += len(chunk)
+        if length >= size:
+            yield group
+            group, length = [], 0
+    if length:
+        yield group
+
+
 def in_blocks(chunks: Iterable[bytes], size: int) -> Iterator[bytes]:
     """Yields the content of ``chunks`` in blocks of ``size`` bytes. The last one may be shorter."""
     waiting = bytearray()

@@ -46,7 +46,7 @@ class AgeWriter:
 
     def __init__(self, file: BinaryIO, passphrase: str) -> None:
         self._file = file
-        self._waiting = bytearray()
+        self._waiting = b""
         self._count = 0
         file_key, salt, nonce = os.urandom(16), os.urandom(16), os.urandom(16)
         wrapped = ChaCha20Poly1305(_wrap_key(passphrase, salt, _WORK)).encrypt(
@@ -59,18 +59,19 @@ class AgeWriter:
 
     def write(self, data: ReadableBuffer, /) -> int:
         piece = memoryview(data).cast("B")
-        self._waiting += piece
+        rest = piece
         # age's last chunk must not be empty, so write a full chunk only when more data follows.
-        while len(self._waiting) > _CHUNK:
-            self._put(bytes(self._waiting[:_CHUNK]), last=False)
-            del self._waiting[:_CHUNK]
+        while len(rest) > (missing := _CHUNK - len(self._waiting)):
+            self._put(self._waiting + rest[:missing], last=False)
+            self._waiting, rest = b"", rest[missing:]
+        self._waiting += rest
         return len(piece)
 
     def flush(self) -> None:
         """Does nothing, because only full chunks are written."""
 
     def finish(self) -> None:
-        self._put(bytes(self._waiting), last=True)
+        self._put(self._waiting, last=True)
 
     def _put(self, chunk: bytes, *, last: bool) -> None:
         self._file.write(self._cipher.encrypt(_chunk_nonce(self._count, last=last), chunk, None))

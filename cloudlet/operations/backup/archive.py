@@ -6,7 +6,6 @@ once. To unpack one, run ``cat volumes/phone-1/go_coffee_postgres/* | tar -x``.
 """
 
 import gzip
-import io
 import json
 import os
 import re
@@ -27,7 +26,7 @@ from isal import igzip_lib, igzip_threaded
 
 from cloudlet.operations.errors import OperationError
 from components.base import atomic_file
-from components.base.chunk_reader import in_blocks
+from components.base.chunk_reader import in_groups
 from components.project import ignored_folders
 from components.project.folder import lab_folder
 
@@ -170,15 +169,14 @@ def _exists_already(file: Path | str) -> OperationError:
 class BackupWriter:
     """Writes a backup archive: first the volumes' files, then the lab's other data."""
 
-    def __init__(self, tar: tarfile.TarFile) -> None:
+    def __init__(self, tar: BinaryIO) -> None:
         self._tar = tar
 
     def add_files(self, volume: BackupVolume, pieces: Iterable[bytes]) -> int:
         """Adds the volume's files, which ``pieces`` streams as a tar. Returns the size in bytes."""
         size = 0
-        for number, part in enumerate(in_blocks(pieces, _PART), 1):
-            self._add(f"{_folder(volume)}/{number:06}", part)
-            size += len(part)
+        for number, part in enumerate(in_groups(pieces, _PART), 1):
+            size += self._add(f"{_folder(volume)}/{number:06}", *part)
         return size
 
     def add_lab(self, backup: Backup) -> None:
@@ -214,12 +212,14 @@ class BackupWriter:
         self._add(_STATE, json.dumps(backup.state).encode())
         self._add(_SWARM, backup.swarm)
 
-    def _add(self, name: str, content: bytes) -> None:
+    def _add(self, name: str, *content: bytes) -> int:
         member = tarfile.TarInfo(name)
-        member.size = len(content)
+        member.size = sum(map(len, content))
         member.mode = 0o600
         member.mtime = int(time.time())
-        self._tar.addfile(member, io.BytesIO(content))
+        # A TarFile would copy each byte four more times, while a service is paused.
+        self._tar.writelines([member.tobuf(), *content, bytes(-member.size % tarfile.BLOCKSIZE)])
+        return member.size
 
 
 @contextmanager
@@ -232,12 +232,10 @@ def open_writer(file: Path, secret: str) -> Generator[BackupWriter]:
     try:
         with atomic_file.replacing(file, mode=0o600) as part, part.open("wb") as raw:
             encrypted = age_file.AgeWriter(raw, secret)
-            with (
-                _gzip(encrypted, "wb") as packed,
-                tarfile.open(fileobj=packed, mode="w|", bufsize=_PIECE) as tar,
-            ):
-                tar.copybufsize = _PIECE  # pyright: ignore[reportAttributeAccessIssue]
-                yield BackupWriter(tar)
+            with _gzip(encrypted, "wb") as packed:
+                yield BackupWriter(packed)
+                # The end of a tar.
+                packed.write(bytes(2 * tarfile.BLOCKSIZE))
             encrypted.finish()
     except OSError as error:
         raise OperationError(f"{file} cannot be written: {error.strerror}") from None
