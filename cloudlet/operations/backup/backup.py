@@ -3,6 +3,7 @@
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 
 from cloudlet.operations import program_lab
@@ -18,6 +19,7 @@ from components.base.errors import CloudletError
 from components.base.sizes import format_size
 from components.project.hints import hint
 from components.remote.engine_api import engine
+from components.remote.parallel import in_background
 from components.remote.ssh import Host
 from components.remote.swarm_api import cluster_id, swarm_state
 from components.state import ssh_keys
@@ -52,22 +54,23 @@ def back_up(
         secret = passphrase("for the backup", twice=True)
         with engine(host) as client:
             swarm_id = cluster_id(swarm_state(client))
-            image_records.record_or_warn(
-                client,
-                {phone_volume.phone: lab.hosts[phone_volume.phone] for phone_volume in held},
-                echo,
-            )
+            services = client.get("/services")
+        # These wait for the phones, while this thread derives the file's key.
+        swarm_copy = in_background(partial(swarm_folder.download, host))
+        recorded = in_background(partial(_record_images, lab, host, held, echo))
+        left_on_phones = in_background(partial(left_out.on_phones, lab, services, held))
+        state = ssh_keys.without_keys(lab.stack.read_state())
+        configuration = lab.stack.file.read_text(encoding="utf-8")
+        last = last_deployment.parse(resources_in(state))
+        keys = {Path(phone.key_file) for phone in lab.hosts.values()}
+        paths = _recorded_paths(lab, echo)
+        project = project_files.collect(lab.configured, ROOT, last, paths, keys)
         with archive.open_writer(file, secret) as writer:
+            # Nothing else may load a phone, or still fail, once a service is paused.
+            recorded()
+            swarm, omitted = swarm_copy(), left_on_phones()
             saved = tuple(_save(lab, phone_volume, writer, echo) for phone_volume in held)
-            swarm = swarm_folder.download(host)
             echo(f"saved the swarm's data of {host.name}")
-            state = ssh_keys.without_keys(lab.stack.read_state())
-            last = last_deployment.parse(resources_in(state))
-            keys = {Path(phone.key_file) for phone in lab.hosts.values()}
-            paths = _recorded_paths(lab, echo)
-            project = project_files.collect(lab.configured, ROOT, last, paths, keys)
-            with engine(host) as client:
-                omitted = left_out.report(lab, client, saved, project.left_out)
             writer.add_lab(
                 Backup(
                     made=made,
@@ -75,7 +78,7 @@ def back_up(
                     phone=host.name,
                     swarm_id=swarm_id,
                     node_id=node.id,
-                    configuration=lab.stack.file.read_text(encoding="utf-8"),
+                    configuration=configuration,
                     state=state,
                     swarm=swarm,
                     volumes=saved,
@@ -86,9 +89,17 @@ def back_up(
     for volume in saved:
         by_phone.setdefault(volume.phone, []).append(volume.name)
     unsaved.record(lab, by_phone, made.timestamp(), echo)
-    for line in omitted:
+    for line in left_out.report([*omitted, *project.left_out]):
         echo(line)
     return file
+
+
+def _record_images(
+    lab: DeployedLab, manager: Host, held: Sequence[PhoneVolume], echo: Callable[[str], None]
+) -> None:
+    with engine(manager) as client:
+        hosts = {phone_volume.phone: lab.hosts[phone_volume.phone] for phone_volume in held}
+        image_records.record_or_warn(client, hosts, echo)
 
 
 def _recorded_paths(lab: DeployedLab, echo: Callable[[str], None]) -> dict[str, StackPaths]:

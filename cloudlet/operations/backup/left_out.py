@@ -9,30 +9,31 @@ from components.compose.folders.data_folders import is_release
 from components.compose.identifiers import LEAVES_VOLUME_LABEL
 from components.compose.storage import leaves_volume
 from components.compose.system_paths import is_system
-from components.remote.engine_api import Engine
 from components.remote.swarm_objects import MountSpec, ServiceObject, ServiceSpec
 from components.services.specs.disk_marks import is_mark
 from components.services.specs.docker_spec import is_remote_mount
 from components.storage.volumes import inventory
 from components.storage.volumes.scan_model import Copy
 
-from .archive import BackupVolume
-
 _ANONYMOUS = re.compile("[0-9a-f]{64}")
 # This volume holds only images, which `up` builds or pulls again.
 _REGISTRY = "cloudlet-registry"
 
 
-def report(
-    lab: DeployedLab, manager: Engine, saved: Iterable[BackupVolume], local: Iterable[str]
+def on_phones(
+    lab: DeployedLab, services: Collection[ServiceObject], saved: Iterable[mounted.PhoneVolume]
 ) -> list[str]:
-    """Returns lines for the user that list the data missing from the backup, if there is any.
-    ``local`` has those about this computer's files."""
+    """Scans the phones, and describes their data that a backup of the volumes ``saved`` omits."""
     scan = inventory.scan_hosts(lab.hosts, needs_docker=False)
-    places = {(volume.name, volume.phone) for volume in saved}
-    omissions = describe(manager.get("/services"), scan.all_copies, places)
-    omissions += [f"all data on {phone}, which does not answer" for phone in scan.silent]
-    omissions += local
+    places = {(held.volume.name, held.phone) for held in saved}
+    return [
+        *describe(services, scan.all_copies, places),
+        *(f"all data on {phone}, which does not answer" for phone in scan.silent),
+    ]
+
+
+def report(omissions: Collection[str]) -> list[str]:
+    """Returns lines for the user that list the data missing from the backup, if there is any."""
     return (
         ["The backup does not contain:", *(f"- {line}" for line in omissions)] if omissions else []
     )

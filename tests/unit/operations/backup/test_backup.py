@@ -9,6 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -19,7 +20,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.volumes.mounted import MountedVolume, PhoneVolume, VolumeInventory
-from components.remote.ssh import Host
+from components.remote.ssh import Host, PhoneError
 from components.storage.volumes import inventory
 from components.storage.volumes.scan_model import Copy, Inventory, Kind
 from tests.support.operations_samples import lab, manager, node
@@ -181,6 +182,16 @@ def test_backup_prints_which_volumes_it_saved_from_where_and_how_large(
     assert (volume.name, volume.phone, volume.size) == ("page_data", "phone-1", 2_000_000)
     without = backup.back_up(made, tmp_path / "none", told.append, yes=False, wanted="none")
     assert archive.read(without, lambda: "correct horse").volumes == ()
+
+
+def test_no_service_is_paused_for_a_backup_whose_swarm_cannot_be_copied(monkeypatch, tmp_path):
+    made = saving(monkeypatch, tmp_path, {})
+    monkeypatch.setattr(backup.swarm_folder, "download", Mock(side_effect=PhoneError("is full")))
+    monkeypatch.setattr(backup.volume_files, "download", download := Mock(return_value=[]))
+    with pytest.raises(PhoneError, match="is full"):
+        backup.back_up(made, tmp_path / "backup", print, yes=False)
+    download.assert_not_called()
+    assert not list(tmp_path.glob("backup*"))
 
 
 def test_a_volume_on_a_phone_that_is_off_is_left_out_only_after_a_yes(
