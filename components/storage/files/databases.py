@@ -52,11 +52,12 @@ def _in_folders(wanted: Tree, present: Tree) -> Iterable[set[str]]:
 def _in_files(
     wanted: Tree, present: Tree, sent: Collection[str], is_sqlite: Callable[[FileEntry], bool]
 ) -> Iterable[set[str]]:
+    journals_of: dict[str, set[str]] = {}
+    for name, file in {**present, **wanted}.items():
+        if name.endswith(_OF_SQLITE) and file.is_file:
+            journals_of.setdefault(name.rpartition("-")[0], set()).add(name)
     for path, entry in wanted.items():
-        beside = {
-            name: wanted.get(name) or present.get(name) for name in (path + e for e in _OF_SQLITE)
-        }
-        journals = {name for name, file in beside.items() if file and file.is_file}
+        journals = journals_of.get(path, ())
         # Read a header only for an overwrite. An encrypted database has journals, but no header.
         may_replace = path in present and path in sent
         if entry.is_file and (

@@ -1,6 +1,7 @@
 """The phone's side of `cp`: lists, reads and writes a volume's files with ``volume_cp.sh``."""
 
 import base64
+import io
 import os
 import stat
 import tarfile
@@ -163,9 +164,9 @@ def get(
     changed = f"{session.host.name}: a file changed during the copy"
     with closing(streams.receive(session, line, script)) as pieces:
         try:
-            with tarfile.open(
-                fileobj=ChunkReader(pieces), mode="r|", bufsize=PIECE, ignore_zeros=True
-            ) as archive:
+            # tarfile copies its whole buffer at each read, so the large one is outside of it.
+            buffered = io.BufferedReader(ChunkReader(pieces), PIECE)
+            with tarfile.open(fileobj=buffered, mode="r|", ignore_zeros=True) as archive:
                 for member in archive:
                     path = awaited.pop(member.name, None)
                     if path and member.islnk() and member.linkname in arrived:
