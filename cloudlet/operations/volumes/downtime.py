@@ -26,6 +26,8 @@ from .homes import Homes
 
 # Added to a service's stop_grace_period.
 STOP_TIMEOUT_SECONDS = 60.0
+# A service is down from the end of its container until the next poll.
+_STOP_POLL_SECONDS = 0.1
 # By volume, the phones on which no container may still use that volume.
 Holders = Mapping[str, Collection[str]]
 
@@ -72,9 +74,8 @@ def stop(lab_homes: Homes, holders: Holders, echo: Callable[[str], None]) -> Non
                 if jobs.schedule_of(spec):
                     # A run that has just begun has no container yet.
                     stopping.await_no_tasks(manager, spec)
-    if not wait_until(
-        lambda: not users(lab_homes, holders), grace / SECOND + STOP_TIMEOUT_SECONDS, every=1
-    ):
+    seconds = grace / SECOND + STOP_TIMEOUT_SECONDS
+    if not wait_until(lambda: not users(lab_homes, holders), seconds, every=_STOP_POLL_SECONDS):
         raise OperationError(
             f"the data is still in use by {', '.join(users(lab_homes, holders))}; stop that first"
         )
