@@ -11,6 +11,7 @@ from components.base.sizes import format_size
 from components.remote import shell, streams
 from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError, Session, connect
+from components.storage.volumes import on_phones
 from components.storage.volumes.on_phones import FILES, checksum
 from components.storage.volumes.replacing import VolumeReplacement
 
@@ -26,8 +27,7 @@ _TAR_MARK, _TAR_MARK_AT = b"ustar", 257
 def describe(host: Host, held: PhoneVolume) -> BackupVolume:
     """Returns the volume's owner, mode, image history and approximate size on this phone."""
     volume = held.volume
-    with connect(host) as session:
-        printed = run_script(session, FILES, "look", volume.name, seconds=TIMEOUT_SECONDS)
+    printed = on_phones.run(host, FILES, "look", volume.name, seconds=TIMEOUT_SECONDS)
     owner, mode, kilobytes, *images = printed.split()
     return BackupVolume(
         name=volume.name,

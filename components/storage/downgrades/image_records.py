@@ -6,9 +6,10 @@ from dataclasses import dataclass, replace
 from components.images.versions import image_facts
 from components.images.versions.image_facts import Registries
 from components.remote.engine_api import Engine
+from components.remote.logins import connect
 from components.remote.parallel import query_reachable
 from components.remote.scripts import run_script
-from components.remote.ssh import Host, PhoneError, connect
+from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import name_of, nodes_by_id
 from components.remote.swarm_objects import ServiceSpec
 from components.run import RunLock, shared

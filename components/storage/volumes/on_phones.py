@@ -5,9 +5,10 @@ from collections.abc import Collection, Mapping
 
 from components.compose.identifiers import NAMESPACE_LABEL, ONE_OFF_LABEL
 from components.remote.engine_api import REQUEST_TIMEOUT_SECONDS, engine
+from components.remote.logins import connect
 from components.remote.parallel import map_all
 from components.remote.scripts import run_script
-from components.remote.ssh import Host, PhoneError, UnreachableError, connect
+from components.remote.ssh import Host, PhoneError, UnreachableError
 from components.storage.failover.program.lineage import Generation
 
 HOME = "volume_home.sh"
