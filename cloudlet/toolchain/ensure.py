@@ -62,6 +62,7 @@ def ensure(layout: Layout, given: Mapping[str, str] | None = None) -> None:
                 layout, program, plugin, environment, internet=lambda: download.reachable(layout)
             ):
                 replaced.append(plugin.file)
+            plugins.serve_earlier_versions(layout, plugin, environment)
         report.echo(f"Pulumi: {program}")
         if replaced:
             report.echo(_STAND_INS + ", ".join(replaced))

@@ -2,7 +2,7 @@
 
 import shutil
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
@@ -13,7 +13,7 @@ from components.base.retries import attempts
 from components.project.layout import Layout
 
 from . import install_log, launchers
-from .versions import WANTED
+from .versions import EARLIER_PLUGINS, WANTED
 
 _LANGUAGE_HOST: Final = "pulumi-language-python"
 # These plugins come with Pulumi, which looks for them in its own folder.
@@ -122,6 +122,27 @@ def ensure_plugin(
             _remove_incomplete(kept.parent)
     launchers.write(launcher, _STAND_INS[plugin.name], layout)
     return False
+
+
+def serve_earlier_versions(layout: Layout, plugin: Plugin, given: Mapping[str, str]) -> None:
+    """Links the installed `plugin` into the folders of its earlier versions, unless they have an
+    official one.
+
+    Until a lab's next `up`, Pulumi asks for exactly the version in its state. Without the link it
+    would download that version, which fails offline. A plugin on PATH serves every version.
+    """
+    home = layout.pulumi_home
+    if pulumi_home(layout, given) != home:
+        return
+    installed = plugin.directory(home) / plugin.file
+    for version in EARLIER_PLUGINS.get(plugin.name, ()):
+        link = replace(plugin, version=version).directory(home) / plugin.file
+        _remove_broken_links(link)
+        _remove_incomplete(link.parent)
+        _remove(link)
+        if installed.is_file() and not link.exists():
+            link.parent.mkdir(exist_ok=True)
+            link.symlink_to(installed.relative_to(link.parent, walk_up=True))
 
 
 def _adopt(plugin: Plugin, home: Path) -> bool:

@@ -9,6 +9,8 @@ WANTED: Final = "3.259.0"
 OLDEST: Final = (3, 230, 0)
 TOO_NEW: Final = (4, 0, 0)
 ALLOWED: Final = ">= 3.230 and < 4"
+# The plugin versions that the states of earlier releases name.
+EARLIER_PLUGINS: Final = {"docker": ("5.1.0",)}
 
 
 def parse(text: str) -> tuple[int, int, int] | None:

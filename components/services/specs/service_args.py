@@ -21,8 +21,8 @@ IGNORED: Final = (
     "auth",
     "mode.replicated.replicas",
 )
-# Swarm cannot change a service's mode in place. After a refresh, the provider keeps an old
-# ``global: true`` as if it were the default, so only the new ``replicated`` shows the change.
+# Swarm cannot change a service's mode in place. In a state that pulumi-docker 5.1.0 has refreshed,
+# an old ``global: true`` stays as if it were the default, so only ``replicated`` shows the change.
 REPLACING: Final = ("mode.global", "mode.replicated")
 
 

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -78,10 +79,21 @@ def unpack(folder: Path, release: str = FIRST) -> Path:
     (folder / STILL).parent.mkdir(parents=True, exist_ok=True)
     shutil.copy(ROOT / STILL, folder / STILL)
     (folder / ".venv").symlink_to(ROOT / ".venv")
+    _keep_plugin_versions(folder)
     lend_pulumi(folder)
     (folder / ".cloudlet" / "labs").symlink_to(ROOT / ".cloudlet" / "labs")
     subprocess.run([sys.executable, "-m", "toolchain", "ensure"], cwd=folder, check=True)
     return folder
+
+
+def _keep_plugin_versions(folder: Path) -> None:
+    """Makes the release's states name the plugin versions that it pins. A provider's SDK reads its
+    version from the first metadata on ``sys.path``, which begins with the program's folder."""
+    pins = (folder / "requirements.txt").read_text()
+    for name, version in re.findall(r"^pulumi-(command|docker)==([\d.]+)", pins, re.MULTILINE):
+        metadata = folder / f"pulumi_{name}-{version}.dist-info" / "METADATA"
+        metadata.parent.mkdir()
+        metadata.write_text(f"Metadata-Version: 2.1\nName: pulumi_{name}\nVersion: {version}\n")
 
 
 def lend_pulumi(folder: Path) -> None:

@@ -20,27 +20,42 @@ def checked(mode, olds):
     return result.inputs
 
 
-def deployed(mode, *, is_refreshed):
-    """Returns the inputs and the outputs in Pulumi's state."""
+def deployed(mode, *, refreshed_by):
+    """Returns the inputs and the outputs in Pulumi's state. ``refreshed_by`` is a version of
+    pulumi-docker, or None."""
     inputs = checked(mode, {})
     planned = plan(SERVICE, None, inputs)
     spec = service_spec(planned)
-    if is_refreshed and mode == "replicated":
+    if refreshed_by and mode == "replicated":
         spec["Mode"]["Replicated"]["Replicas"] = 3
     outputs = settle(SERVICE, service_state({"ID": "id", "Spec": spec}), planned, applied=False)
-    return refreshed_inputs(SERVICE, inputs, outputs) if is_refreshed else inputs, outputs
+    if refreshed_by:
+        inputs = refreshed_inputs(SERVICE, inputs, outputs)
+    return without_empty_defaults(inputs) if refreshed_by == "5.1.0" else inputs, outputs
+
+
+def without_empty_defaults(value):
+    if not isinstance(value, dict):
+        return value
+    kept = {key: item for key, item in value.items() if (key, item) != ("__defaults", [])}
+    return {key: without_empty_defaults(item) for key, item in kept.items()}
+
+
+def test_a_refresh_does_not_turn_a_value_into_a_default():
+    inputs, _ = deployed("global", refreshed_by="5.2.0")
+    assert not checked("replicated", inputs)["mode"].get("global")
 
 
 def test_the_stand_in_keeps_a_refreshed_value_like_the_official_plugin():
-    inputs, _ = deployed("global", is_refreshed=True)
+    inputs, _ = deployed("global", refreshed_by="5.1.0")
     mode = checked("replicated", inputs)["mode"]
     assert (mode["global"], mode["__defaults"]) == (True, ["global"])
 
 
-@pytest.mark.parametrize("is_refreshed", [False, True])
+@pytest.mark.parametrize("refreshed_by", [None, "5.1.0", "5.2.0"])
 @pytest.mark.parametrize("new", MODES)
 @pytest.mark.parametrize("old", MODES)
-def test_only_a_new_mode_replaces_a_service(old, new, is_refreshed):
-    inputs, outputs = deployed(old, is_refreshed=is_refreshed)
+def test_only_a_new_mode_replaces_a_service(old, new, refreshed_by):
+    inputs, outputs = deployed(old, refreshed_by=refreshed_by)
     changed = diff(SERVICE, outputs, checked(new, inputs), IGNORED).details
     assert any(path.startswith(REPLACING) for path in changed) is (old != new)

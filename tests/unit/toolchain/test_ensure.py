@@ -13,11 +13,13 @@ from cloudlet.errors import SetupError
 from cloudlet.operations.lifecycle import stand_ins
 from cloudlet.pulumi_run.environment import pulumi_environment
 from cloudlet.terminal.progress import ProgressCounter
-from cloudlet.toolchain import build, download, ensure, launchers, plugins
+from cloudlet.toolchain import build, download, ensure, launchers, plugins, versions
 from cloudlet.toolchain.plugins import Plugin
 from components.project.layout import Layout
 
 COMMAND = Plugin(name="command", version="1.2.1")
+DOCKER = Plugin(name="docker", version=versions.plugin_versions()["docker"])
+EARLIER_DOCKER = Plugin(name="docker", version="5.1.0")
 
 
 class Machine:
@@ -204,6 +206,33 @@ def test_a_plugin_that_the_users_own_pulumi_has_is_used(machine: Machine) -> Non
     official.unlink()
     machine.ensure()
     assert launchers.is_launcher(machine.stand_in())
+
+
+def test_the_state_of_an_earlier_release_finds_its_plugin_without_a_download(
+    machine: Machine,
+) -> None:
+    earlier = machine.stand_in(EARLIER_DOCKER)
+    machine.ensure()
+    assert launchers.is_launcher(earlier)
+    official = machine.program(DOCKER.directory(machine.home / ".pulumi"), DOCKER.file)
+    machine.ensure()
+    assert earlier.samefile(official)
+    official.unlink()
+    machine.program(machine.path, DOCKER.file)
+    machine.ensure()
+    assert not earlier.parent.exists()
+
+
+def test_an_earlier_official_plugin_stays_but_its_stand_in_does_not(machine: Machine) -> None:
+    earlier = machine.stand_in(EARLIER_DOCKER)
+    launchers.write(earlier, "gone", machine.layout)
+    official = machine.program(machine.stand_in(DOCKER).parent, DOCKER.file)
+    machine.ensure()
+    assert earlier.samefile(official)
+    earlier.unlink()
+    machine.program(earlier.parent, DOCKER.file, "5.1.0")
+    machine.ensure()
+    assert "5.1.0" in earlier.read_text()
 
 
 def test_a_link_in_place_of_a_plugins_folder_is_made_a_folder(machine: Machine) -> None:

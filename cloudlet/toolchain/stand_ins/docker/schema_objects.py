@@ -1,4 +1,4 @@
-"""The properties of networks, secrets and configs, as pulumi-docker 5.1.0 has them."""
+"""The properties of networks, secrets and configs, as pulumi-docker 5.2.0 has them."""
 
 from typing import Any, Final
 

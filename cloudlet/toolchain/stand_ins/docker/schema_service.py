@@ -1,4 +1,4 @@
-"""The schema of a Swarm service's properties, as pulumi-docker 5.1.0 defines it."""
+"""The schema of a Swarm service's properties, as pulumi-docker 5.2.0 defines it."""
 
 from typing import Any, Final
 

@@ -87,7 +87,7 @@ def found(block: Block, values: Values) -> Values:
 def refreshed_inputs(resource: Resource, inputs: Values, outputs: Values) -> Values:
     """Returns the properties in `inputs`, with the values that a refresh found (`outputs`)."""
     result, _ = _extract(resource.attrs, inputs, outputs)
-    return _without_empty_defaults(result)
+    return result
 
 
 def _extract(block: Block | None, inputs: Values, outputs: Values) -> tuple[Values, bool]:
@@ -139,15 +139,6 @@ def _best_matches(old: list[Values], new: list[Values]) -> dict[int, int]:
         if i not in places and j not in places.values():
             places[i] = j
     return places
-
-
-def _without_empty_defaults(value: Any) -> Any:
-    if isinstance(value, dict):
-        items = cast("Values", value).items()
-        return {k: _without_empty_defaults(v) for k, v in items if k != DEFAULTS or v}
-    if isinstance(value, list):
-        return [_without_empty_defaults(item) for item in cast("list[Any]", value)]
-    return value
 
 
 def imported_inputs(block: Block, outputs: Values) -> Values:

@@ -10,6 +10,7 @@ import shutil
 import pytest
 import yaml
 
+from cloudlet.toolchain.versions import plugin_versions
 from components.compose.identifiers import LEAVES_VOLUME_LABEL
 from tests.support.lab import released, small_swarm
 from tests.support.lab.harness import Lab, wait_for
@@ -49,6 +50,11 @@ class OldLab(Lab):
         resources = json.loads(self.export())["deployment"].get("resources", [])
         return {resource["urn"] for resource in resources}
 
+    def docker_plugins(self):
+        resources = json.loads(self.export())["deployment"]["resources"]
+        providers = [one for one in resources if one["type"] == "pulumi:providers:docker"]
+        return {provider["inputs"]["version"] for provider in providers}
+
 
 @pytest.fixture(scope="module", params=[released.FIRST, released.TENTH], ids=["first", "tenth"])
 def old(request, tmp_path_factory, removed_at_the_end):
@@ -73,6 +79,7 @@ def test_a_refresh_before_the_upgrade_keeps_each_resource(old):
     before = old.urns()
     old.pulumi("refresh", "--yes", "--skip-preview").ok()
     assert old.urns() == before
+    assert old.docker_plugins() == {"5.1.0"}
 
 
 def test_the_upgrade_loses_no_file_without_consent(old):
@@ -84,9 +91,15 @@ def test_the_upgrade_loses_no_file_without_consent(old):
         assert "notes_pair must restart for the upgrade" in refused.output
         assert kept == "pair"
     else:
+        tasks = released.users_tasks(old)
+        plan = old.operations("preview").ok().output
+        print(plan)
+        assert "provider" not in plan
         old.up().ok()
+        assert released.users_tasks(old) == tasks
         assert old.note("pair") == "pair"
     assert [old.note("named"), old.note("bare")] == ["named", "bare"]
+    assert old.docker_plugins() == {plugin_versions()["docker"]}
     old.pulumi("preview", "--refresh", "--expect-no-changes").ok()
 
 
