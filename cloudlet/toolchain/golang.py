@@ -27,7 +27,7 @@ def compiler(layout: Layout, environment: Mapping[str, str]) -> Path:
         )
     # Pulumi and the simulator's images are built at the same time.
     with exclusive(layout.generated / "go.lock", lambda: None):
-        return _install(layout)
+        return _install(layout, wanted)
 
 
 def telemetry_settings(cache: Path, given: Mapping[str, str]) -> dict[str, str]:
@@ -56,9 +56,9 @@ def _version(go: str | Path) -> tuple[int, ...] | None:
     return tuple(int(part) for part in match.groups("0")) if match else None
 
 
-def _install(layout: Layout) -> Path:
+def _install(layout: Layout, wanted: tuple[int, ...]) -> Path:
     go = layout.go / "bin" / "go"
-    if go.is_file() and _version(go) is not None:
+    if go.is_file() and (_version(go) or ()) >= wanted:
         return go
     print_stderr("Installing a Go compiler into .cloudlet.")
     directory = layout.cache / "go-package"

@@ -1,5 +1,5 @@
 # Go compiles for any processor, so this stage runs without emulation.
-FROM --platform=$BUILDPLATFORM golang:1.26-alpine AS compiler
+FROM --platform=$BUILDPLATFORM golang:1.27-alpine AS compiler
 WORKDIR /source
 COPY . .
 ARG TARGETARCH

@@ -1,6 +1,6 @@
 module cloudlet/lab/docker-29
 
-go 1.26.3
+go 1.27
 
 tool (
 	github.com/containerd/containerd/v2/cmd/containerd

@@ -115,5 +115,5 @@ IMAGES: tuple[Image, ...] = (
 )
 # Large, so a lab gets it only if a Dockerfile of its stacks names it.
 GOLANG = DebianImage(
-    reference="docker.io/library/golang:1.26-alpine", folder=HERE / "golang", with_go=True
+    reference="docker.io/library/golang:1.27-alpine", folder=HERE / "golang", with_go=True
 )

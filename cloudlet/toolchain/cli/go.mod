@@ -1,6 +1,6 @@
 module cloudlet/toolchain
 
-go 1.26
+go 1.27
 
 tool github.com/pulumi/pulumi/pkg/v3/cmd/pulumi
 

@@ -13,7 +13,7 @@ from cloudlet.errors import SetupError
 from cloudlet.operations.lifecycle import stand_ins
 from cloudlet.pulumi_run.environment import pulumi_environment
 from cloudlet.terminal.progress import ProgressCounter
-from cloudlet.toolchain import build, download, ensure, launchers, plugins, versions
+from cloudlet.toolchain import build, download, ensure, golang, launchers, plugins, versions
 from cloudlet.toolchain.plugins import Plugin
 from components.project.layout import Layout
 
@@ -311,6 +311,17 @@ def _with_compiler(root: Path, script: str) -> tuple[Layout, dict[str, str]]:
     go.write_text(f'#!/bin/sh\n[ "$1" = version ] && echo go1.30.0 && exit\n{script}')
     go.chmod(0o755)
     return layout, {"PATH": f"{go.parent}:/usr/bin:/bin"}
+
+
+def test_a_compiler_that_an_earlier_release_installed_is_replaced_if_too_old(
+    machine: Machine, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    machine.program(machine.layout.go / "bin", "go", "go version go1.26.6 linux/amd64")
+    pip = machine.program(machine.home, "python")
+    pip.write_text("#!/bin/sh\necho pip was asked >&2; exit 1\n")
+    monkeypatch.setattr(golang.sys, "executable", str(pip))
+    with pytest.raises(SetupError, match="pip was asked"):
+        golang.compiler(machine.layout, machine.environment)
 
 
 @pytest.mark.integration

@@ -1,9 +1,9 @@
 module cloudlet.lab/portainer
 
-go 1.25.0
+go 1.27
 
 require (
-	github.com/golang-jwt/jwt/v5 v5.3.1
+	github.com/golang-jwt/jwt/v5 v5.5.0
 	github.com/google/uuid v1.6.0
-	golang.org/x/crypto v0.50.0
+	golang.org/x/crypto v0.62.0
 )

@@ -167,7 +167,7 @@ func (c *counter) takeIn(ctx context.Context, connection *amqp.Connection) error
 // collect waits for one report and takes along what is there besides.
 func collect(ctx context.Context, reports <-chan amqp.Delivery) (last amqp.Delivery, made []broker.Made, err error) {
 	var wait <-chan time.Time
-	for count := 0; count < hands; count++ {
+	for range hands {
 		select {
 		case <-ctx.Done():
 			return last, nil, ctx.Err()

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"syscall"
@@ -104,9 +105,7 @@ func (b *Backend) once(ctx context.Context, method, path string, body []byte, he
 	if err != nil {
 		return nil, err
 	}
-	for key, values := range header {
-		request.Header[key] = values
-	}
+	maps.Copy(request.Header, header)
 	answer, err := b.client.Do(request)
 	if err != nil {
 		return nil, err

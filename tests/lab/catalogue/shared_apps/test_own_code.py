@@ -68,7 +68,7 @@ def book(lab, own_stack, tmp_path_factory):
     built_images.ensure_builder()
     real_programs.provide(["python"], tmp_path_factory.mktemp("images"))
     made, web = Guestbook(lab, own_stack.name), f"{own_stack.name}_web:8000"
-    made.edit("app/Dockerfile", "python:3.13-slim", real_programs.image_of("python"))
+    made.edit("app/Dockerfile", "python:3.15-slim", real_programs.image_of("python"))
     (made.folder / ".env").write_text("GUESTBOOK_PASSWORD=only-for-this-test\n")
     change_settings(
         lab,

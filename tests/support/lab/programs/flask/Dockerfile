@@ -1,4 +1,4 @@
-# Flask and gunicorn, for code that a compose file mounts. Like python:3.13-slim, it has no curl.
+# Flask and gunicorn, for code that a compose file mounts. Like python:3.15-slim, it has no curl.
 ARG BASE=debian:trixie-slim
 FROM ${BASE}
 RUN apt-get update -qq \

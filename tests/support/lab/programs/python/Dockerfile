@@ -1,4 +1,4 @@
-# Debian's Python in the place of python:3.13-slim. It has the guestbook's wheels, so that builds need no network.
+# Debian's Python in the place of python:3.15-slim. It has the guestbook's wheels, so that builds need no network.
 ARG BASE=debian:trixie-slim
 FROM ${BASE}
 RUN apt-get update -qq \

@@ -1,3 +1,3 @@
 module gocloud.dev/secrets/hashivault
 
-go 1.24
+go 1.27
