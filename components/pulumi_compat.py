@@ -13,7 +13,7 @@ import inspect
 import re
 import sys
 import threading
-from collections.abc import Awaitable, Callable, Generator, Iterable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Container, Generator, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from importlib import metadata
 from itertools import pairwise
@@ -32,13 +32,15 @@ from components.project import run_log, stack_settings
 from components.project.folder import PROJECT_FILE
 from components.run import begin_run, shared
 
-from .state import migration
+from .state import migration, saved_state
+from .state.records import Record
 
 # More than the engine's concurrent requests, which `--parallel` limits.
 THREADS = 128
 # pyright cannot check the SDK's private names.
 _resource: Any = resource
 _settings: Any = settings
+_DYNAMIC_TYPE = "pulumi-python:dynamic/cloudlet:"
 
 # The program's launcher comes with the CLI. That of Pulumi 3.281 evaluates this name whenever the
 # program raises an error, and prints a traceback if the SDK lacks it:
@@ -175,29 +177,46 @@ def _keep_read_ids_known() -> None:
 def _note_success() -> None:
     """Tells the providers' process if the run succeeds, for the record of deployments.
 
-    The SDK waits for the engine only if the program has raised no error, and the engine answers
-    only if all steps, including the deletions, have succeeded: see ``src.Cancel`` in
-    https://github.com/pulumi/pulumi/blob/v3.259.0/pkg/resource/deploy/deployment_executor.go
+    The SDK waits for the engine only if the program has raised no error. The engine answers after
+    the deletions, but from Pulumi 3.268 also if they have failed or were interrupted, so the state
+    must show that they are done. See ``src.Cancel`` in
+    https://github.com/pulumi/pulumi/blob/v3.281.0/pkg/resource/deploy/deployment_executor.go
     """
     monitor = _settings.get_monitor()
     register, wait = monitor.RegisterResource, monitor.SignalAndWaitForShutdown
     urns: list[str] = []
+    declared: set[str] = set()
 
     def register_and_list(request: Any) -> Any:
         response = register(request)
+        declared.add(response.urn)
         # With --continue-on-error, a different provider's resource may have failed.
         has_failed = response.result != resource_pb2.Result.SUCCESS
-        if has_failed or request.type.startswith("pulumi-python:dynamic/cloudlet:"):
+        if has_failed or request.type.startswith(_DYNAMIC_TYPE):
             urns.append(response.urn)
         return response
 
     def wait_and_note(request: Any) -> Any:
         response = wait(request)
-        notes.add_success(urns)
+        # A run whose end cannot be checked is recorded as failed.
+        with suppress(saved_state.UnreadableStateError):
+            notes.add_success([*urns, *_undeleted(declared)])
         return response
 
     monitor.RegisterResource, monitor.SignalAndWaitForShutdown = register_and_list, wait_and_note
     notes.begin(_engine_of_program())
+
+
+def _undeleted(declared: Container[str]) -> list[str]:
+    """Returns the URNs that the state has and the program lacks. Only the packages that cloudlet
+    uses count, because the engine and remote components declare resources of their own."""
+    saved = saved_state.resources_now(pulumi.get_stack(), pulumi.get_organization())
+    return [
+        record.urn
+        for record in Record.all(saved)
+        if record.type_name.startswith((_DYNAMIC_TYPE, "command:", "docker:"))
+        and not (record.is_external or record.urn in declared)
+    ]
 
 
 def _engine_of_program() -> str:

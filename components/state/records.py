@@ -34,6 +34,8 @@ class Record:
     deleted_with = Maybe[str]("deletedWith")
     creation_errors = Maybe[list[str]]("initErrors")
     is_protected = Maybe[bool]("protect")
+    # The program only reads it.
+    is_external = Maybe[bool]("external")
     is_retained = Maybe[bool]("retainOnDelete")
     # A replacement has made its successor, and a later run deletes it.
     is_superseded = Maybe[bool]("delete")

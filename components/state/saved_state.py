@@ -116,7 +116,7 @@ def resources(stack: str, organization: str = "", *, decrypt: bool = False) -> S
     Raises:
         UnreadableStateError: the state could not be read.
     """
-    name = stack if organization in ("", NO_ORGANIZATION) else f"{organization}/{stack}"
+    name = _full_name(stack, organization)
     first = shared(_FirstReads)
     with first.mutex:
         if (name, decrypt) not in first.results:
@@ -125,6 +125,18 @@ def resources(stack: str, organization: str = "", *, decrypt: bool = False) -> S
     if isinstance(result, UnreadableStateError):
         raise result
     return result
+
+
+def resources_now(stack: str, organization: str) -> Saved:
+    """Like :func:`resources`, but with the changes that the run has made so far."""
+    result = _read_in_run(_full_name(stack, organization), decrypt=False)
+    if isinstance(result, UnreadableStateError):
+        raise result
+    return result
+
+
+def _full_name(stack: str, organization: str) -> str:
+    return stack if organization in ("", NO_ORGANIZATION) else f"{organization}/{stack}"
 
 
 def _read_in_run(stack: str, *, decrypt: bool) -> Saved | UnreadableStateError:

@@ -169,6 +169,26 @@ def test_a_preview_sends_unknown_secrets_as_unknown_and_known_ones_as_secrets(mo
     assert [MessageToDict(it.object) for it in sent] == [expected]
 
 
+def test_a_deletion_that_has_failed_is_noted_although_the_engine_answers(monitor, monkeypatch):
+    service = "docker:index/service:Service"
+    saved = [
+        {"urn": "declared", "type": service},
+        {"urn": "undeleted", "type": service},
+        {"urn": "read", "type": "docker:index/network:Network", "external": True},
+        {"urn": "default", "type": "pulumi:providers:command"},
+    ]
+    noted = []
+    monitor.RegisterResource = lambda _: resource_pb2.RegisterResourceResponse(urn="declared")
+    monitor.SignalAndWaitForShutdown = lambda _: None
+    monkeypatch.setattr(pulumi_compat.saved_state, "resources_now", lambda *_: saved)
+    monkeypatch.setattr(pulumi_compat.notes, "begin", lambda _: None)
+    monkeypatch.setattr(pulumi_compat.notes, "add_success", noted.extend)
+    pulumi_compat._note_success()
+    monitor.RegisterResource(resource_pb2.RegisterResourceRequest(type=service))
+    monitor.SignalAndWaitForShutdown(None)
+    assert noted == ["undeleted"]
+
+
 def run(program: Coroutine[Any, Any, None]) -> None:
     """As ``asyncio.run``, which would leave the other tests without an event loop."""
     with closing(asyncio.new_event_loop()) as loop:
