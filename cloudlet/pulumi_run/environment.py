@@ -125,8 +125,11 @@ def _defaults(layout: Layout) -> dict[str, str]:
         "PULUMI_SKIP_UPDATE_CHECK": "true",
         # Pulumi's own default is four steps for each core, but most steps wait for a phone.
         "PULUMI_PARALLEL": str(4 * max(os.cpu_count() or 1, 8)),
-        # Copilot and its hint are only for users with an account.
+        # Copilot and the products in Pulumi's hints are only for users with an account.
         "PULUMI_SUPPRESS_COPILOT_LINK": "true",
+        "PULUMI_DISABLE_HINTS": "true",
+        # Pulumi would fetch them from the internet, which a lab's wifi may lack.
+        "PULUMI_HIDE_NOTIFICATIONS": "true",
     }
 
 

@@ -15,18 +15,19 @@ from components.project.layout import Layout
 
 # The modules of which only some packages are replaced.
 _PARTLY: Final = (
-    "github.com/alecthomas/chroma",
+    "github.com/alecthomas/chroma/v2",
     "github.com/pulumi/pulumi/pkg/v3",
     "github.com/yuin/goldmark-emoji",
     "gocloud.dev",
 )
 _CLOUD: Final = re.compile(
     r"(?:^|\b(?:url|secretsprovider)\W+)(s3|gs|azblob|awskms|gcpkms|azurekeyvault|hashivault)://"
+    r"|(?m:^environment:)"
 )
 
 
 def needed(layout: Layout, given: Mapping[str, str]) -> bool:
-    """Returns whether Pulumi needs its cloud SDKs for the state backend or secrets provider."""
+    """Returns whether Pulumi needs its cloud SDKs for a backend, a key or an environment."""
     files = layout.root.glob("Pulumi*.yaml")
     texts = (file.read_text(encoding="utf-8", errors="replace") for file in files)
     return any(map(_CLOUD.search, [given.get("PULUMI_BACKEND_URL", ""), *texts]))

@@ -85,7 +85,7 @@ jobs:
       # Without a command it only installs Pulumi, which cloudlet then finds.
       - uses: pulumi/actions@8e5e406f4007fca908480587cb9893c07090f58d # v7.0.0
         with:
-          pulumi-version: 3.259.0
+          pulumi-version: 3.281.0
       - id: install
         run: |
           if [ -f cloudlet/__init__.py ]; then

@@ -25,6 +25,7 @@ from cloudlet.simulator.engine import LocalDaemon
 from cloudlet.simulator.images.catalogue import HERE, PORTAINER_TAG, DebianImage
 from cloudlet.simulator.images.needed import CADDY
 from cloudlet.toolchain.launchers import is_launcher
+from cloudlet.toolchain.versions import WANTED
 from tests.support.lab import built_images, harness
 from tests.support.lab.deployments import tiny_images
 from tests.support.lab.harness import NAME, ROOT, Lab, LabNames
@@ -80,6 +81,7 @@ def unpack(folder: Path, release: str = FIRST) -> Path:
     shutil.copy(ROOT / STILL, folder / STILL)
     (folder / ".venv").symlink_to(ROOT / ".venv")
     _keep_plugin_versions(folder)
+    _accept_todays_pulumi(folder)
     lend_pulumi(folder)
     (folder / ".cloudlet" / "labs").symlink_to(ROOT / ".cloudlet" / "labs")
     subprocess.run([sys.executable, "-m", "toolchain", "ensure"], cwd=folder, check=True)
@@ -94,6 +96,15 @@ def _keep_plugin_versions(folder: Path) -> None:
         metadata = folder / f"pulumi_{name}-{version}.dist-info" / "METADATA"
         metadata.parent.mkdir()
         metadata.write_text(f"Metadata-Version: 2.1\nName: pulumi_{name}\nVersion: {version}\n")
+
+
+def _accept_todays_pulumi(folder: Path) -> None:
+    """Keeps the release from replacing the lent Pulumi with its own, which takes minutes."""
+    (file,) = (
+        *folder.glob("toolchain/versions.py"),
+        *folder.glob("cloudlet/toolchain/versions.py"),
+    )
+    file.write_text(re.sub(r"(?m)^WANTED\b.*", f'WANTED = "{WANTED}"', file.read_text()))
 
 
 def lend_pulumi(folder: Path) -> None:

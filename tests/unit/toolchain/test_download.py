@@ -22,10 +22,10 @@ from cloudlet.toolchain import download, ensure, launchers
 from components.project.layout import Layout
 
 NAME = download.archive_name() or ""
-SUMS = "pulumi-3.259.0-checksums.txt"
+SUMS = "pulumi-3.281.0-checksums.txt"
 
 
-def release(program: str = "#!/bin/sh\necho v3.259.0\n") -> bytes:
+def release(program: str = "#!/bin/sh\necho v3.281.0\n") -> bytes:
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w:gz") as archive:
         for name in ("pulumi/pulumi", "pulumi/pulumi-language-python"):
@@ -104,8 +104,8 @@ def addresses(sources: list[Source]) -> list[str]:
 
 
 def test_a_release_is_chosen_by_the_machine() -> None:
-    assert download.archive_name("Linux", "aarch64") == "pulumi-v3.259.0-linux-arm64.tar.gz"
-    assert download.archive_name("Linux", "x86_64") == "pulumi-v3.259.0-linux-x64.tar.gz"
+    assert download.archive_name("Linux", "aarch64") == "pulumi-v3.281.0-linux-arm64.tar.gz"
+    assert download.archive_name("Linux", "x86_64") == "pulumi-v3.281.0-linux-x64.tar.gz"
     assert download.archive_name("Linux", "riscv64") is None
 
 
@@ -117,7 +117,7 @@ def test_github_is_asked_before_pulumis_own_server() -> None:
 @pytest.mark.integration
 def test_a_downloaded_release_is_ready_to_run(sources: list[Source], layout: Layout) -> None:
     download.download(layout, addresses(sources))
-    assert ensure.version_of(layout.bin / "pulumi") == (3, 259, 0)
+    assert ensure.version_of(layout.bin / "pulumi") == (3, 281, 0)
     assert not launchers.is_launcher(layout.bin / "pulumi-language-python")
     assert list(layout.cache.iterdir()) == []
     assert sources[1].agents == []
@@ -138,7 +138,7 @@ def test_what_one_server_cannot_give_comes_from_the_other(
     for fault in ({"cut": True}, {"cut": False, "refusals": 9}, {"refusals": 0, "files": {}}):
         vars(first).update(fault)
         download.download(layout, addresses(sources))
-        assert ensure.version_of(layout.bin / "pulumi") == (3, 259, 0)
+        assert ensure.version_of(layout.bin / "pulumi") == (3, 281, 0)
         (layout.bin / "pulumi").unlink()
 
 

@@ -43,7 +43,7 @@ class Machine:
 
     def build(self, _layout: Layout) -> Path:
         self.built += 1
-        return self.program(self.layout.bin, "pulumi", "v3.259.0")
+        return self.program(self.layout.bin, "pulumi", "v3.281.0")
 
     def reachable(self, _layout: Layout) -> bool:
         self.internet_asked += 1
@@ -90,6 +90,7 @@ def test_without_pulumi_and_internet_it_is_built_once_with_all_stand_ins(machine
         ("", 'backend: {url: "s3://lab"}'),
         ("", "secretsprovider: awskms://alias/lab"),
         ("", "secretsprovider: hashivault://lab"),
+        ("", "config: {}\nenvironment: [school/lab]"),
     ],
 )
 @pytest.mark.integration
@@ -135,12 +136,12 @@ def test_a_pulumi_that_came_alone_finds_our_language_host_where_it_warns_of_none
     machine: Machine,
 ) -> None:
     """Of one on PATH that does not lie beside it, Pulumi warns in every run."""
-    machine.program(machine.path, "pulumi", "v3.259.0")
+    machine.program(machine.path, "pulumi", "v3.281.0")
     machine.ensure()
     machine.ensure()
     kept = machine.layout.pulumi_home / "plugins"
-    host = kept / "language-python-v3.259.0" / "pulumi-language-python"
-    dynamic = kept / "resource-pulumi-python-v3.259.0" / "pulumi-resource-pulumi-python"
+    host = kept / "language-python-v3.281.0" / "pulumi-language-python"
+    dynamic = kept / "resource-pulumi-python-v3.281.0" / "pulumi-resource-pulumi-python"
     assert launchers.is_launcher(host)
     assert launchers.is_launcher(dynamic)
     assert not machine.layout.bin.exists() or list(machine.layout.bin.iterdir()) == []
@@ -183,7 +184,7 @@ def test_a_pulumi_that_does_not_fit_is_left_alone_and_cloudlet_uses_its_own(
 def test_what_stands_beside_the_machines_pulumi_is_used(machine: Machine) -> None:
     elsewhere = machine.path.parent / "opt"
     for name in ("pulumi", *plugins.BUNDLED):
-        machine.program(elsewhere, name, "v3.259.0")
+        machine.program(elsewhere, name, "v3.281.0")
     (machine.path / "pulumi").symlink_to(elsewhere / "pulumi")
     machine.ensure()
     assert not machine.layout.bin.exists() or list(machine.layout.bin.iterdir()) == []
@@ -258,7 +259,7 @@ def test_a_plugin_that_the_users_pulumi_has_only_in_part_is_not_used(machine: Ma
 @pytest.mark.integration
 def test_the_internet_is_not_asked_for_where_nothing_is_missing(machine: Machine) -> None:
     for name in ("pulumi", *plugins.BUNDLED, "pulumi-resource-command", "pulumi-resource-docker"):
-        machine.program(machine.path, name, "v3.259.0")
+        machine.program(machine.path, name, "v3.281.0")
     machine.ensure()
     assert machine.internet_asked == 0
 
@@ -381,7 +382,7 @@ esac
 @pytest.mark.integration
 def test_our_pulumi_is_replaced_if_it_has_a_different_version(machine: Machine) -> None:
     program = machine.build(machine.layout)
-    program.write_text("#!/bin/sh\necho v3.259.0\n")
+    program.write_text("#!/bin/sh\necho v3.281.0\n")
     machine.ensure()
     assert machine.built == 1
     # As a different release of cloudlet installs its version.
@@ -393,7 +394,7 @@ def test_our_pulumi_is_replaced_if_it_has_a_different_version(machine: Machine) 
 @pytest.mark.integration
 def test_an_older_releases_pulumi_is_kept_and_asked_for_its_version_once(machine, tmp_path):
     program = machine.program(machine.layout.bin, "pulumi")
-    program.write_text(f"#!/bin/sh\necho $1 >>'{tmp_path}/asked'\necho v3.259.0\n")
+    program.write_text(f"#!/bin/sh\necho $1 >>'{tmp_path}/asked'\necho v3.281.0\n")
     machine.ensure()
     machine.ensure()
     assert (machine.built, (tmp_path / "asked").read_text()) == (0, "version\n")
@@ -401,17 +402,17 @@ def test_an_older_releases_pulumi_is_kept_and_asked_for_its_version_once(machine
 
 @pytest.mark.integration
 def test_a_release_that_wants_a_newer_pulumi_replaces_the_known_one(machine, monkeypatch):
-    machine.program(machine.layout.bin, "pulumi", "v3.259.0")
+    machine.program(machine.layout.bin, "pulumi", "v3.281.0")
     machine.ensure()
-    monkeypatch.setattr(ensure.versions, "WANTED", "3.260.0")
+    monkeypatch.setattr(ensure.versions, "WANTED", "3.282.0")
     machine.ensure()
     assert machine.built == 1
-    assert not list(machine.layout.bin.glob("*3.259*"))
+    assert not list(machine.layout.bin.glob("*3.281*"))
 
 
 @pytest.mark.integration
 def test_a_pulumi_that_a_power_cut_left_empty_is_installed_again(machine):
-    program = machine.program(machine.layout.bin, "pulumi", "v3.259.0")
+    program = machine.program(machine.layout.bin, "pulumi", "v3.281.0")
     machine.ensure()
     program.write_text("")
     machine.ensure()
