@@ -91,12 +91,13 @@ def test_the_upgrade_loses_no_file_without_consent(old):
         assert "notes_pair must restart for the upgrade" in refused.output
         assert kept == "pair"
     else:
-        tasks = released.users_tasks(old)
+        # The plan names the restart of `bare`, whose volume gets a name.
+        tasks = {task for task in released.users_tasks(old) if "_bare." not in task}
         plan = old.operations("preview").ok().output
         print(plan)
         assert "provider" not in plan
         old.up().ok()
-        assert released.users_tasks(old) == tasks
+        assert tasks < {*released.users_tasks(old)}
         assert old.note("pair") == "pair"
     assert [old.note("named"), old.note("bare")] == ["named", "bare"]
     assert old.docker_plugins() == {plugin_versions()["docker"]}
