@@ -14,8 +14,6 @@ if TYPE_CHECKING:
     from components.stack import Stack
     from components.swarm import Swarm
 
-    from .resources import LabProvider
-
 
 def deploy() -> Deployed:
     """Creates the lab that the Pulumi stack's configuration describes, and exports its outputs.
@@ -41,17 +39,15 @@ def deploy() -> Deployed:
         images = resources.sent_images(lab, plan, phones)
 
         swarm = resources.swarm(lab, plan, phones)
-        docker = resources.LabProvider(swarm)
+        docker = resources.docker_provider(swarm)
 
         before = host_names.make(lab.names, lab.stacks, phones, swarm)
         registry = resources.registry(lab, phones)
 
-        stacks = resources.stacks(
-            lab, plan, swarm, docker.for_stacks, registry, images, before=before
-        )
+        stacks = resources.stacks(lab, plan, swarm, docker, registry, images, before=before)
         resources.floating_address(lab, phones, swarm, stacks)
         outputs.export(lab, phones, swarm)
-    return Deployed(phones=phones, swarm=swarm, stacks=stacks, _provider=docker, registry=registry)
+    return Deployed(phones=phones, swarm=swarm, stacks=stacks, docker=docker, registry=registry)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -61,10 +57,6 @@ class Deployed:
     phones: Mapping[str, Phone]
     swarm: Swarm
     stacks: Mapping[str, Stack]
-    _provider: LabProvider
+    docker: Provider
+    """The lab's docker provider. Its resources start when every phone is a member."""
     registry: Registry | None = None
-
-    @property
-    def docker(self) -> Provider:
-        """The lab's docker provider. Its resources start when every phone is a member."""
-        return self._provider.for_user()

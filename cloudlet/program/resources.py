@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from pathlib import Path
 
 import pulumi
 import pulumi_docker as docker
@@ -22,12 +23,13 @@ from components.phone import Phone
 from components.phones.roll_call import RollCall
 from components.placement.constraints import Node
 from components.project import run_limit, run_log, run_options
+from components.pulumi_compat import is_inline, is_mocked
 from components.services.stack_order import StackOrder, in_dependency_order
 from components.stack import Stack, StackArgs
 from components.stacks.stack_links import StackLinks
 from components.swarm import Member, Swarm, SwarmArgs
 
-from . import later_stacks
+from . import later_stacks, stack_files
 from .inputs import LabArgs
 
 # keepalived's highest priority for a host that does not own the address.
@@ -99,22 +101,13 @@ def swarm(lab: LabArgs, plan: StackOrder, phones: Mapping[str, Phone]) -> Swarm:
     )
 
 
-class LabProvider:
-    """Pulumi's Docker provider, which connects through any reachable Swarm manager."""
-
-    def __init__(self, swarm: Swarm) -> None:
-        self._swarm, self._is_lent = swarm, False
-        after = pulumi.Output.from_input(swarm.takes_objects).apply(self._after)
-        self.for_stacks = provider("entry", access=swarm.access, after=after)
-
-    def for_user(self) -> docker.Provider:
-        """Returns the provider, and makes it wait for all members: a stack's tasks do that by
-        themselves, but those of a user's ``docker.Service`` would all start on the first phone."""
-        self._is_lent = True
-        return self.for_stacks
-
-    def _after(self, takes_objects: pulumi.Resource) -> pulumi.Resource:
-        return self._swarm if self._is_lent else takes_objects
+def docker_provider(swarm: Swarm) -> docker.Provider:
+    """Creates Pulumi's Docker provider, which connects through any reachable Swarm manager."""
+    # A stack's tasks wait for all members by themselves. Those of a user's `docker.Service` would
+    # all start on the first phone, and a program may declare one at any time, even in an `apply`.
+    has_own_code = is_inline() or is_mocked() or stack_files.may_have_own_code(Path.cwd())
+    after = swarm if has_own_code else swarm.takes_objects
+    return provider("entry", access=swarm.access, after=after)
 
 
 def registry(lab: LabArgs, phones: Mapping[str, Phone]) -> Registry | None:

@@ -84,13 +84,13 @@ def read_stacks(
 def hostnames_of(lab: config.LabConfig, root: Path, *, is_inline: bool = False) -> Hostnames | None:
     """Returns the lab's hostnames. An inline program's code is not in the project's folder."""
     return lab.names and Hostnames(
-        lab, lab.names, has_own_code=is_inline or _may_have_own_code(root)
+        lab, lab.names, has_own_code=is_inline or may_have_own_code(root)
     )
 
 
-def _may_have_own_code(root: Path) -> bool:
-    """Returns false for the program that cloudlet ships, which declares no later stack. For any
-    other one, a hostname of an unknown stack is refused only when the program has ended."""
+def may_have_own_code(root: Path) -> bool:
+    """Returns false for the program that cloudlet ships, which declares nothing after
+    ``deploy()``. For any other, a hostname of an unknown stack is refused only at its end."""
     match stack_settings.yaml_or_none(root / PROJECT_FILE):
         case {"main": _}:
             return True

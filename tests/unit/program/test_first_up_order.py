@@ -3,13 +3,14 @@
 import json
 import time
 from dataclasses import dataclass, field
+from pathlib import Path
 
 import pulumi
 import pytest
 from pulumi.runtime.mocks import MockMonitor
 from pulumi.runtime.sync_await import _sync_await
 
-from cloudlet.program import deploy
+from cloudlet.program import deploy, resources
 from components import Phone, Swarm
 from components.dynamic import program_state
 from components.run import begin_run
@@ -139,7 +140,10 @@ class TestStacks:
         assert first.needs.keys() == second.needs.keys()
         assert [name for name in first.needs if first.needs[name] - second.all_needs(name)] == []
 
-    def test_idle_objects_are_made_while_phones_join_and_deleted_before_the_end(self, graph_of):
+    def test_idle_objects_are_made_while_phones_join_and_deleted_before_the_end(
+        self, graph_of, monkeypatch
+    ):
+        monkeypatch.setattr(resources, "is_mocked", lambda: False)
         graph = graph_of(deploy, EMPTY)
         for name in ("entry", "app", "app-web-image", "app-web"):
             assert graph.all_needs(name) & {*MEMBERS, "swarm-end"} == {"swarm-one", "swarm-end"}
@@ -161,11 +165,18 @@ class TestStacks:
 
     def test_an_adopted_swarm_gets_no_object_while_its_roles_change(self, graph_of, monkeypatch):
         monkeypatch.setitem(ANSWERS, "SwarmInit", {"is_new": False})
+        monkeypatch.setattr(resources, "is_mocked", lambda: False)
         graph = graph_of(deploy, EMPTY)
         assert graph.follows["entry"] & graph.follows["app-web-image"] >= MEMBERS
 
-    def test_the_users_own_docker_resources_wait_for_all_members(self, graph_of):
-        assert graph_of(lambda: deploy().docker, EMPTY).needs["entry"] >= MEMBERS
+    def test_the_users_own_docker_resources_wait_for_all_members(self, graph_of, monkeypatch):
+        def program():
+            lab = deploy()
+            lab.swarm.node_ids["one"].apply(lambda _: lab.docker)
+
+        Path("__main__.py").write_text("# edited")
+        monkeypatch.setattr(resources, "is_mocked", lambda: False)
+        assert graph_of(program, EMPTY).needs["entry"] >= MEMBERS
 
     def test_no_task_starts_early_before_the_last_phone_has_joined(self, graph_of, monkeypatch):
         starts, seen, prepare = [], [], EarlyStarts.prepare
