@@ -7,7 +7,6 @@ import tempfile
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from cloudlet.display.running import PulumiRun
 from cloudlet.errors import SetupError
@@ -29,9 +28,10 @@ from components.project.layout import Layout, current_layout
 from components.project.run_options import RunOptions
 from components.project.selection import is_simulated
 from components.state.saved_state import UnreadableStateError
-
-if TYPE_CHECKING:
-    from cloudlet.operations.plan.limited import LimitedRun
+lazy from cloudlet.operations.lifecycle import after_up, unfinished_down
+lazy from cloudlet.operations.plan.limited import LimitedRun
+lazy from cloudlet.simulator import commands as simulator
+lazy from components.state import secrets
 
 _QUIET = ("--suppress-outputs", "--suppress-progress")
 _NO_PROMPT = ("--yes", "--skip-preview")
@@ -53,12 +53,8 @@ def up(
     Returns the exit code."""
     lab = PulumiStack(name=stack, config_file=_lab_file(stack))
     if is_simulated(stack) and not phones_run:
-        from cloudlet.simulator import commands as simulator  # noqa: PLC0415  loads slowly
-
         simulator.up(SimulatedLab(name=stack), _lab_file(stack))
     if current_layout().down_marker(stack).exists():
-        from cloudlet.operations.lifecycle import unfinished_down  # noqa: PLC0415  loads slowly
-
         unfinished_down.check(lab)
     backup_passwords.before_up(lab)
     options = RunOptions(unattended=unattended, limit=only.limit.dump() if only else "")
@@ -73,9 +69,6 @@ def up(
         if status < SIGNALLED:
             say(f"Is the cause unclear? {run_log.advice()}", file=sys.stderr)
         return status
-    from cloudlet.operations.lifecycle import after_up  # noqa: PLC0415  loads slowly
-    from components.state import secrets  # noqa: PLC0415
-
     saved = lab.resources()
     if only:
         status = after_up.show(lab, recorded.parse(saved), only.limit.stacks)
@@ -178,8 +171,6 @@ def has_state(layout: Layout) -> bool:
 
 def down(layout: Layout, stack: str, *, verbose: bool = False) -> int:
     """Destroys the lab, including simulated phones. Returns the exit code."""
-    from cloudlet.simulator import commands as simulator  # noqa: PLC0415  loads slowly
-
     if not has_state(layout):
         # The first `up` starts simulated phones before Pulumi is installed.
         if _simulator_made(layout, stack):

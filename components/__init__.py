@@ -14,12 +14,16 @@ The top-level `roll_call` is the manual's import path of `phones/roll_call.py`.
 
 import os
 import sys
-from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from .state.names import StoredNameImporter
+lazy from .images.registry import Registry, RegistryArgs
+lazy from .images.registry_place import RegistryPlace
+lazy from .members.swarm_init import SwarmSettings
+lazy from .phone import Phone, Wifi
+lazy from .stack import Stack
+lazy from .swarm import Swarm
 
 __all__ = [
     "Phone",
@@ -31,29 +35,6 @@ __all__ = [
     "SwarmSettings",
     "Wifi",
 ]
-_MODULES = {
-    "Registry": "images.registry",
-    "RegistryArgs": "images.registry",
-    "RegistryPlace": "images.registry_place",
-    "SwarmSettings": "members.swarm_init",
-    "Wifi": "phone",
-}
-
-if TYPE_CHECKING:
-    from .images.registry import Registry, RegistryArgs
-    from .images.registry_place import RegistryPlace
-    from .members.swarm_init import SwarmSettings
-    from .phone import Phone, Wifi
-    from .stack import Stack
-    from .swarm import Swarm
-else:
-
-    def __getattr__(name: str) -> object:
-        # On first use: commands import this package, too, and Pulumi loads slowly.
-        if name not in __all__:
-            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        module = _MODULES.get(name, name.lower())
-        return getattr(import_module(f".{module}", __name__), name)
 
 
 def _add_folders_of_project() -> None:

@@ -9,7 +9,6 @@ from contextlib import contextmanager
 from importlib import import_module
 from pathlib import Path
 from types import ModuleType
-from typing import TYPE_CHECKING
 
 from cloudlet import project
 from cloudlet.errors import SetupError
@@ -27,11 +26,20 @@ from components.project.hints import hint
 from components.project.layout import current_layout
 from components.project.own_program import is_own_program
 from components.state.swarms import lineages
+lazy from cloudlet.operations import labs
+lazy from cloudlet.operations.catalogue import origin
+lazy from cloudlet.operations.configuration import authority as lab_authority
+lazy from cloudlet.operations.configuration.lab_edit import LabEdit
+lazy from cloudlet.operations.configuration.name_logins import ensure_passwords
+lazy from cloudlet.operations.configuration.secret_files import keep_new_out_of_git
+lazy from cloudlet.operations.labs import DeployedLab, RecordedLab
+lazy from cloudlet.operations.recorded import not_up
+lazy from cloudlet.toolchain import ensure
+lazy from components.base.secret_names import is_secret_file
+lazy from components.compose.translation.disk import GitError
+lazy from components.storage.folders import git_files
 
 from . import own_program
-
-if TYPE_CHECKING:
-    from cloudlet.operations.labs import DeployedLab, RecordedLab
 
 
 def folder(*, create: bool = False) -> None:
@@ -57,10 +65,8 @@ def pulumi() -> None:
     """Installs Pulumi and its plugins if they are missing. In a git checkout of cloudlet, it does
     nothing unless the environment variable CLOUDLET_INSTALL is set."""
     if os.environ.pop("CLOUDLET_INSTALL", None) or not is_checkout(lab_folder()):
-        from cloudlet.toolchain.ensure import ensure
-
         project.update_own_files(lab_folder())
-        ensure(current_layout())
+        ensure.ensure(current_layout())
 
 
 def stack(
@@ -109,22 +115,13 @@ def deployment(stack: PulumiStack) -> None:
 def authority(stack: PulumiStack) -> None:
     """Generates the lab's HTTPS certificate authority and basic-auth passwords, if missing."""
     if lab_files.lacks_authority(stack.file):
-        from cloudlet.operations.configuration.authority import ensure
-
-        ensure(stack)
+        lab_authority.ensure(stack)
     if plain_file.may_lack_name_passwords(stack.file):
-        from cloudlet.operations.configuration.name_logins import ensure_passwords
-
         ensure_passwords(stack)
 
 
 def new_secret_files(stack: PulumiStack, root: Path) -> None:
     """Makes git ignore the secret files of a stack that `add` has not seen, or not with them."""
-    from cloudlet.operations.catalogue import origin
-    from components.base.secret_names import is_secret_file
-    from components.compose.translation.disk import GitError
-    from components.storage.folders import git_files
-
     try:
         new = git_files.untracked(root)
     except GitError:
@@ -136,30 +133,22 @@ def new_secret_files(stack: PulumiStack, root: Path) -> None:
     if files := [
         file for file in named if not any(map(origin.of_file, file.parent.glob("*.y*ml")))
     ]:
-        from cloudlet.operations.configuration.lab_edit import LabEdit
-        from cloudlet.operations.configuration.secret_files import keep_new_out_of_git
-
         keep_new_out_of_git(LabEdit(stack, root), files, say)
 
 
 def lab(name: str, *, phone: str = "", app: str = "") -> DeployedLab:
     """Returns the deployed lab, with SSH access to its phones. ``phone`` and ``app`` are the phone
     and the Docker stack that the user named, so that an error message can point out a typo."""
-    from cloudlet.operations.labs import open_lab
-
     chosen = stack(name)
     with _reporting_unknown_names(chosen, {"phone": phone, "stack": app}):
-        return open_lab(chosen)
+        return labs.open_lab(chosen)
 
 
 def reach(name: str, *, phone: str = "") -> RecordedLab:
     """Like :func:`lab`, but leaves the secrets encrypted, so it usually needs no passphrase."""
-    from cloudlet.operations.labs import open_without_secrets
-    from cloudlet.operations.recorded import not_up
-
     chosen = stack(name, secrets=False)
     with _reporting_unknown_names(chosen, {"phone": phone}):
-        opened = open_without_secrets(chosen)
+        opened = labs.open_without_secrets(chosen)
     # Only a warning, because an admin without a state may inspect a running lab.
     if not opened.recorded.outputs:
         say(f"warning: {not_up(name)}", file=sys.stderr)

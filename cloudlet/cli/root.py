@@ -12,14 +12,18 @@ from textwrap import indent
 from typing import Any, Final
 
 import click
+lazy from click.shell_completion import shell_complete
 
 from cloudlet.simulator.errors import LabError
 from cloudlet.terminal.printing import say
 from components.base.errors import CloudletError
 from components.project import run_log
 from components.project.folder import SOURCE, is_checkout, lab_folder
+lazy from cloudlet import version
+lazy from components.project.hints import hint, option_hint
 
 from . import commands
+lazy from .make_form import explain_extra_variable, translate
 
 # A shell sets this variable when the user presses TAB.
 COMPLETE: Final = "_CLOUDLET_COMPLETE"
@@ -134,8 +138,6 @@ class LazyGroup(click.Group):
 
 def _version(context: click.Context, _parameter: click.Parameter, given: bool) -> None:
     if given and not context.resilient_parsing:
-        from cloudlet import version
-
         place = f" from the checkout in {SOURCE}" if is_checkout(SOURCE) else ""
         print(f"cloudlet {version.describe()}{place}")
         context.exit()
@@ -168,15 +170,11 @@ def run(group: click.Command, words: Sequence[str]) -> int:
     """Runs a command, and returns its exit code. Click's own `main` would exit with 1 after Ctrl-C,
     and ignore the exit code that the command's function returns."""
     if asked := os.environ.get(COMPLETE):
-        from click.shell_completion import shell_complete
-
         return shell_complete(group, {}, "cloudlet", COMPLETE, asked)
     name = "cloudlet"
     try:
         # Only a line that may have make's form pays for the import.
         if group is cloudlet and any("=" in word or word == "-s" for word in words):
-            from .make_form import translate
-
             words = translate(words)
             if not words:
                 return 0
@@ -218,8 +216,6 @@ def _with_better_advice(error: click.ClickException) -> click.ClickException:
         place = _PLACE_OF_STACK.get(str(error.ctx.command.name))
         return click.UsageError(f"write --stack {place}") if place else error
     if isinstance(error, click.UsageError) and "=" in error.message:
-        from .make_form import explain_extra_variable
-
         return explain_extra_variable(error)
     if isinstance(error, click.UsageError):
         return _explain_extra_word(error)
@@ -233,8 +229,6 @@ def _explain_extra_word(error: click.UsageError) -> click.UsageError:
         return error
     if any(isinstance(parameter, click.Argument) for parameter in error.ctx.command.params):
         return error
-    from components.project.hints import hint, option_hint
-
     word, lab = extra[1], error.ctx.params["stack"]
     is_lab = (lab_folder() / f"Pulumi.{word}.yaml").exists()
     if error.ctx.command.name != "down":

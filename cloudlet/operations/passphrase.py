@@ -13,6 +13,9 @@ from functools import cache
 from pathlib import Path
 from typing import Final
 
+lazy from cryptography.exceptions import InvalidTag
+lazy from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
 from cloudlet.lab_file.lab_location import file_backend
 from cloudlet.pulumi_run.environment import PASSPHRASES, pulumi_environment
 from components.project import ignored_folders, lab_key, public_passphrase
@@ -213,9 +216,6 @@ def change(stack: PulumiStack) -> str:
 
 def is_correct(passphrase: str, salt: str) -> bool:
     """Returns whether the passphrase decrypts the check value in Pulumi's ``encryptionsalt``."""
-    from cryptography.exceptions import InvalidTag  # noqa: PLC0415  loads slowly
-    from cryptography.hazmat.primitives.ciphers.aead import AESGCM  # noqa: PLC0415
-
     _, random, _, nonce, proof = salt.split(":")
     try:
         key = key_of(passphrase, b64decode(random))

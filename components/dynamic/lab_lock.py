@@ -17,7 +17,7 @@ from pathlib import Path
 from queue import Empty, SimpleQueue
 from threading import Lock, Thread
 
-import paramiko
+lazy import paramiko
 
 from components.base.polling import Deadline
 from components.base.quorum import majority

@@ -11,9 +11,9 @@ from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 from typing import NotRequired, TypedDict, cast
 
-import paramiko
 import pulumi
 from pulumi.dynamic import CreateResult, DiffResult, Resource, UpdateResult
+lazy import paramiko
 
 from components.base.hook_threads import in_thread
 from components.dynamic import (

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from components.project.program_terms import setting_name
 
-from . import agent
+lazy from . import agent
 
 
 def problem(file: Path) -> str:

@@ -1,6 +1,6 @@
 """Detects and explains a failed login to a phone whose sshd accepts no passwords."""
 
-import paramiko
+lazy import paramiko
 
 from components.project.hints import hint
 from components.project.program_terms import by_form, setting_name

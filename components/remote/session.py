@@ -5,16 +5,16 @@ from __future__ import annotations
 import shlex
 from dataclasses import dataclass
 
-import paramiko
+lazy import paramiko
 
 from components.base.polling import Deadline, clock
 from components.project import run_log
 
 from . import pace, shell
-from .channels import open_session
 from .errors import NoAnswerError, PhoneError
 from .host import Host
 from .reasons import reason
+lazy from .channels import open_session
 
 CHANNEL_TIMEOUT_SECONDS = 10.0
 COMMAND_TIMEOUT_SECONDS = 120.0

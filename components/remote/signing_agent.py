@@ -12,7 +12,7 @@ from contextlib import suppress
 from io import BufferedIOBase
 from pathlib import Path
 
-import paramiko
+lazy import paramiko
 
 from components.base.atomic_file import replace_link
 

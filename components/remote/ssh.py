@@ -15,7 +15,7 @@ from collections.abc import Callable, Generator
 from contextlib import closing, contextmanager
 from pathlib import Path
 
-import paramiko
+lazy import paramiko
 
 from components.base.polling import Deadline, clock
 from components.project import ownership, run_log
@@ -23,7 +23,7 @@ from components.project.hints import hint, set_secret
 from components.project.program_terms import by_form, setting_name
 from components.run import shared
 
-from . import agent, pace, shell
+from . import pace, shell
 from .errors import (
     AuthenticationError,
     HostKeyError,
@@ -48,6 +48,7 @@ from .session import (
     relay_command,
 )
 from .sockets import dial
+lazy from . import agent
 
 __all__ = [
     "COMMAND_TIMEOUT_SECONDS",

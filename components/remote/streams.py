@@ -3,7 +3,7 @@
 from collections.abc import Generator, Iterable
 from contextlib import contextmanager, suppress
 
-import paramiko
+lazy import paramiko
 
 from components.project import run_log
 

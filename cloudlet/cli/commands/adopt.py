@@ -4,6 +4,8 @@ from cloudlet.cli import completers, options, prepare
 from cloudlet.cli.root import Section, command, echo
 from cloudlet.operations.errors import OperationError
 from components.project.hints import hint, option_hint
+lazy from cloudlet.operations.phones.adopt import CABLE, adopt
+lazy from cloudlet.operations.phones.adopt_all import adopt_all
 
 
 @command(Section.PHONES)
@@ -14,9 +16,6 @@ from components.project.hints import hint, option_hint
 @options.stack
 def run(phone: str | None, every: bool, cable: str | None, yes: bool, stack: str) -> None:
     """Set up SSH and wifi on one new phone, or on all, over USB."""
-    from cloudlet.operations.phones.adopt import CABLE, adopt
-    from cloudlet.operations.phones.adopt_all import adopt_all
-
     if every and (phone or cable):
         extra = option_hint("phone", phone) if phone else option_hint("usb", cable or "")
         raise click.UsageError(f"{option_hint('all')} finds the phones itself; leave out {extra}")

@@ -1,5 +1,6 @@
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command, echo
+lazy from cloudlet.operations.backup import backup_status
 
 
 @command(Section.DATA)
@@ -9,6 +10,4 @@ def run(stack: str) -> None:
 
     These are the backups of the setting `cloudlet:backup`, not a file of the command `backup`.
     """
-    from cloudlet.operations.backup import backup_status
-
     backup_status.check(prepare.lab(stack), echo)

@@ -2,6 +2,7 @@ import click
 
 from cloudlet.cli import completers, options, prepare
 from cloudlet.cli.root import Section, command, echo
+lazy from cloudlet.operations.volumes.delete import delete
 
 
 @command(Section.DATA)
@@ -14,6 +15,4 @@ def run(volume: str, phone: str, yes: bool, stack: str) -> None:
 
     The command first lists what it will delete. With PHONE, it deletes only the copy on that phone.
     """
-    from cloudlet.operations.volumes.delete import delete
-
     delete(prepare.lab(stack, phone=phone), volume, phone, echo, yes=yes)

@@ -4,6 +4,13 @@ from cloudlet.cli.root import Section, command
 from cloudlet.operations.lifecycle import real_phones
 from cloudlet.terminal.printing import say
 from components.project.layout import current_layout
+lazy from cloudlet.operations.backup import backup_passwords
+lazy from cloudlet.operations.lifecycle import (
+    outdated_cleanup,
+    protection,
+    unfinished_down,
+    unreachable_phones,
+)
 
 
 @command(Section.LAB)
@@ -17,9 +24,6 @@ def run(yes: bool, verbose: bool, stack: str) -> int:
     prepared = prepare.stack(stack, install=has_state, secrets=has_state)
     warnings: list[str] = []
     if has_state:
-        from cloudlet.operations.backup import backup_passwords
-        from cloudlet.operations.lifecycle import outdated_cleanup, protection, unfinished_down
-
         protection.refuse_removal(prepared)
         outdated_cleanup.confirm(prepared)
         questions.before_down(prepared, yes=yes)
@@ -27,8 +31,6 @@ def run(yes: bool, verbose: bool, stack: str) -> int:
         unfinished_down.begin(prepared)
     # The phones of the dev lab are deleted anyway.
     if has_state and not real_phones.is_disposable(prepared):
-        from cloudlet.operations.lifecycle import unreachable_phones
-
         warnings = unreachable_phones.warnings(prepared)
     status = lifecycle.down(current_layout(), stack, verbose=verbose)
     if not status:

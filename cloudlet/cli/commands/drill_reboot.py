@@ -1,5 +1,6 @@
 from cloudlet.cli import options, prepare, questions
 from cloudlet.cli.root import Section, command, echo
+lazy from cloudlet.operations.phones import reboot
 
 
 @command(Section.PHONES)
@@ -12,8 +13,6 @@ def run(phone: str, seconds: float | None, yes: bool, stack: str) -> None:
 
     It asks before it reboots a real phone.
     """
-    from cloudlet.operations.phones import reboot
-
     lab = prepare.lab(stack, phone=phone)
     lab.host(phone)  # refuses a phone that is not in the lab
     questions.before_reboot(lab.stack, phone, yes=yes)

@@ -1,5 +1,6 @@
 from cloudlet.cli import daily_options, options, prepare
 from cloudlet.cli.root import Section, command
+lazy from cloudlet.operations.services import task_exec
 
 
 @command(Section.APPLICATIONS, cls=daily_options.EndsAtCommand)
@@ -13,8 +14,6 @@ def run(
     service: str, cmd: tuple[str, ...], phone: str, user: str, no_tty: bool, stack: str
 ) -> None:
     """Run a command in a task of a service. The default is `sh`."""
-    from cloudlet.operations.services import task_exec
-
     terminal = daily_options.has_terminal(no_tty=no_tty)
     host, task = task_exec.find(prepare.reach(stack, phone=phone), service, phone)
     task_exec.exec_in_task(host, task, cmd, terminal=terminal, user=user)

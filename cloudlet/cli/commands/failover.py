@@ -2,6 +2,7 @@ import click
 
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command, echo
+lazy from cloudlet.operations.failover.switchover import fail_over
 
 
 @command(Section.DATA)
@@ -10,6 +11,4 @@ from cloudlet.cli.root import Section, command, echo
 @options.stack
 def run(app: str, yes: bool, stack: str) -> None:
     """Switch a stack with failover to its standby phone."""
-    from cloudlet.operations.failover.switchover import fail_over
-
     fail_over(prepare.lab(stack, app=app), app, echo, yes=yes)

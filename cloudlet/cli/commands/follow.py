@@ -11,6 +11,10 @@ from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.terminal.printing import say
 from components.base.errors import CloudletError
 from components.project.layout import current_layout
+lazy from cloudlet.operations.following import report
+lazy from cloudlet.operations.following.clone import CloneError, FetchError
+lazy from cloudlet.operations.following.outcome import RoundResult
+lazy from cloudlet.operations.following.rounds import Follower
 
 
 def _log(message: object, file: TextIO | None = None) -> None:
@@ -28,11 +32,6 @@ def run(update: bool, retry: bool, seconds: float | None, stack: str) -> int:
 
     It does one round, and exits. $CLOUDLET_REPORT_URL gets the result.
     """
-    from cloudlet.operations.following import report
-    from cloudlet.operations.following.clone import CloneError, FetchError
-    from cloudlet.operations.following.outcome import RoundResult
-    from cloudlet.operations.following.rounds import Follower
-
     url = report.address()
     prepare.folder()
     # git gives pulled files these permissions, which are part of a mounted folder's content.

@@ -4,6 +4,7 @@ import click
 
 from cloudlet.cli import daily_options, options, prepare
 from cloudlet.cli.root import Section, command, echo
+lazy from cloudlet.operations.services import forward
 
 
 @command(Section.APPLICATIONS)
@@ -16,8 +17,6 @@ def run(service: str, port: str, phone: str, stack: str) -> None:
 
     The service need not publish PORT. The local port is LOCAL; the default is PORT, if it is free.
     """
-    from cloudlet.operations.services import forward
-
     local, _, inside = port.rpartition(":")
     ports = int(local) if local else None, int(inside)
     with suppress(KeyboardInterrupt):

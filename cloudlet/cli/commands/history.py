@@ -7,6 +7,8 @@ from cloudlet.cli.root import Section, command, echo
 from cloudlet.operations.errors import OperationError
 from cloudlet.terminal.printing import plain, say
 from components.project.hints import hint, option_hint
+lazy from cloudlet.operations.history import listing
+lazy from components.history import store
 
 
 @command(Section.LAB)
@@ -17,9 +19,6 @@ from components.project.hints import hint, option_hint
 @options.stack
 def run(app: str, back: str, as_json: bool, wide: bool, stack: str) -> None:
     """List who has deployed which commit, to the lab or to APP."""
-    from cloudlet.operations.history import listing
-    from components.history import store
-
     if back and (app or as_json):
         raise OperationError(
             f"{option_hint('back', back)} prints steps for the whole lab, as text; write only "

@@ -1,5 +1,6 @@
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command, echo
+lazy from cloudlet.operations.phones.identify import identify
 
 
 @command(Section.PHONES)
@@ -7,6 +8,4 @@ from cloudlet.cli.root import Section, command, echo
 @options.stack
 def run(phone: str, stack: str) -> None:
     """Make a phone show its name on its screen, blink and vibrate."""
-    from cloudlet.operations.phones.identify import identify
-
     identify(prepare.lab(stack, phone=phone).host(phone), echo)

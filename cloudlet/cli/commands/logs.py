@@ -2,6 +2,7 @@ import click
 
 from cloudlet.cli import daily_options, options, prepare
 from cloudlet.cli.root import Section, command
+lazy from cloudlet.operations.services import logs
 
 
 @command(Section.APPLICATIONS)
@@ -27,8 +28,6 @@ from cloudlet.cli.root import Section, command
 @options.stack
 def run(service: str, since: str, tail: str, no_follow: bool, timestamps: bool, stack: str) -> int:
     """Print and follow the log of a service, or of a whole stack."""
-    from cloudlet.operations.services import logs
-
     lab = prepare.reach(stack)
     return logs.show(
         lab, service, since=since, tail=tail, follow=not no_follow, timestamps=timestamps

@@ -8,6 +8,8 @@ from cloudlet.operations.configuration.lab_file import QUESTIONS
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from components.project.hints import hint
+lazy from cloudlet.operations.configuration.new_lab import new_lab
+lazy from components.config.names import LONGEST_LAB
 
 _ANSWERS = [
     click.Option([f"--{field.replace('_', '-')}"], help=f"{question} Example: {example}.")
@@ -19,9 +21,6 @@ _ANSWERS = [
 @click.argument("name")
 def run(name: str, **answers: str | None) -> None:
     """Ask a few questions, and write a lab's file for real phones."""
-    from cloudlet.operations.configuration.new_lab import new_lab
-    from components.config.names import LONGEST_LAB
-
     # Hostnames cut a longer name, so two labs could share them.
     if not re.fullmatch(r"[a-z0-9][a-z0-9-]*", name) or len(name) > LONGEST_LAB:
         wrong = f"{name!r} cannot be a lab's name; " if name else ""

@@ -16,6 +16,8 @@ from cloudlet.pulumi_run.output_filter import OutputFilter
 from components.base.errors import CloudletError
 from components.project.hints import DEFAULT_STACK, option_hint
 from components.project.run_options import RunOptions
+lazy from cloudlet.operations.plan import limited, preview, text, without_state
+lazy from cloudlet.operations.plan.markdown import as_markdown
 
 
 @command(Section.LAB)
@@ -46,9 +48,6 @@ def run(
         raise OperationError(f"a comparison with a commit shows the whole lab; leave out {apps[0]}")
     if verbose:
         return _show_pulumis_preview(stack, apps)
-    from cloudlet.operations.plan import text
-    from cloudlet.operations.plan.markdown import as_markdown
-
     plan, status = _plan(stack, apps, base, for_program=as_json or markdown)
     if as_json or markdown:
         print(text.as_json(plan) if as_json else as_markdown(plan))
@@ -61,8 +60,6 @@ def run(
 
 
 def _show_pulumis_preview(stack: str, apps: list[str]) -> int:
-    from cloudlet.operations.plan import limited
-
     lab = prepare.stack(stack, create=stack == DEFAULT_STACK)
     only = limited.prepare(lab, apps) if apps else None
     words = ("preview", "--stack", stack, "--suppress-progress", *(only.arguments if only else ()))
@@ -76,18 +73,12 @@ def _show_pulumis_preview(stack: str, apps: list[str]) -> int:
 def _plan(stack: str, apps: list[str], base: str | None, *, for_program: bool) -> tuple[Plan, int]:
     """Runs Pulumi's preview, and returns its changes and exit code. With the flag ``for_program``
     (JSON or Markdown output), errors go into the result, and setup messages go to stderr."""
-    from cloudlet.operations.plan import preview
-
     try:
         with contextlib.redirect_stdout(sys.stderr if for_program else sys.stdout):
             lab = prepare.stack(stack, create=stack == DEFAULT_STACK)
         if base:
-            from cloudlet.operations.plan import without_state
-
             return without_state.run(lab, base)
         if apps:
-            from cloudlet.operations.plan import limited
-
             only = limited.prepare(lab, apps)
             plan, status = preview.run(stack, only.arguments, only.limit.dump())
             return replace(plan, notes=(*plan.notes, *only.notes)), status

@@ -2,19 +2,25 @@ from __future__ import annotations
 
 import json
 import time
+from collections.abc import Collection, Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
 from cloudlet.cli import daily_options, options, prepare
 from cloudlet.cli.root import Section, command, echo
-
-if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
-
-    from cloudlet.operations.services.running import SwarmSnapshot
-    from components.remote.ssh import Host
+lazy from cloudlet.operations.services import (
+    failed_tasks,
+    foreign,
+    memory,
+    ps,
+    running,
+    service_lookup,
+)
+lazy from cloudlet.operations.services.running import SwarmSnapshot
+lazy from components.remote.parallel import in_background
+lazy from components.remote.ssh import Host
 
 
 @command(Section.APPLICATIONS)
@@ -24,8 +30,6 @@ if TYPE_CHECKING:
 @options.stack
 def run(service: str | None, as_json: bool, wide: bool, stack: str) -> None:
     """List the services, or the tasks of one service or stack."""
-    from cloudlet.operations.services import foreign, ps, running, service_lookup
-
     reach = prepare.reach(stack)
     _, swarm = running.ask_manager(reach.managers, phones=reach.hosts)
     chosen = None
@@ -54,9 +58,6 @@ def _ask_phones(
 ) -> tuple[SwarmSnapshot, Mapping[str, int]]:
     """Returns the snapshot with the causes of failed tasks, and each task's memory usage. Asks only
     about the tasks of ``services``; ``None`` means all."""
-    from cloudlet.operations.services import failed_tasks, memory
-    from components.remote.parallel import in_background
-
     tasks = swarm.tasks
     failed = [task for task in swarm.ended if task.has_failed]
     if services is not None:
@@ -67,8 +68,6 @@ def _ask_phones(
 
 
 def _print_services(records: Sequence[dict[str, Any]], swarm: SwarmSnapshot, *, wide: bool) -> None:
-    from cloudlet.operations.services import ps
-
     print(ps.services_table(records, wide=wide))
     _print_section(ps.jobs_table(records, wide=wide))
     for line in ps.memory_notes(swarm, time.time()):
@@ -76,8 +75,6 @@ def _print_services(records: Sequence[dict[str, Any]], swarm: SwarmSnapshot, *, 
 
 
 def _print_tasks(records: Sequence[dict[str, Any]], *, wide: bool) -> None:
-    from cloudlet.operations.services import ps
-
     print(ps.tasks_table(records, time.time(), wide=wide))
     _print_section(ps.failures_table(records, time.time(), wide=wide))
     _print_section(ps.jobs_table(records, wide=wide))

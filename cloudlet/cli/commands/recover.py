@@ -1,5 +1,6 @@
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command, echo
+lazy from cloudlet.operations.swarm.recover import recover
 
 
 @command(Section.PHONES)
@@ -8,6 +9,4 @@ from cloudlet.cli.root import Section, command, echo
 @options.stack
 def run(phone: str, yes: bool, stack: str) -> None:
     """If the quorum is lost, let one manager continue alone."""
-    from cloudlet.operations.swarm.recover import recover
-
     recover(prepare.lab(stack, phone=phone), phone, echo, yes=yes)

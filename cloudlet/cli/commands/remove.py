@@ -3,6 +3,7 @@ import click
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command, echo
 from components.project.layout import current_layout
+lazy from cloudlet.operations.configuration.remove import remove
 
 
 @command(Section.APPLICATIONS)
@@ -10,6 +11,4 @@ from components.project.layout import current_layout
 @options.stack
 def run(app: str, stack: str) -> None:
     """Remove a stack and its hostnames from the lab's file."""
-    from cloudlet.operations.configuration.remove import remove
-
     remove(prepare.stack(stack), app, current_layout().root, echo)

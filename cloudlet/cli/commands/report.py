@@ -7,6 +7,7 @@ from cloudlet.cli.root import Section, command, echo
 from cloudlet.lab_file.lab_location import missing_file
 from cloudlet.operations import passphrase
 from cloudlet.operations.errors import OperationError
+lazy from cloudlet.operations.report.sections import BugReport
 
 
 @command(Section.LAB)
@@ -15,8 +16,6 @@ from cloudlet.operations.errors import OperationError
 @options.stack
 def run(self_test: bool, file: Path | None, stack: str) -> None:
     """Write one file for a bug report, without secrets."""
-    from cloudlet.operations.report.sections import BugReport
-
     # A mistake in the lab's file, or a failed installation, may be what the user wants to report.
     prepared = prepare.stack(stack, check=False, install=False, secrets=False)
     if not prepared.file.is_file():

@@ -1,5 +1,6 @@
 from cloudlet.cli import daily_options, options, prepare
 from cloudlet.cli.root import Section, command, echo
+lazy from cloudlet.operations.services.restart import restart
 
 
 @command(Section.APPLICATIONS)
@@ -7,6 +8,4 @@ from cloudlet.cli.root import Section, command, echo
 @options.stack
 def run(service: str, stack: str) -> None:
     """Replace the tasks of a service or stack, and wait for them."""
-    from cloudlet.operations.services.restart import restart
-
     restart(prepare.reach(stack), service, echo)

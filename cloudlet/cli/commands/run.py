@@ -7,6 +7,8 @@ import click
 from cloudlet.cli import daily_options, options, prepare
 from cloudlet.cli.root import Section, command, echo
 from cloudlet.terminal.printing import say
+lazy from cloudlet.operations.services import run_job, run_one_off
+lazy from components.services.one_off import OneOff
 
 
 def _words(line: str) -> list[str]:
@@ -45,9 +47,6 @@ def run(  # noqa: PLR0913, PLR0917  one for each option
     that writes to a volume stops until the command ends. Without COMMAND, the service's own command
     runs; a scheduled job then runs as at its time, and its output is printed.
     """
-    from cloudlet.operations.services import run_job, run_one_off
-    from components.services.one_off import OneOff
-
     if entrypoint == [] and not cmd:
         raise click.UsageError("with an empty --entrypoint, write a command")
     lab = prepare.reach(stack, phone=phone)

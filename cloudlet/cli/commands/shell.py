@@ -6,6 +6,8 @@ from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command
 from cloudlet.operations.errors import OperationError
 from components.project.program_terms import phone_setting
+lazy from cloudlet.operations.phones import ssh_command
+lazy from cloudlet.operations.recorded import not_up
 
 
 @command(Section.PHONES)
@@ -14,9 +16,6 @@ from components.project.program_terms import phone_setting
 @options.stack
 def run(phone: str, cmd: tuple[str, ...], stack: str) -> None:
     """Open a shell on a phone, or run a command there."""
-    from cloudlet.operations.phones import ssh_command
-    from cloudlet.operations.recorded import not_up
-
     lab = prepare.lab(stack, phone=phone)
     host = lab.host(phone)
     if not host.host_key and not lab.swarm_id:

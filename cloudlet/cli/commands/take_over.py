@@ -1,6 +1,7 @@
 from cloudlet import lifecycle
 from cloudlet.cli import options, prepare
 from cloudlet.cli.root import Section, command, echo
+lazy from cloudlet.operations.lifecycle.take_over import allow_other_labs_phones, forget_state
 
 
 @command(Section.LAB)
@@ -12,8 +13,6 @@ def run(yes: bool, stack: str) -> int:
     If every manager has a new address, as with a new router, the command also creates a new swarm.
     The lab keeps its volumes, hostnames and root certificate.
     """
-    from cloudlet.operations.lifecycle.take_over import allow_other_labs_phones, forget_state
-
     lab = prepare.lab(stack)
     allow_other_labs_phones(lab, echo, yes=yes)
     forget_state(lab, echo, yes=yes)

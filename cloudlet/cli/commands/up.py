@@ -10,6 +10,10 @@ from cloudlet.simulator.topology import SimulatedLab
 from components.project.hints import DEFAULT_STACK
 from components.project.layout import current_layout
 from components.project.selection import is_simulated
+lazy from cloudlet import first_up
+lazy from cloudlet.cli import unattended as unattended_run
+lazy from cloudlet.operations.plan import limited
+lazy from cloudlet.simulator import commands as simulator
 
 
 @command(Section.LAB)
@@ -56,8 +60,6 @@ def run(  # noqa: PLR0913  one for each option
     apps = app_argument.names(app)
     app_argument.refuse_others(apps, force=force, prune=prune, renew=renew)
     if unattended:
-        from cloudlet.cli import unattended as unattended_run
-
         unattended_run.refuse_options(
             yes=yes, force=force, prune=prune, renew=renew, refresh=refresh
         )
@@ -70,18 +72,11 @@ def run(  # noqa: PLR0913  one for each option
     # authority: `prepare.authority` validates the whole file, and no phone may start before that.
     early = is_first and is_simulated(stack) and not lab_files.lacks_authority(prepared.file)
     if is_first and is_simulated(stack) and not early:
-        from cloudlet.simulator import commands as simulator
-
         simulator.check(SimulatedLab(name=stack))
-    if is_first:
-        from cloudlet import first_up
-
-        if not first_up.install(current_layout(), prepared.file if early else None):
-            return 1
+    if is_first and not first_up.install(current_layout(), prepared.file if early else None):
+        return 1
     prepare.pulumi()
     if apps:
-        from cloudlet.operations.plan import limited
-
         limited.check_names(prepared, apps)
     prepare.deployment(prepared)
     questions.force(prepared, force)
@@ -94,8 +89,6 @@ def run(  # noqa: PLR0913  one for each option
 
 
 def _up_only(lab: PulumiStack, apps: list[str], *, refresh: bool, yes: bool, verbose: bool) -> int:
-    from cloudlet.operations.plan import limited
-
     # First, because what it finds decides which resources the stacks need.
     if refresh and (status := lifecycle.refresh(lab.name, before_up=True, verbose=verbose)):
         return status

@@ -2,6 +2,8 @@ import click
 
 from cloudlet.cli import completers, options, prepare
 from cloudlet.cli.root import Section, command, echo
+lazy from cloudlet.operations.phones.reboot import TIMEOUT_SECONDS
+lazy from cloudlet.operations.phones.upgrade import upgrade
 
 
 @command(Section.PHONES)
@@ -14,9 +16,6 @@ def run(phone: str, seconds: float | None, yes: bool, stack: str) -> None:
 
     The command first drains the phone: it moves all tasks off that phone.
     """
-    from cloudlet.operations.phones.reboot import TIMEOUT_SECONDS
-    from cloudlet.operations.phones.upgrade import upgrade
-
     done = upgrade(
         prepare.lab(stack, phone=phone), phone, echo, seconds=seconds or TIMEOUT_SECONDS, yes=yes
     )

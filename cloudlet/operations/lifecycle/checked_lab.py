@@ -14,6 +14,7 @@ from components.remote.ssh import Host
 from components.state.records import Saved, current
 from components.state.stacks import StackComponent
 from components.state.swarms import DeployedMember, DeployedSwarm
+lazy from cloudlet.operations import labs
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -29,8 +30,6 @@ def read(stack: PulumiStack, state: RecordedState) -> CheckedLab:
     """Returns the lab that `up` has just deployed. Raises OperationError."""
     saved = current(state.resources)
     if _needs_configuration(saved):
-        from cloudlet.operations import labs  # noqa: PLC0415  loads slowly
-
         lab = labs.open_without_secrets(stack, state)
         return CheckedLab(hosts=lab.hosts, managers=lab.managers, recorded=state)
 

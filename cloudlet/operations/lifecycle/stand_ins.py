@@ -8,6 +8,8 @@ from components.project import offline
 from components.project.hints import hint
 from components.project.layout import Layout
 from components.project.selection import is_simulated
+lazy from cloudlet.simulator import registry
+lazy from cloudlet.simulator.images.catalogue import IMAGES, GoImage
 
 _WIDTH = 80
 
@@ -29,9 +31,6 @@ def summary(layout: Layout, stack: str) -> list[str]:
 
 def _replaced_images(stack: str, up: str) -> list[str]:
     # Imported late, because a lab of real phones needs no simulator.
-    from cloudlet.simulator import registry  # noqa: PLC0415
-    from cloudlet.simulator.images.catalogue import IMAGES, GoImage  # noqa: PLC0415
-
     images = registry.stand_ins()
     shop = {image.reference for image in IMAGES if isinstance(image, GoImage) and image.only_on}
     lines: list[str] = []

@@ -5,6 +5,9 @@ import sys
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager
 
+lazy from rich.live import Live
+lazy from rich.text import Text
+
 from cloudlet.terminal import printing
 
 
@@ -28,9 +31,6 @@ def progress_lines(
     if not printing.is_live(sys.stdout) or not 0 < count < shutil.get_terminal_size().lines:
         yield echo_changes
         return
-    from rich.live import Live  # noqa: PLC0415  Rich loads slowly
-    from rich.text import Text  # noqa: PLC0415
-
     with Live(console=printing.console(sys.stdout), auto_refresh=False) as live:
         yield lambda lines: live.update(
             Text(printing.plain("\n".join(lines)), no_wrap=True, overflow="ellipsis"), refresh=True

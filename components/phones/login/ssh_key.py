@@ -7,8 +7,9 @@ import pulumi
 
 from components.phones.admission import public_key
 from components.pulumi_compat import is_mocked
-from components.remote import agent, key_mode
+from components.remote import key_mode
 from components.remote.ssh import PhoneError
+lazy from components.remote import agent
 
 
 def check(file: Path, problem_of: Callable[[str], str] = lambda _: "") -> None:
