@@ -2,8 +2,8 @@
 
 from functools import lru_cache
 
-from cryptography.hazmat.primitives.hashes import SHA256
-from cryptography.hazmat.primitives.kdf.pbkdf2 import PBKDF2HMAC
+lazy from cryptography.hazmat.primitives.hashes import SHA256
+lazy from cryptography.hazmat.primitives.kdf.pbkdf2 import PBKDF2HMAC
 
 
 # A command may load a stack several times, and each service of a secret needs the secret's hash.

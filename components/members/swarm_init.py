@@ -16,8 +16,6 @@ from components.base.argument_errors import ArgumentValueError
 from components.base.arguments import check_plain, check_range
 from components.base.polling import poll
 from components.compose.units import SECOND
-from components.config.addresses import Machines
-from components.config.keywords import check_setting
 from components.dial import ELECTION_SECONDS, QUORUM_NEXT_STEPS
 from components.dynamic import Provider, echo, echo_once, plan_words, reporting_phone_errors
 from components.dynamic.props import ManagerProps
@@ -37,6 +35,8 @@ from components.remote.swarm_api import (
     swarm_state,
     update_spec,
 )
+lazy from components.config.addresses import Machines
+lazy from components.config.keywords import check_setting
 
 from . import addresses, node_certificates, taking_over
 

@@ -10,9 +10,9 @@ from dataclasses import dataclass, field
 from typing import Any, NotRequired, cast
 
 import pulumi
-from cryptography.hazmat.primitives import serialization
-from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from pulumi.dynamic import CreateResult, Resource, UpdateResult
+lazy from cryptography.hazmat.primitives import serialization
+lazy from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from components.dynamic import echo, echo_once, plan_words
 from components.phones import installed

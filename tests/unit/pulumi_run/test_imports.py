@@ -10,6 +10,7 @@ pytestmark = pytest.mark.integration
 PROVIDERS = (
     *("stacks.rollouts.rollout", "stacks.taken_over"),
     *("storage.volumes.volume_homes", "storage.failover.failover_resources"),
+    *("members.swarm_init", "phones.contact", "storage.backups.scheduled_backups"),
 )
 
 
@@ -18,7 +19,10 @@ PROVIDERS = (
     [
         (["cloudlet.cli.commands.up"], {"pulumi", "paramiko", "pydantic", "rich"}),
         (["cloudlet.program.checks"], {"pulumi_docker", "components.stack"}),
-        ([f"components.{it}" for it in PROVIDERS], {"pydantic", "pulumi_docker", "jsonschema"}),
+        (
+            [f"components.{name}" for name in PROVIDERS],
+            {"pydantic", "pulumi_docker", "jsonschema", "paramiko", "cryptography"},
+        ),
     ],
     ids=["before Pulumi starts", "before the roll call", "in the provider"],
 )
