@@ -43,7 +43,7 @@ TZ=GMT runuser -u postgres -- /usr/lib/postgresql/17/bin/initdb --no-sync --loca
 	--set 'listen_addresses=*' --set unix_socket_directories=/tmp /tmp/data >/dev/null
 echo 'host all all all trust' >>/tmp/data/pg_hba.conf
 mv /tmp/data "$work/image/data"
-cp -r --parents /usr/share/postgresql/17/timezonesets "$work/image"
+cp -R --parents /usr/share/postgresql/17/timezonesets "$work/image"
 mkdir -p "$work/image/usr/lib/postgresql/17/lib" "$work/image/usr/share/zoneinfo"
 publish postgres 17
 rm -rf "$work"
