@@ -267,6 +267,15 @@ def test_ctrl_c_while_a_command_is_loaded_is_no_traceback(module: str, tmp_path:
     assert done.stderr.count("\n") == 1
 
 
+def test_the_environment_of_an_older_python_gets_the_next_step(monkeypatch, capsys) -> None:
+    """A follower's timer starts the pulled code in the old `.venv`."""
+    with monkeypatch.context() as old:
+        old.setattr(sys, "version_info", (3, 14, 0))
+        status = cli.main(["--help"])
+    assert status == 1
+    assert "run `make ready`" in capsys.readouterr().err
+
+
 def test_a_search_in_a_misspelt_lab_reads_no_catalogue(monkeypatch, capsys):
     monkeypatch.setattr("cloudlet.operations.catalogue.search.search", lambda *_: ["found"])
     assert cli.main(["search", "rss", "--stack", "shcool"]) == 1
