@@ -30,7 +30,6 @@ def summary(layout: Layout, stack: str) -> list[str]:
 
 
 def _replaced_images(stack: str, up: str) -> list[str]:
-    # Imported late, because a lab of real phones needs no simulator.
     images = registry.stand_ins()
     shop = {image.reference for image in IMAGES if isinstance(image, GoImage) and image.only_on}
     lines: list[str] = []

@@ -4,7 +4,9 @@ import json
 import os
 import shutil
 import subprocess
+import sys
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 import yaml
@@ -65,7 +67,9 @@ def runner(tmp_path_factory):
     next(folder.glob("*.whl")).unlink()
     made = replace(author, folder=folder / "runner", environment=folder / "runner/.venv")
     released.lend_pulumi(made.folder)
-    step(made, "install", PIP_QUIET="1")
+    # As after the step `setup-python`. This computer's python3 may be older.
+    path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
+    step(made, "install", PIP_QUIET="1", PATH=path)
     assert made.cloudlet("--version").ok().output == author.cloudlet("--version").ok().output
     return made
 

@@ -64,8 +64,6 @@ def program(tmp_path, monkeypatch):
 @pytest.mark.integration
 def test_the_package_runs_on_a_phone_with_only_the_standard_library(tmp_path):
     with tarfile.open(fileobj=io.BytesIO(base64.b64decode(failover_package.archive()))) as tar:
-        # Python has these filters from 3.11.4 on, and Debian 12 has 3.11.2.
-        tar.extraction_filter = getattr(tarfile, "data_filter", None)
         tar.extractall(tmp_path / "failover")
     for file in tmp_path.rglob("*.py"):
         for node in ast.walk(ast.parse(file.read_text())):
