@@ -9,5 +9,5 @@ RUN python3 -m venv /opt/python
 ENV PATH=/opt/python/bin:$PATH
 COPY certificates.crt /
 RUN pip download --quiet --no-cache-dir --cert /certificates.crt --dest /wheels \
-    flask~=3.1 gunicorn~=23.0 pg8000~=1.31 humanize
+    flask~=3.1 gunicorn~=27.0 pg8000~=1.31 humanize
 ENV PIP_NO_INDEX=1 PIP_FIND_LINKS=/wheels
