@@ -42,7 +42,7 @@ from components.placement.pipeline import Ingress, place
 from components.project import run_options
 from components.project.own_program import record_in_code
 from components.project.run_options import RunOptions
-from components.remote import engine_api, scripts, ssh, swarm_api
+from components.remote import engine_api, logins, scripts, ssh, swarm_api
 from components.remote.engine_api import EngineError
 from components.remote.ssh import Host, PhoneError, UnreachableError
 from components.run import begin_run
@@ -348,6 +348,7 @@ class ImitatedLab:
         replaced = {
             engine_api.engine: self._reach,
             ssh.connect: self._reach,
+            logins.connect: self._reach,
             scripts.run_script: lambda it, *words, **more: it.script(*words, **more),
             swarm_api.any_manager: self._manager,
             prompts.confirm: lambda question, **_: self.said.append(question),
