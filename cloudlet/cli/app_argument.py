@@ -37,11 +37,13 @@ def _is_file(word: str) -> bool:
 def _advice(context: click.Context, file: str, words: Sequence[str]) -> str:
     """Returns the right form for a command that takes a file. `restore` has taken its first word
     for that file."""
-    if context.info_name not in ("backup", "restore"):
-        return ""
-    first = context.params["file"] if context.info_name == "restore" else ""
-    apps = ",".join(word for word in names([first, *words]) if not _is_file(word))
-    return f"; write `{hint(context.info_name, file=file, app=apps)}`"
+    apps = [word for word in names(words) if not _is_file(word)]
+    if context.info_name == "backup":
+        return f"; write `{hint('backup', file=file, app=','.join(apps))}`"
+    if context.info_name == "restore":
+        first = [word for word in names([context.params["file"]]) if not _is_file(word)]
+        return f"; write `{hint('restore', file=file, app=','.join([*first, *apps]))}`"
+    return ""
 
 
 argument = click.argument("app", nargs=-1, callback=_check, shell_complete=completers.stacks)

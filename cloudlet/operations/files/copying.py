@@ -13,6 +13,7 @@ from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.plural import count_of
 from cloudlet.operations.prompts import confirm
 from cloudlet.operations.volumes import in_place, volume_files
+from cloudlet.operations.volumes.delete import NoSuchVolumeError
 from cloudlet.terminal.progress import ByteCounter, reporting
 from components.base.batching import batches
 from components.base.errors import CloudletError
@@ -56,7 +57,7 @@ def copy_files(
             on_computer.resolved(request.local).stat()
     elif request.volume.endswith(kept_files.SUFFIX):
         request, phone = only_kept(Receipts(lab_folder(), lab.stack.name), request, phone)
-    with explained(lab, request, OperationError):
+    with explained(lab, request, NoSuchVolumeError):
         location = place.find(lab, request, phone)
 
     def replace_volume(size: int, stage: Callable[[], None]) -> None:

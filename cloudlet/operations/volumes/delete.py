@@ -20,6 +20,10 @@ from . import conflicts, homes, incomplete, set_aside_files
 from .mounted import mounted_volumes
 
 
+class NoSuchVolumeError(OperationError):
+    """No phone that answers has a volume with the given name."""
+
+
 def delete(
     lab: DeployedLab, name: str, phone: str, echo: Callable[[str], None], *, yes: bool
 ) -> None:
@@ -71,7 +75,7 @@ def named_copies(name: str, phone: str, scan: VolumeScan) -> list[Copy]:
     near = nearest(name, {copy.name or copy.volume for copy in listed})
     remedy = f"did you mean {near}?" if near else f"`{hint('volumes')}` lists the volumes"
     silent = f". {scan.why_silent(*scan.silent)}" if scan.silent else ""
-    raise OperationError(f"no phone that answers has a volume {name!r}; {remedy}{silent}")
+    raise NoSuchVolumeError(f"no phone that answers has a volume {name!r}; {remedy}{silent}")
 
 
 def refuse_needed(

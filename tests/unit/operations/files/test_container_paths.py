@@ -10,6 +10,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.files import copying, place
 from cloudlet.operations.files.arguments import parse
 from cloudlet.operations.services import running
+from cloudlet.operations.volumes.delete import NoSuchVolumeError
 from components.storage.files import on_phone
 from tests.support.operations_samples import lab
 from tests.support.swarm_answers import service, swarm
@@ -17,7 +18,7 @@ from tests.support.swarm_answers import service, swarm
 
 def find(_lab, request, _phone):
     if request.volume != "notes_data":
-        raise OperationError("no such volume")
+        raise NoSuchVolumeError("no such volume")
     return Mock()
 
 
