@@ -14,6 +14,8 @@ MAX_FILES = 2000
 # Each manager keeps all configs in memory, and Pulumi rewrites them with each step of `up`.
 RELEASE_CONFIGS = 8
 _MAX_BYTES = 20 * 1024**2
+# An archive's bytes name its config, so a different level would restart each lab's fillers.
+_COMPRESSION = 9
 # The names of files that show a database's folder. One such file from a different copy would
 # destroy a running database.
 _OF_DATABASE = re.compile(
@@ -59,7 +61,7 @@ def pack(disk: Disk, files: Mapping[str, DiskEntry], configs: int = 1) -> bytes:
     kinds = {"file": tarfile.REGTYPE, "folder": tarfile.DIRTYPE, "link": tarfile.SYMTYPE}
     buffer = io.BytesIO()
     with (
-        gzip.GzipFile(fileobj=buffer, mode="wb", mtime=0) as zipped,
+        gzip.GzipFile(fileobj=buffer, mode="wb", compresslevel=_COMPRESSION, mtime=0) as zipped,
         tarfile.open(fileobj=zipped, mode="w", format=tarfile.GNU_FORMAT) as archive,
     ):
         for name, entry in sorted(files.items()):
