@@ -8,6 +8,7 @@ import yaml
 
 from bench.site import write_site
 from cloudlet.simulator.topology import SimulatedLab
+from components.compose.identifiers import LEAVES_VOLUME_LABEL
 from load_test.owner.releases import publish
 from tests.support.file_trees import write
 from tests.support.lab.daily_stack import problems
@@ -30,7 +31,7 @@ class Apps:
         self.store = {"image": image, "init": True}
         mounts = ["./public:/www:ro", "./crontabs:/etc/crontabs:ro", "./store:/var/lib/store"]
         self.describe("compose.yaml", volumes=mounts)
-        self.describe("older.yaml")
+        self.describe("older.yaml", deploy={"labels": {LEAVES_VOLUME_LABEL: "true"}})
         write_site(self.folder / "public")
         write(self.folder, {"crontabs/root": b"* * * * * true\n", "public/old.html": b"old"})
         self.configure("file")
@@ -58,6 +59,9 @@ class Apps:
 def apps(lab, own_stack):
     made = Apps(lab, own_stack.name)
     assert "mirrored ./public" in lab.up().ok().output
+    # An old release needed no label to leave the volume without a name.
+    lab.on(PHONE, f"docker service update -d --label-rm {LEAVES_VOLUME_LABEL} {made.older}_web")
+    made.describe("older.yaml")
     for stack in (made.new, made.older):
         made.run(stack, f"echo ada >{DATA}/rows; sync")
     yield made
