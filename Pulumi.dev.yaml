@@ -17,11 +17,11 @@ config:
   cloudlet:stacks:
     portainer: {file: stacks/portainer.yml}
     go_coffee: {file: stacks/go_coffee.yml}
-  # All simulated phones share one disk, so backups on each other would protect nothing.
-  cloudlet:backup: false
   # Not mesh: a container uses your computer's kernel, which may lack ip_vs.
   cloudlet:routing: host
   cloudlet:entryAddress: 127.0.0.1
+  # All simulated phones share one disk, so backups on each other would protect nothing.
+  cloudlet:backup: false
   cloudlet:engine: {registryMirror: "http://10.213.1.2:5000"}
   cloudlet:password:
     secure: v1:KIdYFYfQvr5ZkCC4:k32zWF45UPp/wmphhGwEhZSoB5M=

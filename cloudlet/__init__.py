@@ -36,6 +36,16 @@ else:
         return getattr(import_module("components"), name)
 
 
+def _refuse_older_python() -> None:
+    """After `git pull`, plain Pulumi still runs the old .venv, whose imports would fail on syntax.
+    Other callers may have any Python, because `cloudlet.make` checks a line before .venv exists."""
+    pulumi = sys.modules.get("pulumi")
+    if pulumi and sys.version_info < (3, 15):
+        raise pulumi.RunError(
+            f"cloudlet needs Python 3.15, but {sys.executable} is older; run `make ready`"
+        )
+
+
 def _refuse_hidden_library() -> None:
     """Pulumi's states name the package ``components``, so it cannot give way to a project's."""
     spec = find_spec("components")
@@ -56,4 +66,5 @@ def _support_newer_launcher() -> None:
 
 
 _support_newer_launcher()
+_refuse_older_python()
 _refuse_hidden_library()

@@ -258,7 +258,8 @@ class Lifecycle:
             if container is not None and container.image != tag:
                 renew = simulator_hint(f"replace {phone.name}", name=self.lab.name)
                 older = f"{phone.name} uses an older image ({container.image})"
-                self.log(Notice(f"{older}; `{renew}` replaces the phone"))
+                blank = f"`{renew}` puts a blank phone in its place, and deletes its volumes"
+                self.log(Notice(f"{older}, and can stay. {blank}"))
 
     def require_ports(
         self, docker: DockerCli, phones: Iterable[SimulatedPhone], *more: int

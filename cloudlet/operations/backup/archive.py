@@ -20,7 +20,7 @@ from functools import partial
 from itertools import groupby
 from operator import itemgetter
 from pathlib import Path
-from typing import Any, BinaryIO, cast
+from typing import IO, Any, BinaryIO, cast
 
 from isal import igzip_lib, igzip_threaded
 
@@ -275,22 +275,34 @@ def contents(
 
 
 def _members(file: Path, secret: Callable[[], str]) -> Iterator[tuple[str, Iterator[bytes]]]:
+    with _explaining(file), file.open("rb") as raw:
+        if raw.read(len(age_file.MAGIC)) != age_file.MAGIC:
+            raise OperationError(f"{file} is not a backup: it is not encrypted with age")
+        raw.seek(0)
+        with (
+            _gzip(age_file.AgeReader(raw, secret()), "rb") as packed,
+            tarfile.open(fileobj=packed, mode="r|", bufsize=_PIECE) as tar,
+        ):
+            for member in tar:
+                content = tar.extractfile(member)
+                if content is not None:
+                    yield member.name, _pieces(file, content)
+            # Read to the end: only the last chunk's mark shows that the file is complete.
+            while packed.read(_PIECE):
+                pass
+
+
+def _pieces(file: Path, content: IO[bytes]) -> Iterator[bytes]:
+    # The caller reads these while :func:`_members` is suspended.
+    with _explaining(file):
+        yield from iter(partial(content.read, _PIECE), b"")
+
+
+@contextmanager
+def _explaining(file: Path) -> Generator[None]:
+    """Turns each error of reading ``file`` into an OperationError."""
     try:
-        with file.open("rb") as raw:
-            if raw.read(len(age_file.MAGIC)) != age_file.MAGIC:
-                raise OperationError(f"{file} is not a backup: it is not encrypted with age")
-            raw.seek(0)
-            with (
-                _gzip(age_file.AgeReader(raw, secret()), "rb") as packed,
-                tarfile.open(fileobj=packed, mode="r|", bufsize=_PIECE) as tar,
-            ):
-                for member in tar:
-                    content = tar.extractfile(member)
-                    if content is not None:
-                        yield member.name, iter(partial(content.read, _PIECE), b"")
-                # Read to the end: only the last chunk's mark shows that the file is complete.
-                while packed.read(_PIECE):
-                    pass
+        yield
     except age_file.PayloadError:
         raise OperationError(
             f"{file} cannot be opened: the passphrase is right, but the file is damaged or "

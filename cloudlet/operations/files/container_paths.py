@@ -7,6 +7,7 @@ from pathlib import PurePosixPath
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.services import running
+from components.compose.folders.data_folders import is_release
 from components.remote.swarm_objects import ServiceSpec
 from components.services.specs.disk_marks import mounts_of
 
@@ -46,7 +47,8 @@ def _in_volume(request: CopyRequest, specs: Iterable[ServiceSpec], *, is_missing
         for mount in mounts_of(spec)
         if request.volume == (mount.get("Source") if is_missing else spec["Name"])
         if mount["Type"] == "volume"
-        and mount.get("Source")
+        and (source := mount.get("Source"))
+        and not is_release(source)
         and path.is_relative_to(mount["Target"])
     ]
     if not mounts:

@@ -6,6 +6,7 @@ import errno
 import gzip
 import io
 import os
+import random
 import stat
 import tarfile
 import tracemalloc
@@ -186,6 +187,16 @@ def test_a_cut_backup_is_refused_before_anything_is_restored(tmp_path: Path) -> 
         file.write_bytes(whole[:length])
         with pytest.raises(OperationError, match="the file is damaged"):
             archive.read(file, lambda: "x")
+
+
+@pytest.mark.parametrize("missing", [1, 70_000, 2_000_000])
+def test_a_cut_inside_the_labs_own_data_is_explained_too(tmp_path: Path, missing: int) -> None:
+    file = tmp_path / "backup"
+    with archive.reserve_file(file), archive.open_writer(file, "x") as writer:
+        writer.add_lab(replace(a_backup(), swarm=random.Random(1).randbytes(4_000_000)))
+    file.write_bytes(file.read_bytes()[:-missing])
+    with pytest.raises(OperationError, match="passphrase is right, but the file is damaged"):
+        archive.read(file, lambda: "x")
 
 
 def test_a_full_disk_leaves_no_part_of_a_backup(tmp_path: Path) -> None:
