@@ -8,7 +8,7 @@ from cloudlet.operations.errors import OperationError
 from cloudlet.operations.labs import DeployedLab
 from cloudlet.operations.services import running
 from components.compose.folders.data_folders import is_release
-from components.remote.swarm_objects import ServiceSpec
+from components.remote.swarm_objects import MountSpec, ServiceSpec
 from components.services.specs.disk_marks import mounts_of
 
 from .arguments import CopyRequest
@@ -41,18 +41,20 @@ def explained(
 
 def _in_volume(request: CopyRequest, specs: Iterable[ServiceSpec], *, is_missing: bool) -> str:
     path = PurePosixPath("/", request.path)
-    mounts = [
-        mount
-        for spec in specs
-        for mount in mounts_of(spec)
-        if request.volume == (mount.get("Source") if is_missing else spec["Name"])
-        if mount["Type"] == "volume"
-        and (source := mount.get("Source"))
-        and not is_release(source)
-        and path.is_relative_to(mount["Target"])
-    ]
-    if not mounts:
-        return ""
-    mount = max(mounts, key=lambda mount: len(mount["Target"]))
-    top = mount.get("VolumeOptions", {}).get("Subpath", "")
-    return f"{mount.get('Source')}:{PurePosixPath('/', top, path.relative_to(mount['Target']))}"
+    for spec in specs:
+        mount = _volume_at(spec, path)
+        if mount and request.volume == (mount.get("Source") if is_missing else spec["Name"]):
+            top = mount.get("VolumeOptions", {}).get("Subpath", "")
+            inner = PurePosixPath("/", top, path.relative_to(mount["Target"]))
+            return f"{mount.get('Source')}:{inner}"
+    return ""
+
+
+def _volume_at(spec: ServiceSpec, path: PurePosixPath) -> MountSpec | None:
+    """Returns the mount that the service sees at ``path``, if `cp` can write to it."""
+    above = [mount for mount in mounts_of(spec) if path.is_relative_to(mount["Target"])]
+    if not above:
+        return None
+    mount = max(above, key=lambda mount: len(mount["Target"]))
+    source = mount.get("Source", "")
+    return mount if mount["Type"] == "volume" and source and not is_release(source) else None

@@ -59,9 +59,6 @@ class Apps:
 def apps(lab, own_stack):
     made = Apps(lab, own_stack.name)
     assert "mirrored ./public" in lab.up().ok().output
-    # An old release needed no label to leave the volume without a name.
-    lab.on(PHONE, f"docker service update -d --label-rm {LEAVES_VOLUME_LABEL} {made.older}_web")
-    made.describe("older.yaml")
     for stack in (made.new, made.older):
         made.run(stack, f"echo ada >{DATA}/rows; sync")
     yield made
@@ -76,6 +73,9 @@ class TestFolders:
         assert owners == ["1000" if os.getuid() else "0"] * 2
 
     def test_unnamed_data_is_reported_and_no_command_deletes_it(self, lab, apps):
+        # An old release needed no label to leave the volume without a name.
+        lab.on(PHONE, f"docker service update -d --label-rm {LEAVES_VOLUME_LABEL} {apps.older}_web")
+        apps.describe("older.yaml")
         apps.configure("compose")
         assert ("data-unnamed", f"{apps.older}_web") in problems(lab)
         done = lab.operations("restart", apps.older)

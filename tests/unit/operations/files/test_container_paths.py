@@ -30,6 +30,8 @@ def find(_lab, request, _phone):
         ("notes_web:/data", "notes_data:/"),
         ("notes_web:/data/cache/b", "notes_cache:/web/b"),
         ("notes_web:/database", ""),
+        ("notes_web:/data/tmp/c", ""),
+        ("notes_web:/data/site/c", ""),
         ("notes_data:/b.txt", ""),
     ],
 )
@@ -39,6 +41,8 @@ def test_a_path_of_the_container_gets_its_place_in_the_volume(monkeypatch, tmp_p
     web["Spec"]["TaskTemplate"]["ContainerSpec"]["Mounts"] = [
         {"Type": "volume", "Source": "notes_data", "Target": "/data"},
         {"Type": "volume", **inner},
+        {"Type": "tmpfs", "Target": "/data/tmp"},
+        {"Type": "volume", "Source": "notes_dir-site.release", "Target": "/data/site"},
     ]
     monkeypatch.setattr(running, "read_from", lambda *_: swarm([web], []))
     monkeypatch.setattr(place, "find", find)
