@@ -36,14 +36,18 @@ else:
         return getattr(import_module("components"), name)
 
 
+def older_python() -> str:
+    """Returns the error for a Python that is too old; else an empty string. pip refuses one, but
+    `git pull` does not, and the imports would fail on syntax."""
+    if sys.version_info < (3, 15):
+        return f"cloudlet needs Python 3.15, but {sys.executable} is older; run `make ready`"
+    return ""
+
+
 def _refuse_older_python() -> None:
-    """After `git pull`, plain Pulumi still runs the old .venv, whose imports would fail on syntax.
-    Other callers may have any Python, because `cloudlet.make` checks a line before .venv exists."""
-    pulumi = sys.modules.get("pulumi")
-    if pulumi and sys.version_info < (3, 15):
-        raise pulumi.RunError(
-            f"cloudlet needs Python 3.15, but {sys.executable} is older; run `make ready`"
-        )
+    """Refuses only in Pulumi's program, because `cloudlet.make` runs before .venv exists."""
+    if (pulumi := sys.modules.get("pulumi")) and (error := older_python()):
+        raise pulumi.RunError(error)
 
 
 def _refuse_hidden_library() -> None:

@@ -4,6 +4,8 @@ import sys
 from collections.abc import Sequence
 from pkgutil import resolve_name
 
+from cloudlet import older_python
+
 
 def main(words: Sequence[str] | None = None, entry: str = "root:cloudlet") -> int:
     """Runs a command of `entry`, a Click group of this package, and returns the exit code.
@@ -11,12 +13,8 @@ def main(words: Sequence[str] | None = None, entry: str = "root:cloudlet") -> in
     The exit code is 1 for an error that was printed, 2 for wrong usage, 130 for Ctrl-C, and
     otherwise the command's own.
     """
-    # pip refuses an older Python, but `git pull` does not, and the imports would fail on syntax.
-    if sys.version_info < (3, 15):
-        print(
-            f"cloudlet needs Python 3.15, but {sys.executable} is older; run `make ready`",
-            file=sys.stderr,
-        )
+    if error := older_python():
+        print(error, file=sys.stderr)
         return 1
     try:
         from .encoding import use_utf8
