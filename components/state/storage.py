@@ -61,6 +61,8 @@ class DeployedPasswords(PasswordRecord):
 
     left = Maybe[list[Any]]("outputs.left")
     foreign = Maybe[list[Any]]("outputs.foreign")
+    # The names of all that are known as the lab's.
+    repositories = Maybe[list[str]]("outputs.repositories")
 
 
 class DeployedGeneratedPassword(PasswordRecord):

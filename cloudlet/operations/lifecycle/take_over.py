@@ -21,6 +21,7 @@ from components.remote.parallel import query_all
 from components.remote.ssh import AuthenticationError, Host, OtherLabError, connect
 from components.state import state_edits
 from components.state.saved_state import resources_in
+from components.storage.backups import password_changes
 
 # Longer than the connect timeout, so that the error says that the phone is off.
 PROBE_TIMEOUT_SECONDS = 20.0
@@ -89,6 +90,8 @@ def forget_state(lab: DeployedLab, echo: Callable[[str], None], *, yes: bool) ->
         / f"{lab.stack.name}-state-{datetime.now(UTC):%Y%m%d-%H%M%S}.json"
     )
     backup_passwords.keep_deployed(lab.stack)
+    if lab.configured.backup and lab.configured.backup.addresses:
+        password_changes.remember_repositories(lab.hosts, resources_in(state))
     atomic_file.write(copy, json.dumps(state))
     lab.stack.replace_state(state_edits.emptied(state))
     echo(f"Your old state is in {copy}")

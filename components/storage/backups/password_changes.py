@@ -22,7 +22,8 @@ from components.project.program_terms import lab_source
 from components.remote.errors import NoAnswerError
 from components.remote.parallel import map_all, query_all, query_reachable
 from components.remote.ssh import Host, PhoneError, UnreachableError
-from components.state.storage import DeployedVolumes
+from components.state.records import Saved
+from components.state.storage import DeployedPasswords, DeployedVolumes
 from components.storage.volumes.on_phones import FILES_SECONDS
 
 from . import old_passwords
@@ -43,6 +44,8 @@ class _Props(TypedDict):
     renewed: NotRequired[list[str]]
     left: NotRequired[list[Leftover]]
     foreign: NotRequired[list[Leftover]]
+    # Only an output: the lab's repositories, which a phone's successor would not know.
+    repositories: NotRequired[list[str]]
     unsettled: NotRequired[bool]
     drift: NotRequired[str]
 
@@ -144,16 +147,17 @@ def _apply(olds: _Props, news: _Props) -> _Props:
     previous = old_passwords.earlier(
         news["password"], [*old_passwords.of(olds), *old_passwords.of(news), *phone_passwords]
     )
-    outputs: _Props = {**news, "previous_passwords": previous}
+    names = {
+        *olds.get("repositories", ()),
+        *(name for known in answers.values() for name in known.names),
+    }
+    outputs: _Props = {**news, "previous_passwords": previous, "repositories": sorted(names)}
     ready = {name: hosts[name] for name in answers}
     if previous:
         lines = old_passwords.encode(previous)
         kept = query_reachable(lambda host: _run(host, "keep", OLD_PASSWORDS=lines), ready)
         ready = {name: hosts[name] for name in kept}
-        names = {
-            *_recorded_volumes(),
-            *(name for known in answers.values() for name in known.names),
-        }
+        names.update(_recorded_repositories(targeting.state()))
         outputs = _renew(olds, outputs, ready, names)
     if outputs.get("left") and {*previous} - {*old_passwords.of(news)}:
         echo_once(
@@ -166,9 +170,18 @@ def _apply(olds: _Props, news: _Props) -> _Props:
     return outputs
 
 
-def _recorded_volumes() -> Iterable[str]:
+def remember_repositories(hosts: Mapping[str, Host], saved: Saved) -> None:
+    """Tells the phones which repositories are the lab's, before the state ``saved`` is emptied.
+    If no phone takes them, `up` names those whose password it does not change."""
+    if names := " ".join(sorted({*_recorded_repositories(saved)})):
+        query_reachable(lambda host: _run(host, "remember", VOLUME_NAMES=names), hosts)
+
+
+def _recorded_repositories(saved: Saved) -> Iterable[str]:
     """Yields each repository that a volume in Pulumi's state may have, even of a removed stack."""
-    for record in DeployedVolumes.all(targeting.state()):
+    for passwords in DeployedPasswords.all(saved):
+        yield from passwords.repositories or ()
+    for record in DeployedVolumes.all(saved):
         for volume, phones in (record.homes or {}).items():
             yield from (volume, *(f"{volume}@{phone}" for phone in phones))
 

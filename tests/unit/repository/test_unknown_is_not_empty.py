@@ -43,7 +43,7 @@ IN_PYTHON = {
         reboot._knows_all_nodes status.await_new_leader upgrade._members nftables._namespace_of
         backup_lineage.compare_restored switching.rescue needed_servers._is_ready""",
     "a later step needs the same phone or program, and reports its error": """
-        postponed._ask
+        postponed._ask password_changes.remember_repositories
         start_order._has_started settling.await_tasks free_name._refuse_replacement
         importer._swarm reboot.drill volume_homes._removed_members
         builder._has_requested_platforms""",

@@ -9,6 +9,7 @@ import json
 import shutil
 import sys
 from dataclasses import dataclass, field, replace
+from unittest.mock import Mock
 
 import pytest
 
@@ -17,7 +18,7 @@ from cloudlet.cli import prepare, questions
 from cloudlet.cli.commands import down
 from cloudlet.operations.backup import backup_passwords, backup_status
 from cloudlet.operations.configuration import lab_secrets
-from cloudlet.operations.lifecycle import protection, real_phones, unfinished_down
+from cloudlet.operations.lifecycle import protection, real_phones, take_over, unfinished_down
 from cloudlet.program.inputs import backup_args
 from components.phones import installed
 from components.remote.ssh import Host, PhoneError, UnreachableError
@@ -336,6 +337,46 @@ def test_another_labs_backups_in_the_same_folder_keep_their_password(owner):
     (warning,) = backup_status.with_unknown_password(owner.laptop.resources())
     assert "the backups of their_data on nas keep their password" in warning
     assert (owner.status(), owner.up()) == ([], [])
+
+
+@pytest.mark.parametrize("has_old_key", [False, True])
+def test_backups_of_an_unknown_volume_are_named_only_if_they_keep_an_old_key(owner, has_old_key):
+    owner.sets("second")
+    owner.up()
+    if has_old_key:
+        write(owner.phone.servers / "nas" / REMOVED, {f"keys/{'f' * 64}": b"first\n"})
+    (owner.phone.servers / "nas" / "no_repository").mkdir()
+    before = owner.passwords(REMOVED)
+    owner.loses_phone()
+    owner.laptop.state.clear()
+    owner.up()
+    warnings = [*backup_status.with_unknown_password(owner.laptop.resources())]
+    assert [REMOVED in warning for warning in warnings] == [True] * has_old_key
+    assert (owner.passwords(REMOVED), owner.status(), owner.up()) == (before, [], [])
+
+
+def test_a_removed_stacks_backups_get_each_new_password_after_take_overs(owner, monkeypatch):
+    def empty(_laptop, _state):
+        owner.laptop.state.clear()
+
+    monkeypatch.setattr(take_over, "_check_phones", lambda _: None)
+    monkeypatch.setattr(take_over.moved, "find", lambda _: None)
+    monkeypatch.setattr(take_over.carry_over, "collect", lambda *_: Mock(describe=list))
+    monkeypatch.setattr(take_over, "current_layout", lambda: Mock(generated=owner.folder))
+    monkeypatch.setattr(Laptop, "replace_state", empty)
+    monkeypatch.setattr(
+        Laptop, "read_state", lambda it: {"deployment": {"resources": it.resources()}}
+    )
+    owner.laptop.state["Volumes"] = {"homes": {REMOVED: ["phone-1"]}}
+    for password in ("second", "third"):
+        owner.sets(password)
+        owner.loses_phone()
+        hosts = {"phone-1": owner.phone.host}
+        lab = Mock(stack=owner.laptop, configured=owner.laptop.lab(), hosts=hosts)
+        take_over.forget_state(lab, print, yes=True)
+        owner.up()
+        assert owner.passwords(REMOVED) == [password]
+        assert not [*backup_status.with_unknown_password(owner.laptop.resources())]
 
 
 def test_a_folder_that_cannot_be_listed_does_not_count_as_done(owner):
