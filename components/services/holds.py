@@ -9,7 +9,13 @@ checks versions, before its rollouts.
 
 from enum import StrEnum
 
-from components.compose.identifiers import NOWHERE, OWNER_STOPPED_LABEL
+from components.compose.identifiers import (
+    NOWHERE,
+    OWNER_STOPPED_LABEL,
+    SCHEDULE_LABEL,
+    TIMETABLE_LABEL,
+    TIMEZONE_LABEL,
+)
 from components.remote.swarm_objects import ServiceSpec
 
 from . import jobs
@@ -81,6 +87,20 @@ def end(spec: ServiceSpec, hold: Hold) -> None:
         jobs.release(spec)
     elif replicas:
         _start(spec, replicas)
+
+
+def stop_for_owner(spec: ServiceSpec) -> None:
+    """Changes a service's spec to that of a stack with ``stopped: true``. Only a rollout starts it
+    again; the end of a hold does not."""
+    labels = spec.setdefault("Labels", {})
+    if OWNER_STOPPED_LABEL in labels:
+        return
+    if jobs.schedule_of(spec):
+        jobs.hold(spec)
+        for label in (SCHEDULE_LABEL, TIMEZONE_LABEL, TIMETABLE_LABEL):
+            del labels[label]
+    labels[OWNER_STOPPED_LABEL] = "true"
+    _stop(spec)
 
 
 def saved_replicas(spec: ServiceSpec) -> int:

@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from components.dynamic import revisions
-from components.dynamic.props import REPLACED, UNSETTLED
+from components.dynamic.props import DRIFT, REPLACED, UNSETTLED
 from components.images.image import RESTORED
 from components.storage.volumes.scan_model import MOVING
 
@@ -18,6 +18,7 @@ from . import swarms
 from .phones import DeployedPhone, PhoneComponent
 from .raw import SECRET, SavedResource, dynamic
 from .saved_state import resources_in
+from .stacks import DeployedService, DeployedStack
 from .swarms import DeployedMember, DeployedRegistry, DeployedSwarm
 
 
@@ -95,6 +96,19 @@ def with_services_to_await(state: Mapping[str, Any]) -> dict[str, Any]:
         outputs = resource.get("outputs")
         if outputs and not outputs.get("job") and not outputs.get("until_done"):
             outputs[UNSETTLED] = True
+    return changed
+
+
+def with_stopped_stacks(state: Mapping[str, Any], stacks: Collection[str]) -> dict[str, Any]:
+    """Returns a Pulumi state that makes `up` send the specs of these stacks, which a restore has
+    stopped. If the user starts one before that `up`, its specs would seem unchanged."""
+    changed = copy.deepcopy(dict(state))
+    deployed = DeployedStack.all(resources_in(state))
+    services = {name for stack in deployed if stack.name in stacks for name in stack.services}
+    for resource in _of_type(changed, "Rollout"):
+        name = DeployedService(SavedResource(resource)).name
+        if name in services and (outputs := resource.get("outputs")):
+            outputs[DRIFT] = f"{name}: the restore has left it stopped; `up` applies its file"
     return changed
 
 

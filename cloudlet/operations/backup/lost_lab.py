@@ -20,6 +20,7 @@ from cloudlet.operations.pulumi_cli import ROOT
 from cloudlet.operations.swarm import sole_manager, swarm_folder
 from cloudlet.operations.updates import from_backup
 from cloudlet.operations.volumes import mounted
+from components.compose.identifiers import NAMESPACE_LABEL, OWNER_STOPPED_LABEL
 from components.history import store
 from components.history.record import Result, Source
 from components.phones.admission import apply_passwords
@@ -34,7 +35,8 @@ from components.remote.ssh import (
     PhoneError,
     connect,
 )
-from components.remote.swarm_api import delete_node, nodes_by_id, swarm_state
+from components.remote.swarm_api import delete_node, nodes_by_id, swarm_state, update_spec
+from components.services import holds, missed_stops
 from components.state import ssh_keys, state_edits
 from components.storage.folders.receipts import Receipts
 
@@ -151,6 +153,7 @@ def _rebuild(
     saved = [(volume.name, phone) for volume, phone in plan.places]
     unsaved.record(replace(lab, hosts=hosts), saved, backup.made.timestamp(), echo)
     _restore_swarm(lab, host, backup, echo)
+    _stop_stacks(lab, host, echo)
     newer_data.hold(host, older, echo)
     newer_data.unlabel(host, sealed)
     _remove_replaced(host, remains.new_keys.keys() - {host.name}, echo)
@@ -173,6 +176,8 @@ def _restore_state(
         state = state_edits.with_services_to_await(
             state_edits.as_workers(state, remains.unreachable)
         )
+        if stopped := _stopped_stacks(lab):
+            state = state_edits.with_stopped_stacks(state, stopped)
     if sealed:
         state = state_edits.begin_move(state, sealed)
     for name, key in remains.new_keys.items():
@@ -284,6 +289,31 @@ def _restore_swarm(
     swarm_folder.upload(host, backup.swarm)
     swarm_id = sole_manager.force_new_cluster(lab, host)
     echo(f"{host.name} leads the swarm {swarm_id} alone")
+
+
+def _stopped_stacks(lab: DeployedLab) -> list[str]:
+    return [name for name, stack in lab.configured.stacks.items() if stack.stopped]
+
+
+def _stop_stacks(lab: DeployedLab, host: Host, echo: Callable[[str], None]) -> None:
+    """Stops the restored swarm's stacks that the lab's file marks as stopped. Swarm accepts no
+    change before it has a leader, so a task on ``host`` may run for a moment."""
+    if not (stacks := _stopped_stacks(lab)):
+        return
+    with engine(host) as client:
+        specs = [service["Spec"] for service in client.get("/services")]
+        running = {
+            spec["Name"]: labels[NAMESPACE_LABEL]
+            for spec in specs
+            if (labels := spec.get("Labels") or {}).get(NAMESPACE_LABEL) in stacks
+            and OWNER_STOPPED_LABEL not in labels
+        }
+        for service in running:
+            update_spec(client, f"/services/{service}", holds.stop_for_owner)
+        for service in running:
+            missed_stops.repeat(client, service)
+    for stack in sorted({*running.values()}):
+        echo(f"stopped {stack}, as {lab.stack.file.name} says")
 
 
 def _remove_replaced(host: Host, phones: Collection[str], echo: Callable[[str], None]) -> None:

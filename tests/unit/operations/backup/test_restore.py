@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import nullcontext, suppress
+from copy import deepcopy
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -15,6 +16,8 @@ from cloudlet.operations.backup import backup_passwords, inspection, lost_lab, r
 from cloudlet.operations.backup.archive import Backup
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
+from components.compose.identifiers import NAMESPACE_LABEL, NOWHERE, OWNER_STOPPED_LABEL
+from components.dynamic.props import DRIFT
 from components.remote.ssh import (
     AuthenticationError,
     Host,
@@ -23,9 +26,15 @@ from components.remote.ssh import (
     UnreachableError,
     load_key,
 )
+from components.services import jobs
+from components.services.specs.docker_spec import constraints_of
+from components.stacks.rollouts.rollout_changes import Running, Send, decide
+from components.state.raw import dynamic
 from components.state.saved_state import UnreadableStateError
 from components.storage.folders.kept_files import Receipt
 from components.storage.folders.receipts import Receipts
+from tests.support.fake_manager import Manager
+from tests.support.home_lab import read, spec_of
 from tests.support.operations_samples import a_backup, host_key, lab, state_of
 
 PHONES = {"phone-1": "manager", "phone-2": "worker"}
@@ -427,3 +436,59 @@ def test_a_swarm_whose_docker_did_not_answer_at_first_keeps_its_state(world: Wor
     with pytest.raises(OperationError, match="phone-1 is still in a swarm"):
         world.restore()
     assert (world.state, world.put) == ({}, [])
+
+
+KINDS = [
+    *(f"deploy: {{mode: {it}}}" for it in ("replicated", "replicated-job", "global", "global-job")),
+    "x-cloudlet-schedule: '@daily'",
+]
+
+
+def with_stopped_stack(world, monkeypatch, spec):
+    """The backup has `app` and `app_2` running, and the file has `app` stopped. Returns the
+    restored swarm's services."""
+    other = deepcopy(spec) | {"Name": "app_2_web"}
+    other["Labels"][NAMESPACE_LABEL] = "app_2"
+    services = {
+        it["Name"]: {"ID": it["Name"], "Version": {"Index": 1}, "Spec": it} for it in (spec, other)
+    }
+    answers = {f"services__{name}": service for name, service in services.items()}
+    info = {"Swarm": {"LocalNodeState": "inactive"}}
+    world.docker = Manager(info=info, services=[*services.values()], tasks=[], **answers)
+    stacks = {"app": Mock(stopped=True), "app_2": Mock(stopped=False)}
+    world.lab = replace(world.lab, configured=replace(world.lab.configured, stacks=stacks))
+    monkeypatch.setattr(lost_lab.backup_passwords, "keep_deployed", lambda _: None)
+    for name, service in services.items():
+        stack = service["Spec"]["Labels"][NAMESPACE_LABEL]
+        props = {"service": name, "spec": deepcopy(service["Spec"]), "spec_digest": "1"}
+        world.backup.state["deployment"]["resources"] += [
+            {"urn": name, "type": dynamic("Rollout"), "inputs": props, "outputs": {**props}},
+            {
+                "urn": stack,
+                "type": dynamic("Compatibility"),
+                "inputs": {"stack": stack, "services": {"web": {}}},
+            },
+        ]
+    return services
+
+
+@pytest.mark.parametrize("web", KINDS)
+def test_a_stack_that_was_stopped_after_the_backup_is_stopped(world, monkeypatch, tmp_path, web):
+    with_stopped_stack(world, monkeypatch, spec_of(read(tmp_path, web)))
+    told = world.restore()
+    ((path, sent, _),) = world.docker.sent
+    assert path == "/services/app_web/update"
+    assert sent["Mode"] == {"Replicated": {"Replicas": 0}} or NOWHERE in constraints_of(sent)
+    assert (OWNER_STOPPED_LABEL in sent["Labels"], jobs.schedule_of(sent)) == (True, None)
+    assert "stopped app, as Pulumi.lab.yaml says" in told
+
+
+@pytest.mark.parametrize("web", KINDS)
+def test_start_right_after_the_restore_starts_it(world, monkeypatch, tmp_path, web):
+    services = with_stopped_stack(world, monkeypatch, spec_of(read(tmp_path, web)))
+    world.restore()
+    saved = {it["urn"]: it for it in world.state["deployment"]["resources"]}
+    old, new = saved["app_web"]["outputs"], saved["app_web"]["inputs"]
+    running = Running(service=services["app_web"] | {"Spec": world.docker.sent[0][1]})
+    assert decide(old, new, running) == Send(spec=new["spec"], restarts=False, rolls_back=False)
+    assert DRIFT not in saved["app_2_web"]["outputs"]
