@@ -200,7 +200,8 @@ def _note_success() -> None:
         response = wait(request)
         # A run whose end cannot be checked is recorded as failed.
         with suppress(saved_state.UnreadableStateError):
-            notes.add_success([*urns, *_undeleted(declared)])
+            notes.add(notes.NoteKind.UNDELETED, *_undeleted(declared))
+            notes.add_success(urns)
         return response
 
     monitor.RegisterResource, monitor.SignalAndWaitForShutdown = register_and_list, wait_and_note
@@ -208,14 +209,18 @@ def _note_success() -> None:
 
 
 def _undeleted(declared: Container[str]) -> list[str]:
-    """Returns the URNs that the state has and the program lacks. Only the packages that cloudlet
-    uses count, because the engine and remote components declare resources of their own."""
+    """Returns the URNs of replaced resources' old copies, and those that the state has and the
+    program lacks. Of the latter, only the packages that cloudlet uses count, because the engine
+    and remote components declare resources of their own."""
     saved = saved_state.resources_now(pulumi.get_stack(), pulumi.get_organization())
     return [
         record.urn
         for record in Record.all(saved)
-        if record.type_name.startswith((_DYNAMIC_TYPE, "command:", "docker:"))
-        and not (record.is_external or record.urn in declared)
+        if record.is_superseded
+        or (
+            record.type_name.startswith((_DYNAMIC_TYPE, "command:", "docker:"))
+            and not (record.is_external or record.urn in declared)
+        )
     ]
 
 

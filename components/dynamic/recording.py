@@ -233,6 +233,6 @@ def _result(run: _Recording, noted: _Notes) -> Result:
         return Result.REMOVED
     if NoteKind.SUCCEEDED not in noted:
         return Result.REFUSED if NoteKind.REFUSED in noted else Result.FAILED
-    if not run.checked.issuperset(noted[NoteKind.SUCCEEDED]):
+    if noted.get(NoteKind.UNDELETED) or not run.checked.issuperset(noted[NoteKind.SUCCEEDED]):
         return Result.PARTIAL
     return Result.ROLLED_BACK if noted.get(NoteKind.ROLLED_BACK) else Result.DEPLOYED

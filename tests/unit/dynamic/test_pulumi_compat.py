@@ -169,24 +169,40 @@ def test_a_preview_sends_unknown_secrets_as_unknown_and_known_ones_as_secrets(mo
     assert [MessageToDict(it.object) for it in sent] == [expected]
 
 
-def test_a_deletion_that_has_failed_is_noted_although_the_engine_answers(monitor, monkeypatch):
-    service = "docker:index/service:Service"
+SERVICE = "docker:index/service:Service"
+ROLLOUT = "pulumi-python:dynamic/cloudlet:Rollout"
+
+
+@pytest.mark.parametrize(
+    "left",
+    [
+        [],
+        [{"urn": "removed", "type": SERVICE}],
+        [{"urn": "declared", "type": SERVICE, "delete": True}],
+        [{"urn": "declared", "type": ROLLOUT, "delete": True}],
+        [{"urn": "of an own program", "type": "random:index:Id", "delete": True}],
+    ],
+)
+def test_a_deletion_that_has_failed_is_noted_although_the_engine_answers(
+    monitor, monkeypatch, left
+):
     saved = [
-        {"urn": "declared", "type": service},
-        {"urn": "undeleted", "type": service},
+        {"urn": "declared", "type": SERVICE},
         {"urn": "read", "type": "docker:index/network:Network", "external": True},
         {"urn": "default", "type": "pulumi:providers:command"},
+        *left,
     ]
     noted = []
     monitor.RegisterResource = lambda _: resource_pb2.RegisterResourceResponse(urn="declared")
     monitor.SignalAndWaitForShutdown = lambda _: None
     monkeypatch.setattr(pulumi_compat.saved_state, "resources_now", lambda *_: saved)
     monkeypatch.setattr(pulumi_compat.notes, "begin", lambda _: None)
-    monkeypatch.setattr(pulumi_compat.notes, "add_success", noted.extend)
+    monkeypatch.setattr(pulumi_compat.notes, "add", lambda *note: noted.append(note))
     pulumi_compat._note_success()
-    monitor.RegisterResource(resource_pb2.RegisterResourceRequest(type=service))
+    monitor.RegisterResource(resource_pb2.RegisterResourceRequest(type=SERVICE))
     monitor.SignalAndWaitForShutdown(None)
-    assert noted == ["undeleted"]
+    # The record is concluded as soon as the success is noted.
+    assert noted == [("undeleted", *(it["urn"] for it in left)), ("succeeded",)]
 
 
 def run(program: Coroutine[Any, Any, None]) -> None:

@@ -92,6 +92,9 @@ def test_a_run_is_unfinished_until_its_end_and_then_has_the_images(phones):
     [
         ([(NoteKind.SUCCEEDED, "wiki")], "deployed", "deployed"),
         ([(NoteKind.SUCCEEDED, "wiki", "left out")], "partial", "deployed"),
+        ([(NoteKind.UNDELETED,), (NoteKind.SUCCEEDED, "wiki")], "deployed", "deployed"),
+        # A replaced resource's old copy has the URN of its successor, which the engine has checked.
+        ([(NoteKind.UNDELETED, "wiki"), (NoteKind.SUCCEEDED, "wiki")], "partial", "deployed"),
         (
             [(NoteKind.SUCCEEDED, "wiki"), (NoteKind.ROLLED_BACK, "wiki")],
             "rolled back",
