@@ -18,7 +18,7 @@ from cloudlet.terminal.printing import plain
 from cloudlet.terminal.tables import table
 from components.project.hints import hint
 from components.project.selection import is_simulated
-from components.remote.ssh import PhoneError
+from components.remote.ssh import PhoneError, UnreachableError
 
 from . import health, status_table
 from .health import HealthReport
@@ -38,7 +38,8 @@ def headline(seen: HealthReport, problems: Sequence[Problem]) -> str:
 
 def _of_simulated_phones(seen: HealthReport) -> str:
     phones = seen.cluster.phones
-    if off := [name for name, answer in phones.items() if isinstance(answer, PhoneError)]:
+    # Any other error is an answer of the phone, or a problem of this computer.
+    if off := [name for name, answer in phones.items() if isinstance(answer, UnreachableError)]:
         return f"These phones are simulated: `{hint('on', phone=off[0])}` switches one on."
     return f"These phones are simulated: `{hint('off', phone=[*phones][-1])}` switches one off."
 

@@ -19,7 +19,7 @@ import pytest
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.monitoring import health, health_report, page, page_file
 from cloudlet.operations.monitoring.health import HealthReport
-from cloudlet.operations.monitoring.status import ClusterStatus
+from cloudlet.operations.monitoring.status import ClusterStatus, SlowError
 from cloudlet.operations.nodes import SwarmNode
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.operations.recorded import RecordedState
@@ -27,7 +27,13 @@ from cloudlet.operations.services.running import SwarmService, SwarmSnapshot, Ta
 from components.config.names import Names, Target
 from components.names import site
 from components.phones.survey import Survey
-from components.remote.ssh import PhoneError, UnreachableError
+from components.remote.ssh import (
+    AuthenticationError,
+    HostKeyError,
+    PhoneError,
+    PortClosedError,
+    UnreachableError,
+)
 from tests.support import swarm_answers
 from tests.support.operations_samples import lab as lab_of
 from tests.support.operations_samples import manager, node, phone, seen
@@ -253,15 +259,25 @@ def test_a_browser_shows_thirty_phones_whole(width: int, tmp_path: Path) -> None
     assert json.loads(unescape(found[1])) == {"wide": False, "cut": 0, "phones": 30}
 
 
-@pytest.mark.parametrize("is_stopped", [True, False])
-def test_status_says_how_to_start_a_stopped_simulated_phone(tmp_path, is_stopped):
+@pytest.mark.parametrize(
+    ("answers", "is_stopped"),
+    [
+        ({}, False),
+        ({"phone-2": UnreachableError("off")}, True),
+        ({"phone-2": PortClosedError("its container has stopped")}, True),
+        ({"phone-2": HostKeyError("replaced", "key")}, False),
+        ({"phone-2": AuthenticationError("blank")}, False),
+        ({"phone-2": SlowError("on, but slow")}, False),
+        ({"phone-1": HostKeyError("replaced", "key"), "phone-2": UnreachableError("off")}, True),
+    ],
+)
+def test_status_says_how_to_start_only_a_stopped_simulated_phone(tmp_path, answers, is_stopped):
     deployed = lab_of(tmp_path, {"phone-1": "manager", "phone-2": "worker"})
-    stopped = {"phone-2": PhoneError("phone-2 does not answer")} if is_stopped else {}
     cluster = lab().cluster
     looked = HealthReport(
         lab=replace(deployed, stack=PulumiStack(name="dev")),
         recorded=RecordedState(),
-        cluster=replace(cluster, phones={**cluster.phones, **stopped}),
+        cluster=replace(cluster, phones={**cluster.phones, **answers}),
         running=RUNNING,
         reports={},
         pages={},
