@@ -265,9 +265,10 @@ def _certificate(names: Names, hosts: Sequence[str], now: datetime) -> ServerCer
     try:
         return certificates.issue(names.authority.get_secret_value(), hosts, now)
     except CertificateError as error:
+        old = names.authority_file or "cloudlet:authority from the lab's file"
         remedy = (
-            f"remove cloudlet:authority from the lab's file. `{hint('up')}` then creates a new "
-            "one, and every visitor must install its root certificate"
+            f"remove {old}. `{hint('up')}` then creates a new one, and every visitor must install "
+            "its root certificate"
         )
         raise config.ConfigError([f"authority: {error}; {remedy}"]) from None
 

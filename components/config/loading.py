@@ -11,7 +11,7 @@ from pydantic import ValidationError
 from components.project import stack_settings
 from components.project.hints import DEFAULT_STACK
 
-from . import plain_variables
+from . import local_authority, plain_variables
 from .checks import check_across_keys
 from .document import Document
 from .encrypted_values import EncryptedValues
@@ -55,6 +55,7 @@ def load(
         name=name,
         hidden_texts=frozenset(secrets.spellings(root)),
     )
+    lab = local_authority.completed(lab, root)
     return replace(lab, warnings=tuple(map(lab.masked, lab.warnings)))
 
 

@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Annotated
 
 from pydantic import AfterValidator, BeforeValidator, SecretStr
@@ -70,6 +71,8 @@ class Names:
     is_shared: bool = False
     passwords: Mapping[str, SecretStr] = field(default_factory=dict[str, SecretStr])
     image: str = PROXY_IMAGE
+    authority_file: Path | None = None
+    """Set if ``authority`` comes from this file, and not from the lab's config."""
 
     @property
     def without_password(self) -> list[str]:

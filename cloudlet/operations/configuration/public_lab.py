@@ -21,10 +21,15 @@ _OF_ACCOUNT: Final = re.compile(
 )
 
 
+def is_exposed(stack: PulumiStack) -> bool:
+    """Returns whether anyone could decrypt a new secret, and the user has not accepted that."""
+    return not has_made_up_secrets() and passphrase.is_public(stack)
+
+
 def refuse_real_secret(stack: PulumiStack, name: str) -> None:
     """Raises OperationError if anyone could decrypt the secret ``name``, unless it is one that
     protects only simulated phones."""
-    if has_made_up_secrets() or not passphrase.is_public(stack):
+    if not is_exposed(stack):
         return
     start = f"{stack.file.name} has a public passphrase, so anyone with the file could read"
     if not is_simulated(stack.name):

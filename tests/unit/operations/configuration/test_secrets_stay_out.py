@@ -13,7 +13,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from cloudlet.cli import prepare, stopping
 from cloudlet.operations import passphrase
-from cloudlet.operations.configuration import lab_secrets, public_lab, stack_secrets
+from cloudlet.operations.configuration import authority, lab_secrets, public_lab, stack_secrets
 from cloudlet.operations.errors import OperationError
 from components.base import private_keys
 from components.compose import ComposeError
@@ -633,3 +633,38 @@ def test_the_plan_advises_neither_to_open_nor_to_commit_a_key(lab):
 
     assert named("chmod o+rX") == named("; commit them") == ["./certs/chain"]
     assert named("secret files") == ["./certs/a.pfx, ./certs/tls"] * 2
+
+
+@pytest.fixture
+def named(lab, monkeypatch):
+    """A lab with a hostname, and so in need of a certificate authority."""
+    by_hand(lab, 'ports: ["80:80"]')
+    lab.set_all({"cloudlet:names.notes": "notes_web:80"})
+    monkeypatch.setattr(authority, "ROOT", lab.root)
+    monkeypatch.setattr(authority, "configured", lambda _: lab.lab())
+    monkeypatch.setattr(passphrase, "is_public", lambda _: True)
+    return lab
+
+
+@pytest.mark.integration
+def test_git_add_takes_no_key_of_the_simulated_labs_authority(named, monkeypatch):
+    monkeypatch.setattr(authority, "is_simulated", lambda _: True)
+    before = named.file.read_text()
+    authority.ensure(named)
+    assert named.file.read_text() == before
+    made = named.lab().names.authority.get_secret_value()
+    assert "PRIVATE KEY" in made
+    authority.ensure(named)
+    assert named.lab().names.authority.get_secret_value() == made
+    git(named, "init")
+    git(named, "add", ".")
+    assert "PRIVATE KEY" not in git(named, "diff", "--cached")
+    named.set_secret("cloudlet:authority", "written")
+    assert named.lab().names.authority.get_secret_value() == "written"
+
+
+def test_a_real_lab_gets_no_authority_under_the_public_passphrase(named):
+    before = named.file.read_text()
+    with pytest.raises(OperationError, match="first run `make passphrase CHANGE=1"):
+        authority.ensure(named)
+    assert named.file.read_text() == before
