@@ -27,7 +27,6 @@ from components.project.layout import current_layout
 from components.project.own_program import is_own_program
 from components.state.swarms import lineages
 lazy from cloudlet.operations import labs
-lazy from cloudlet.operations.catalogue import origin
 lazy from cloudlet.operations.configuration import authority as lab_authority
 lazy from cloudlet.operations.configuration.lab_edit import LabEdit
 lazy from cloudlet.operations.configuration.name_logins import ensure_passwords
@@ -37,7 +36,8 @@ lazy from cloudlet.operations.recorded import not_up
 lazy from cloudlet.toolchain import ensure
 lazy from components.base.secret_names import is_secret_file
 lazy from components.compose.translation.disk import GitError
-lazy from components.storage.folders import git_files
+lazy from components.project import template_origin
+lazy from components.storage.folders import git_files, secret_rules
 
 from . import own_program
 
@@ -130,10 +130,12 @@ def new_secret_files(stack: PulumiStack, root: Path) -> None:
     # Only names decide whether to look, because loading each stack takes seconds.
     named = (root.resolve() / path for path in new if is_secret_file(Path(path).name))
     # The .env of a catalogue's application has only placeholders.
-    if files := [
-        file for file in named if not any(map(origin.of_file, file.parent.glob("*.y*ml")))
-    ]:
+    files = [
+        file for file in named if not any(map(template_origin.of_file, file.parent.glob("*.y*ml")))
+    ]
+    if files := [*files, *secret_rules.unlisted(root)]:
         keep_new_out_of_git(LabEdit(stack, root), files, say)
+        secret_rules.forget_unlisted(root)
 
 
 def lab(name: str, *, phone: str = "", app: str = "") -> DeployedLab:

@@ -38,6 +38,7 @@ from components.storage import planning
 from components.storage.backups import backup_destinations
 from components.storage.backups.backup_destinations import ssh_place
 from components.storage.backups.scheduled_backups import CopiesArgs
+from components.storage.folders import new_secret_files
 from components.storage.folders.image_mounts import ImageMounts
 from components.storage.swarm_storage import StorageArgs
 
@@ -116,6 +117,8 @@ def read(
 
         def read_only(names: Container[str]) -> tuple[LabStacks, Contexts]:
             some = read_stacks(lab, root, mounts, lock, hostnames, names)
+            first_files = {name: stack.files[0] for name, stack in lab.stacks.items()}
+            new_secret_files.ignore(first_files, some.specs, root)
             return some, lab_images.lab_contexts(lab, some.specs, root, lock.rebuilt)
 
         stacks, contexts = other_stacks.read(lab.stacks, read_only)

@@ -22,6 +22,7 @@ from components.project import http_bind
 from components.project.own_program import record_in_code
 from components.project.program_terms import reading_keywords
 from components.state.stacks import DeployedService
+from components.storage.folders import new_secret_files
 from components.storage.folders.app_folder import AppFolder
 from components.storage.folders.stack_paths import StackPaths
 from components.storage.folders.stack_source import StackSource
@@ -123,6 +124,7 @@ def _read(component: str, swarm: Swarm, given: StackKeywords) -> StackArgs:
     try:
         loaded = load_stacks([wanted], around)
         spec = loaded.specs[name]
+        new_secret_files.ignore({name: source.files[0]}, {name: spec}, source.root)
         contexts = lab_images.contexts({name: source.files[0]}, {name: spec}, source.root, private)
     except ComposeError as error:
         raise pulumi.RunError("\n".join(placeholders.explain(error.problems))) from None

@@ -18,9 +18,10 @@ from components.compose.report import one_line
 from components.config.fields import compose_files
 from components.config.paths import portable
 from components.names.passwords import fixed_passwords
+from components.project import template_origin
 from components.project.hints import hint, option_hint
 
-from . import earlier, lookup, origin, review, search, source
+from . import earlier, lookup, review, search, source
 from .corrections import OVERRIDE_FILE
 from .images import TemplateImages
 from .template import COMPOSE_FILE, Application
@@ -36,7 +37,7 @@ class _TargetFolder:
     path: Path
     shown: str
     existed: bool
-    made_from: origin.TemplateOrigin | None
+    made_from: template_origin.TemplateOrigin | None
 
 
 def is_name(word: str) -> bool:
@@ -94,7 +95,7 @@ def _inspect_folder(path: Path, root: Path) -> _TargetFolder:
     """Reads the folder's origin. Raises OperationError if it has the user's own compose file."""
     shown = portable(path, root)
     existed = path.exists() or path.is_symlink()
-    made_from = origin.of_file(path / COMPOSE_FILE)
+    made_from = template_origin.of_file(path / COMPOSE_FILE)
     if not made_from and compose_files(path):
         raise OperationError(
             f"{shown} exists, and is not from a template; to add that folder, run "
@@ -140,7 +141,7 @@ def _add_stack(
         show("\n".join(earlier.comparison(folder.path, folder.shown, application, version)))
     else:
         is_built_in = template in catalogue.built_in
-        header = origin.TemplateOrigin(template=template, is_built_in=is_built_in).line
+        header = template_origin.TemplateOrigin(template=template, is_built_in=is_built_in).line
         compose = header + version + application.files[COMPOSE_FILE]
         _write(folder.path, {**application.files, COMPOSE_FILE: compose}, undo)
     new_secrets = _missing_secrets(application, kept_secrets, folder)

@@ -12,9 +12,9 @@ from components.compose.report import one_line
 from components.config.model import WrittenSwarm
 from components.names import login
 from components.project.hints import hint, option_hint
+from components.project.template_origin import TemplateOrigin
 
 from . import corrections, source
-from .origin import TemplateOrigin
 from .template import Application, convert
 
 

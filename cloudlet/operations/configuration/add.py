@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from cloudlet.operations import last_deployed, prompts
-from cloudlet.operations.catalogue import lookup, origin
+from cloudlet.operations.catalogue import lookup
 from cloudlet.operations.errors import OperationError
 from cloudlet.operations.pulumi_cli import PulumiStack
 from cloudlet.program import sandbox, stack_files, stack_variables
@@ -20,6 +20,7 @@ from components.compose.report import one_line
 from components.config.fields import compose_files
 from components.config.paths import portable
 from components.images import lab_images
+from components.project import template_origin
 from components.project.hints import hint, option_hint
 from components.services import stack_order
 from components.storage.folders.image_mounts import ImageMounts
@@ -56,7 +57,7 @@ def add(
         name = name or re.sub(r"[^a-z0-9_]+", "-", files[0].parent.name.lower()).strip("-_")
         with secret_files.ignored_if_refused(edit, files[0], show):
             if enter(edit, name, paths, show):
-                if template := origin.of_file(files[0]):
+                if template := template_origin.of_file(files[0]):
                     _enter_template(edit, name, template, show)
                 else:
                     for line in stack_secrets.separate(edit, name):
@@ -72,7 +73,7 @@ def _with_override(paths: list[Path]) -> list[Path]:
     closes the ports that would bypass the login."""
     first, *more = paths
     usual = compose_files(first.parent)
-    if usual[:1] != [first] or {*usual} <= {*paths} or not origin.of_file(first):
+    if usual[:1] != [first] or {*usual} <= {*paths} or not template_origin.of_file(first):
         return paths
     return [*usual, *more] if more else [first.parent]
 
@@ -144,7 +145,7 @@ def enter(
 
 
 def _enter_template(
-    edit: LabEdit, name: str, template: origin.TemplateOrigin, show: Callable[[str], None]
+    edit: LabEdit, name: str, template: template_origin.TemplateOrigin, show: Callable[[str], None]
 ) -> None:
     edit.set(("stacks", name, "sandbox"), True)
     try:

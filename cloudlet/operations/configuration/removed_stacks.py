@@ -10,9 +10,9 @@ from typing import Any, cast
 from pydantic import BaseModel, TypeAdapter, ValidationError
 
 from cloudlet.operations import plain_file
-from cloudlet.operations.catalogue import origin
 from cloudlet.operations.errors import OperationError
 from components.config.fields import StackName, compose_files, from_root
+from components.project import template_origin
 
 from .lab_edit import Key, LabEdit
 
@@ -47,7 +47,7 @@ def keep(edit: LabEdit, name: str, names: Sequence[str]) -> None:
         stack_settings["names"] = {key: written["names"][key] for key in names}
         secrets = [key for key, value in _leaves((), stack_settings) if value == plain_file.HIDDEN]
     first = _first_file(entry, edit.root)
-    source = origin.of_file(first) if first else None
+    source = template_origin.of_file(first) if first else None
     record = _RemovedStack(
         stack=entry, names=named, secrets=secrets, template=source.template if source else ""
     )

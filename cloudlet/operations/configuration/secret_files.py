@@ -9,7 +9,6 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cloudlet.operations import last_deployed
-from cloudlet.operations.catalogue import origin
 from cloudlet.operations.errors import OperationError
 from cloudlet.program import stack_files
 from components.base import private_keys
@@ -20,6 +19,7 @@ from components.compose.report import one_line
 from components.compose.translation.disk import GitError
 from components.config.fields import compose_files
 from components.config.paths import portable
+from components.project import template_origin
 from components.storage.folders import git_files, secret_rules
 
 from .lab_edit import LabEdit
@@ -70,7 +70,7 @@ def ignored_if_refused(edit: LabEdit, file: Path, show: Callable[[str], None]) -
     try:
         yield
     except CloudletError:
-        if not origin.of_file(file):
+        if not template_origin.of_file(file):
             folder, root = file.parent.resolve(), edit.root.resolve()
             # Without a valid stack, any subfolder may be a mounted one.
             inner = _subfolders(folder, root)
@@ -189,7 +189,7 @@ def _files(edit: LabEdit, name: str) -> _Found:
     stack = lab.stacks[name]
     folder, of_stacks = stack.files[0].parent.resolve(), _stack_folders(edit)
     # The files of a template have only placeholders.
-    if origin.of_file(stack.files[0]):
+    if template_origin.of_file(stack.files[0]):
         places = _Places(folder=folder, root=root, mounted=(), of_stacks=of_stacks)
         return _Found(places=places, files=set(), needed=set(), imported=set())
     last = last_deployed.of_stack(edit.stack, lab)
@@ -274,7 +274,7 @@ def _walk(top: Path, places: _Places) -> Iterator[tuple[str, str]]:
 
 def _is_of_others(folder: Path, places: _Places) -> bool:
     """Returns whether a stack or a catalogue's application, maybe of another lab, lies there."""
-    return folder in places.of_stacks or any(map(origin.of_file, compose_files(folder)))
+    return folder in places.of_stacks or any(map(template_origin.of_file, compose_files(folder)))
 
 
 def _is_out(folder: Path) -> bool:

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from components.compose.translation.disk import GitError
+from components.project import ignored_folders
 
 from . import git_files
 
@@ -19,6 +20,7 @@ from . import git_files
 _START: Final = b"# cloudlet: secret files, which decide no mounted folder's role\n"
 _END: Final = b"# cloudlet: end of secret files\n"
 _BLOCK: Final = re.compile(re.escape(_START) + b"(.*?)" + re.escape(_END), re.DOTALL)
+_UNLISTED: Final = ".cloudlet/unlisted-secret-files"
 
 
 def ignore(file: Path, top: Path) -> bool:
@@ -60,6 +62,26 @@ def ignored(folder: Path, names: Iterable[str]) -> set[str]:
     # The user may since have ignored the whole folder.
     patterns = git_files.deciding_patterns(folder, *lines) if lines else {}
     return {name for name, pattern in patterns.items() if pattern == lines.get(name)}
+
+
+def note_unlisted(file: Path, root: Path) -> None:
+    """Notes an ignored file for the next command, because a Pulumi program cannot add it to
+    ``localFiles`` in the lab's file. Raises OSError."""
+    ignored_folders.make_generated((note := root / _UNLISTED).parent)
+    with note.open("ab") as opened:
+        opened.write(os.fsencode(file.relative_to(root)) + b"\0")
+
+
+def unlisted(root: Path) -> list[Path]:
+    """Returns the real paths of the files that :func:`note_unlisted` has noted."""
+    note = root / _UNLISTED
+    paths = os.fsdecode(note.read_bytes()).split("\0")[:-1] if note.is_file() else []
+    return [root.resolve() / path for path in paths]
+
+
+def forget_unlisted(root: Path) -> None:
+    """Empties the note of :func:`note_unlisted`."""
+    (root / _UNLISTED).unlink(missing_ok=True)
 
 
 def _has_own_rules(folder: Path) -> bool:
