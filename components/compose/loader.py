@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from typing import cast
 
 from . import secret_marks, secret_places
-from .checks import specification
+from .checks import empty_settings, specification
 from .checks.stand_ins import STAND_INS, warn_of_stand_ins
 from .folders import releases
 from .folders.data_folders import KnownFolder
@@ -100,6 +100,11 @@ def load_files(
     replaced = replacements(parts)
     parts = without_replaced(parts, replaced)
     refuse_empty_credentials(node for part in parts for node in part.values())
+    written = (node for nodes in appearances(parts, "services").values() for node in nodes)
+    empty_settings.refuse(
+        (node.entries() for node in written if node.is_mapping),
+        (node for nodes in appearances(parts, "volumes").values() for node in nodes),
+    )
     for section in (node for part in parts for node in part.values() if node.is_mapping):
         for entry in section.entries().values():
             warn_of_stand_ins(entry.entries() if entry.is_mapping else {})

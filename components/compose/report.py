@@ -115,6 +115,12 @@ class Report:
     empty_credentials: dict[tuple[str, str], dict[str, str]] = field(
         default_factory=dict[tuple[str, str], dict[str, str]]
     )
+    # All unset variables of each value, by its file and path.
+    unset_at: dict[tuple[str, str], tuple[str, ...]] = field(
+        default_factory=dict[tuple[str, str], tuple[str, ...]]
+    )
+    # Errors that are left out if their value has a more specific one.
+    fallback_problems: dict[Diagnostic, None] = field(default_factory=dict[Diagnostic, None])
     # The lab-wide secrets that replace a different value of an env file, each with that file.
     shadowing: dict[str, str] = field(default_factory=dict[str, str])
     # The variables whose value contains the stand-in of PWD or HOME, each with one of these names.
@@ -212,6 +218,9 @@ class Report:
         )
 
     def raise_problems(self) -> None:
+        for problem in self.fallback_problems:
+            if not self.of(problem.source).has_problem_at(problem.path):
+                self.problems[problem] = None
         if self.problems:
             raise ComposeError(tuple(map(str, self.problems)))
 

@@ -97,6 +97,8 @@ def _fill(
     report.used.update(used)
     report.note_stand_ins(path, used)
     text.unset = tuple(variable.name for variable in unset)
+    if text.unset:
+        report.unset_at[report.source, path] = text.unset
     return text
 
 

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from components.compose.checks import empty_settings
 from components.compose.checks.stand_ins import warn_of_stand_ins
 from components.compose.folders.bind_mounts import translate_folders
 from components.compose.folders.data_folders import KnownFolder
@@ -84,6 +85,7 @@ def translate(
     # Only now, because a value that is overridden, or of an inactive profile, reaches no phone.
     for keys in (*draft.services.values(), *draft.objects.values()):
         refuse_empty_credentials(keys.values())
+    empty_settings.refuse(draft.services.values(), draft.objects["volumes"].values())
     for name, service in draft.services.items():
         warn_of_stand_ins(service)
         read_env_files(service, places[name], scope, project.scopes["services", name], project)

@@ -1,10 +1,10 @@
-# Nothing of it is defined: as with Docker, all of it is empty.
+# Nothing of it is defined: as with Docker, all of it is empty. An image or a volume needs :- for that.
 services:
   web:
-    image: shop:1${GONE_TAG}
+    image: shop:1${GONE_TAG:-}
     command: serve $GONE_HOST
     environment: {A: "${GONE_A}", GONE_TOO: , PLAIN: "${GONE_A}"}
-    volumes: ["${GONE_PATH}data:/data"]
+    volumes: ["${GONE_PATH:-}data:/data"]
     networks: [front, back]
   list:
     image: shop
@@ -14,6 +14,6 @@ networks:
   front: {name: "${GONE_NAME}"}
   back: {external: true, name: ""}
 volumes:
-  data: {name: "${GONE_NAME}"}
+  data: {name: "${GONE_NAME:-}"}
 secrets:
   token: {name: "", file: files/cert.pem}

@@ -264,7 +264,7 @@ def test_a_missing_variable_is_reported_with_the_command_that_sets_a_secret() ->
     who, key = caught.value.problems
     assert who.endswith(f", or run `{SET}=WHO STACK=<lab>` for a secret")
     assert key.endswith(f", or run `{SET}=TLS STACK=<lab>` for a secret")
-    (warning,) = stack("services: {web: {image: shop, user: 'a${WHO}'}}").warnings
+    (warning,) = stack("services: {web: {image: shop, hostname: 'a${WHO}'}}").warnings
     assert warning.endswith(f", or run `{SET}=WHO STACK=<lab>` for a secret")
 
 

@@ -70,6 +70,7 @@
         deploy: {replicas: '${GONE}'}
   problems:
     - "services.web.deploy.replicas: variable GONE is not defined; write it under the stack's variables or in the .env of a compose: folder, give a default here, as in ${GONE:-…}, or run `make secret SET=GONE STACK=<lab>` for a secret"
+    - "services.web.ports[0]: variable GONE is not defined, so a different port or address could be open; write it under the stack's variables or in the .env of a compose: folder. If it may be empty, write ${GONE:-}"
 
 - about: several mistakes at once
   file: |
