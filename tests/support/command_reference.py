@@ -15,14 +15,23 @@ TOP = click.Context(cloudlet, info_name="cloudlet", help_option_names=HELP)
 WORDS = cloudlet.list_commands(TOP)
 # The options that HEAD explains, with their make variables.
 COMMON = {"--yes": "YES=1", "--verbose": "VERBOSE=1", "--json": "JSON=1", "--wide": "WIDE=1"}
+# These commands serve work on cloudlet itself. The page links to their options.
+EXPLAINED_ELSEWHERE = {
+    "campaign": "[The campaign's page](../../load_test/campaign.md)",
+    "lab": "[The simulator's page](../../cloudlet/simulator/README.md)",
+}
+# The guides explain the other commands, so the page has only the first line of their help.
+WITH_WHOLE_HELP = {"add", "completion", "env", "forward", "secret"}
 HEAD = """\
 # Commands
 
 <!-- Written by `.venv/bin/python -m tests.support.command_reference`. -->
 
-After `pip install`, type `cloudlet move notes_db phone-2 --yes`. In a checkout, make forwards the
+This page lists each command with its options. `cloudlet COMMAND --help` has more details.
+
+After `pip install`, type `cloudlet move notes_db phone-2 --yes`. In a clone, make forwards the
 same command: `make move VOLUME=notes_db PHONE=phone-2 YES=1`. For what has no make target or
-variable, a checkout has `.venv/bin/python -m cloudlet`. `make refresh up` takes `FORCE` and `YES`.
+variable, a clone has `.venv/bin/python -m cloudlet`. `make refresh up` takes `FORCE` and `YES`.
 
 `cloudlet` also accepts make's form, as in `cloudlet status JSON=1`, but not mixed with arguments or
 options. As with make, such a line takes further variables from the environment. make expands `$$`,
@@ -30,7 +39,8 @@ options. As with make, such a line takes further variables from the environment.
 
 Every command takes `--debug` (`DEBUG=1`), which
 [logs each step](../guides/troubleshooting.md#write-a-debug-log). `--stack LAB` (`STACK=LAB`)
-[chooses the lab](../guides/lab.md#select-a-lab). Several commands share these options:
+[chooses the lab](../guides/lab.md#select-a-lab). Several commands share these options; here and
+below, make's variable is in brackets:
 
 - `--yes` (`YES=1`) answers yes to every question.
 - `--verbose` (`VERBOSE=1`) shows Pulumi's own display.
@@ -42,18 +52,18 @@ Ctrl-C. A command that runs Pulumi, or a program on a phone, ends with that prog
 """
 
 
-def text():
+def text(elsewhere=EXPLAINED_ELSEWHERE):
     commands = [cloudlet.get_command(TOP, word) for word in WORDS]
     parts = [HEAD]
     for section in Section:
         parts.append(f"## {section.value}\n")
         for command in commands:
             if _SECTIONS[command] is section:
-                parts += [f"### {command.name}\n", *describe(command, TOP)]
+                parts += [f"### {command.name}\n", *describe(command, TOP, elsewhere)]
     return "\n".join(parts)
 
 
-def describe(command, parent):
+def describe(command, parent, elsewhere):
     context = click.Context(command, parent, command.name, **command.context_settings)
     words = context.command_path.split()[1:]
     target = "-".join(words)
@@ -68,7 +78,7 @@ def describe(command, parent):
     }
     common = [it for it in COMMON if it in options and variables.get(it) == f"`{COMMON[it]}`"]
     rows = [
-        table_row(f"`{spelling}`", variables.get(option, ""), meaning)
+        list_item(spelling, variables.get(option), meaning)
         for option, (spelling, meaning) in options.items()
         if option not in common
     ]
@@ -84,17 +94,21 @@ def describe(command, parent):
         if [variable.option] == words[1:]:
             make, has_target = f"make {words[0]} {variable.name}=NAME", True
     yield f"`{usage}`" + (f" or `{make}`\n" if has_target and not is_group else "\n")
-    yield inspect.cleandoc(command.help) + "\n"
+    help_text = inspect.cleandoc(command.help)
+    yield (help_text if target in WITH_WHOLE_HELP else help_text.partition("\n\n")[0]) + "\n"
+    if target in elsewhere:
+        yield f"{elsewhere[target]} and `cloudlet {target} --help` have the details.\n"
+        return
     if rows:
-        yield "| option | with make | meaning |\n|---|---|---|\n" + "".join(rows)
+        yield "".join(rows)
     for inner in command.commands.values() if is_group else ():
         yield f"#### {' '.join(words)} {inner.name}\n"
-        yield from describe(inner, context)
+        yield from describe(inner, context, elsewhere)
 
 
-def table_row(*cells):
-    # Click separates an option's choices with "|", which would end the cell.
-    return "| " + " | ".join(cell.replace("|", "\\|") for cell in cells) + " |\n"
+def list_item(spelling, variable, meaning):
+    names = f"`{spelling}` ({variable})" if variable else f"`{spelling}`"
+    return f"- {names}: {meaning}\n"
 
 
 if __name__ == "__main__":

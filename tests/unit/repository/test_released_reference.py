@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support import command_reference
 from tests.support.command_reference import COMMON
 
 ROOT = Path(__file__).parents[3]
@@ -49,6 +50,8 @@ def entries(text, detail_of):
                 yield f"{heading}: {word}"
             for option in re.findall(r"\[(--[a-z]+)\]", line):
                 yield f"{heading}: {option} {COMMON[option]}"
+        elif option := re.match(r"- `(-.*?)`(?: \(`(.*?)`\))?: ", line):
+            yield f"{heading}: {option[1]} {option[2] or ''}".strip()
         elif line.startswith("| `"):
             name, cell = re.split(r"(?<!\\)\|", line)[1:3]
             yield f"{heading}: {name.strip(' `')} {detail_of(cell)}".strip()
@@ -65,7 +68,10 @@ def documented(read):
 @pytest.mark.promise("released-names")
 def test_each_command_option_key_and_default_of_the_last_release_stays():
     present = {*documented(lambda page: (ROOT / page).read_text())}
-    released = [entry for entry in RECORDED.read_text().splitlines() if IMPORT not in entry]
+    # Release 0.10 also showed the options that the page now only links to.
+    present |= {*entries(command_reference.text(elsewhere={}), make_variable)}
+    recorded = RECORDED.read_text().replace("\\|", "|")
+    released = [entry for entry in recorded.splitlines() if IMPORT not in entry]
     assert [entry for entry in released if REPLACED.get(entry, entry) not in present] == []
 
 
