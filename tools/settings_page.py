@@ -21,8 +21,6 @@ _HEAD: Final = "| key | meaning |\n|---|---|\n"
 _REPEATED: Final = re.compile(
     r", (as in|for example) (\{.*?\}|\[.*?\]|\S+?)(?=\. |;|$)|(?<!:) \(secret\)"
 )
-# The example shows these kinds of value, so a row does not name them.
-_EVIDENT: Final = re.compile(r"(text|a map|maps|a list of text)(, by name)?|`true`, `false`")
 
 
 def tables(whole: Mapping[str, Any]) -> str:
@@ -67,7 +65,8 @@ def _row(key: str, value: Mapping[str, Any], required: bool) -> str:
     default = ". **Required**" if required else _default(value)
     meaning = _REPEATED.sub("", value["description"]).replace("|", "\\|")
     meaning = meaning.replace("If this setting is missing,", "By default,")
-    kind = "" if _EVIDENT.fullmatch(_kind(value)) else f". Value: {_kind(value)}"
+    values = _values(value, meaning)
+    kind = f". Value: {values}" if values else ""
     return f"| `{key}` | {meaning}{kind}{default}. |\n"
 
 
@@ -78,33 +77,16 @@ def _default(value: Mapping[str, Any]) -> str:
     return f". Default: `{str(default).lower() if isinstance(default, bool) else default}`"
 
 
-def _kind(value: Mapping[str, Any]) -> str:
+def _values(value: Mapping[str, Any], meaning: str) -> str:
+    """Returns the allowed values that neither the page's example nor ``meaning`` shows."""
     if "enum" in value:
-        return ", ".join(f"`{one}`" for one in value["enum"])
-    if value.get("required") == ["secure"]:
-        return "a secret"
-    if value.get("type") == ["string", "array"]:
-        return "text, or a list of text"
-    if value.get("type") == ["number", "string"]:
-        return "a number"
-    if value.get("type") == ["array", "boolean"]:
-        return "a list of text, or `false`"
-    if value.get("type") == ["object", "boolean"] or "anyOf" in value:
-        return "a map, or `false`"
-    if "$ref" in value:
-        return "a map"
-    if any(map(_by_name, _by_name(value))):
-        return f"{_kind(_by_name(value)[0])}, in a map for each stack"
-    if _by_name(value):
-        return " or ".join(map(_kind, _by_name(value))).replace("a map", "maps") + ", by name"
-    if value.get("type") == "array":
-        return f"a list of {_kind(value['items'])}"
-    if value.get("type") == "boolean":
-        return "`true`, `false`"
-    if value.get("type") == "integer":
-        low, high = value.get("minimum"), value.get("maximum")
-        return f"a number from {low}" + (f" to {high}" if high is not None else "")
-    return "text"
+        is_named = all(re.search(rf"\b{one}\b", meaning) for one in value["enum"])
+        return "" if is_named else ", ".join(f"`{one}`" for one in value["enum"])
+    if value.get("type") == "array" and (choices := _values(value["items"], "")):
+        return f"a list of {choices}"
+    if value.get("type") == "integer" and "maximum" in value:
+        return f"{value['minimum']} to {value['maximum']}"
+    return ""
 
 
 if __name__ == "__main__":

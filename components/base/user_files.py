@@ -1,7 +1,7 @@
 """Reads a user's files, and parses YAML, within limits on size, nesting and aliases.
 
 Aliases of aliases make a small file expand to billions of values, and deep nesting overflows the
-stack of a parser. No real file comes near the limits. docs/reference/settings.md lists them.
+stack of a parser. No real file comes near the limits.
 """
 
 import errno

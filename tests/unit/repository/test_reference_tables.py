@@ -38,7 +38,8 @@ def test_the_table_of_keys_and_labels_has_exactly_those_that_cloudlet_reads():
 def test_the_tables_of_environment_variables_have_each_one_that_cloudlet_uses():
     variables = in_source(r"\bCLOUDLET_[A-Z_]*[A-Z]\b")
     assert "CLOUDLET_OFFLINE" in variables
-    assert variables - rows_of("settings.md") == set(), "add a row to settings.md"
+    internal = rows_of("../../cloudlet/README.md", "## Internal environment variables\n")
+    assert variables - internal - rows_of("settings.md") == set(), "add a row to settings.md"
 
 
 def test_the_table_of_stand_ins_has_each_image_that_the_simulator_builds(monkeypatch, tmp_path):
