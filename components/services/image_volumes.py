@@ -7,6 +7,7 @@ from typing import Any
 
 from components.compose.identifiers import LEAVES_VOLUME_LABEL
 from components.compose.storage import leaves_volume
+from components.project.hints import hint
 from components.remote.engine_api import Engine, engine
 from components.remote.host_cache import host_of
 from components.remote.ssh import PhoneError
@@ -26,10 +27,8 @@ def may_lose_data(spec: ServiceSpec) -> bool:
 
 
 def warning(spec: ServiceSpec, declared: Iterable[str]) -> str:
-    """Returns a warning about an image's ``declared`` volumes that lack a mount; else empty. A
-    mount of a parent folder does not count, because Docker still creates an anonymous volume."""
-    covered = {posixpath.normpath(mount["Target"]) for mount in mounts_of(spec)}
-    if not (uncovered := sorted({*map(posixpath.normpath, declared)} - covered)):
+    """Returns a warning about an image's ``declared`` volumes that lack a mount; else empty."""
+    if not (uncovered := _uncovered(spec, declared)):
         return ""
     return (
         f"warning: {spec['Name']}: its image keeps data in {', '.join(uncovered)}, but the file "
@@ -37,6 +36,26 @@ def warning(spec: ServiceSpec, declared: Iterable[str]) -> str:
         f"drop deletes that data. Add a named volume, such as volumes: [data:{uncovered[0]}]; or, "
         f'if the data may be lost, write {LEAVES_VOLUME_LABEL}: "true" under deploy.labels'
     )
+
+
+def refuse_unmounted(spec: ServiceSpec, declared: Iterable[str]) -> None:
+    """Raises PhoneError if one of the ``declared`` volumes of an image that could not be looked up
+    lacks a mount."""
+    if uncovered := _uncovered(spec, declared):
+        entries = " and ".join(f"`- {path}`" for path in uncovered)
+        raise PhoneError(
+            f"{spec['Name']}: its image keeps data in {', '.join(uncovered)}, which each restart "
+            "deletes: cloudlet could not look the image up, so it has mounted no volume there. "
+            f"Add {entries} to the service's volumes; `{hint('up')}` then moves the data into a "
+            "named one. If the data may be lost, mount a tmpfs there"
+        )
+
+
+def _uncovered(spec: ServiceSpec, declared: Iterable[str]) -> list[str]:
+    """A mount of a parent folder does not count, because Docker still creates an anonymous
+    volume."""
+    covered = {posixpath.normpath(mount["Target"]) for mount in mounts_of(spec)}
+    return sorted({*map(posixpath.normpath, declared)} - covered)
 
 
 def declared_by(manager: Engine, service: str) -> list[str]:

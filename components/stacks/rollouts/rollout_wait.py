@@ -6,6 +6,7 @@ from functools import partial
 from typing import Any
 
 from components.compose.identifiers import OWNER_STOPPED_LABEL
+from components.compose.model import UNKNOWN_DEFINITION
 from components.compose.units import whole_numbers
 from components.dynamic import echo_once, show
 from components.handover.services import ServiceHandover
@@ -38,6 +39,7 @@ from components.services.specs import one_time
 from components.services.specs.drift import changed_keys, touches
 from components.storage.downgrades import downgrade_inputs
 from components.storage.folders import mirror_undo
+from components.storage.folders.last_deployment import image_record_in
 from components.storage.updates import services as updated_services
 from components.storage.updates.trial import Trial
 from components.storage.volumes import renewal
@@ -128,10 +130,19 @@ def wait_or_roll_back(
         raise
     for line in filled_folders.report(manager, props["spec"]):
         echo_once(line)
+    _check_image_volumes(manager, props)
+
+
+def _check_image_volumes(manager: Engine, props: RolloutInputs) -> None:
+    """Asks a running task for the ``VOLUME`` paths that may have no volume."""
+    name = props["service"]
     if image_volumes.may_lose_data(props["spec"]):
         declared = image_volumes.declared_by(manager, name)
         if line := image_volumes.warning(props["spec"], declared):
             echo_once(line)
+    elif image_record_in(props).get("definition") == UNKNOWN_DEFINITION:
+        # The service is not rolled back here, which would delete what its task has written.
+        image_volumes.refuse_unmounted(props["spec"], image_volumes.declared_by(manager, name))
 
 
 def _startup(

@@ -119,9 +119,9 @@ class ImageMounts:
                 # After `down`, or with a lost state, a phone may have data for these paths.
                 warn(
                     f"stacks.{spec.name}: services.{service.name}: this computer cannot read the "
-                    "image from its registry, so its VOLUME paths get no named volume, and start "
-                    "empty; each `up` asks again. To keep their data now, or get it back, list "
-                    "each path under volumes"
+                    "image from its registry, so its VOLUME paths get no named volume, and `up` "
+                    "fails if the phone finds one without a mount. To keep their data, or get it "
+                    "back, list each path under volumes"
                 )
         return replace(now, paths=tuple(image_volumes.uncovered(service, paths)))
 

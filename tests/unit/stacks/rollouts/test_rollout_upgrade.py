@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from components.remote.ssh import PhoneError
+from components.services import image_volumes
 from components.services.readiness import verdict
 from components.stacks.rollouts import rollout
 from components.storage.volumes import anonymous_volumes
@@ -122,3 +123,26 @@ def test_tasks_whose_anonymous_volumes_cannot_be_kept_do_not_restart(replicated:
 def test_the_advised_label_lets_them_restart(replicated: Manager) -> None:
     update_replicated(**{"cloudlet.leaves-volume": "true"})
     assert len(replicated.sent) == 1
+
+
+def update_unread(monkeypatch, declared: list[str], definition: str = "unknown") -> None:
+    """Deploys an image whose ``VOLUME`` paths only its phone knows."""
+    monkeypatch.setattr(image_volumes, "declared_by", lambda *_: declared)
+    monkeypatch.setattr(rollout, "_move_unnamed_data", lambda *_, **__: False)
+    record = {"paths": [], "image": "mark", "definition": definition}
+    rollout.RolloutProvider().update("s", OLD, checked(OLD, EDITED, image_volumes=record))
+
+
+def test_an_unread_image_fails_each_up_while_its_volume_has_no_mount(manager, monkeypatch) -> None:
+    for _ in range(2):
+        with pytest.raises(PhoneError, match="Add `- /data` to the service's volumes"):
+            update_unread(monkeypatch, ["/data/"])
+    # A rollback would delete what the task has written.
+    assert len(manager.sent) == 1
+
+
+@pytest.mark.parametrize(("declared", "definition"), [([], "unknown"), (["/data"], "")])
+def test_an_image_without_a_volume_or_of_an_unedited_service_is_deployed(
+    manager, monkeypatch, declared, definition
+) -> None:
+    update_unread(monkeypatch, declared, definition)
