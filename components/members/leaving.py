@@ -14,7 +14,9 @@ from components.dynamic import echo, reporting_phone_errors
 from components.project.hints import hint
 from components.project.program_terms import lab_source, role_setting
 from components.remote.engine_api import Engine, NoLeaderError, engine
+from components.remote.logins import connect
 from components.remote.manager_client import until_answered
+from components.remote.scripts import run_script
 from components.remote.ssh import Host, PhoneError
 from components.remote.swarm_api import (
     delete_node,
@@ -173,6 +175,12 @@ def leave_if(host: Host, belongs: Callable[[dict[str, Any]], bool]) -> None:
 
     with reporting_phone_errors():
         until_answered(attempt)
+
+
+def delete_certificate_keys(host: Host) -> None:
+    """Deletes the ACME keys on a removed manager. It only prints an error, as in `leave`."""
+    with reporting_phone_errors(), connect(host) as session:
+        run_script(session, "certificate_keys.sh")
 
 
 def is_reachable(node: NodeObject) -> bool:

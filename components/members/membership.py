@@ -223,6 +223,8 @@ def _remove(manager: Engine, node_id: str, host: Host, props: _Props) -> None:
         leaving.remove(manager, node_id, host, props["swarm_id"], gone=gone)
         unlisted.evict_raft_members(manager, hosts_of(props), props["swarm_id"])
         await_tasks(manager)
+        if props["role"] == "manager":
+            leaving.delete_certificate_keys(host)
 
 
 def _set_spec(manager: Engine, node_id: str, name: str, props: _Props) -> None:

@@ -157,6 +157,7 @@ class Swarm:
             monkeypatch.setattr(module, "any_manager", self.any_manager)
         for module in (membership, swarm_end):
             monkeypatch.setattr(module, "manager_of", self.manager_of)
+        monkeypatch.setattr(leaving, "delete_certificate_keys", lambda _host: None)
         monkeypatch.setattr(node_certificates, "read", self.read_certificate)
         monkeypatch.setattr(addresses, "survey", self.no_survey)
         monkeypatch.setattr(reaching, "connects", lambda _host, _target: True)

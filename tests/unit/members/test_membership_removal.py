@@ -45,6 +45,12 @@ def test_the_first_manager_is_removed_through_another(swarm: Swarm) -> None:
     assert swarm.log[-1] == "m2: DELETE /nodes/a"
 
 
+def test_a_removed_manager_loses_the_certificates_keys_after_it_has_left(swarm, monkeypatch):
+    monkeypatch.setattr(leaving, "delete_certificate_keys", lambda it: swarm.log.append(it.name))
+    PROVIDER.delete("a", props("m1", "manager"))
+    assert swarm.log[-2:] == ["m2: DELETE /nodes/a", "m1"]
+
+
 def test_a_dead_worker_is_removed_from_the_managers_side(
     swarm: Swarm, capsys: pytest.CaptureFixture[str]
 ) -> None:

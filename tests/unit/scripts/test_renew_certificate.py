@@ -142,6 +142,20 @@ def test_removal_takes_the_token_and_from_a_worker_also_the_key(manager, role, k
     assert bool(left) == keeps
 
 
+@pytest.mark.parametrize(
+    ("state", "renews", "keeps"),
+    [("inactive", False, False), ("inactive", True, True), ("active", False, True)],
+)
+def test_a_manager_that_has_left_for_good_loses_the_keys(manager, state, renews, keeps) -> None:
+    manager.succeeds(SCRIPT, "serve", **GIVEN)
+    (manager.state / "role").write_text("active true")
+    if not renews:
+        manager.succeeds(SCRIPT, "remove")
+    (manager.state / "role").write_text(state)
+    manager.succeeds("certificate_keys.sh")
+    assert any(name.startswith(OWN) for name in manager.files()) == keeps
+
+
 @pytest.mark.parametrize("end", [lambda it: it.succeeds(SCRIPT, "remove"), lambda it: loop(it, 0)])
 def test_a_removal_or_a_restart_ends_an_order_that_is_under_way(manager, end) -> None:
     manager.succeeds(SCRIPT, "serve", **GIVEN)
