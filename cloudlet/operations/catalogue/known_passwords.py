@@ -48,8 +48,12 @@ _CODE = (".js", ".mjs", ".ts", ".py", ".php", ".lua", ".rb")
 # A reader of these files must not learn a secret.
 _PROSE = (".md", ".html")
 _NO_PASSWORD = re.compile(
-    r"(?is)true|false|yes|no|on|off|null|none|(en|dis)abled|\d{0,3}|[/{<%!*&|>\[].*|.*[$\0\n\\].*"
+    r"(?is)true|false|yes|no|on|off|null|none|(en|dis)abled|\d{0,3}|[/{<%!*&|>\[].*|.*[\0\n\\].*"
 )
+# A reference or a hash. A name in capitals may be a variable of the image.
+_RESOLVED = re.compile(r"\$[{(]|\$__|^\$+(?:[A-Z_][A-Z0-9_]*)?$|^\$\w+$|^\$+[\w-]+\$+[\w=,./+]+\$")
+# A compose file doubles a dollar sign, and a URL may encode it.
+_DOLLARS = re.compile(r"(?:\$|%24)+")
 _REFERENCE = re.compile(r"\$(?:(\w+)|\{(\w+)(?::?-([^${}]*)|:?\?[^}]*)?\})")
 _OTHER_NAME = re.compile(r"(?i).*(?:USER|NAME|LOGIN|DB|DATABASE|ID|ACCESS_KEY)")
 _WORDS = ("password", "secret", "example", "default", "insecure")
@@ -79,10 +83,14 @@ class KnownPassword:
         is_mixed = all(re.search(kind, self.text) for kind in ("[A-Z]", "[0-9]", r"\W"))
         return f"{'mixed' if is_mixed else 'hash'}:{max(len(self.text), _SHORTEST_SECRET)}"
 
+    def is_spelt(self, text: str) -> bool:
+        """Returns whether ``text`` is this password, however it writes a dollar sign."""
+        return _plain(text) == _plain(self.text)
+
     def replaced(self, text: str, reference: str) -> str:
         """Puts ``reference`` wherever a file or a variable's value uses this password."""
         before = _BEFORE + (r"|(?:=|: )[ \t]*[\"']?(?:\w+[/:])?" if self.is_unique else "")
-        password = re.escape(self.text)
+        password = _DOLLARS.pattern.join(map(re.escape, _DOLLARS.split(self.text)))
         places = (
             rf"((?i:{before})){password}{_END}",
             rf"({_URL}|\w:(?={password}@(?:tcp|unix)\()){password}(?=@)",
@@ -110,6 +118,7 @@ def variables_of(services: Services, environment: Mapping[str, str]) -> dict[str
     """Returns the variables that hold a password, with the value from ``environment``, which is the
     template's ``.env``, or else with the default from the compose file."""
     found = {name: value for name, value in environment.items() if _PASSWORD_NAME.fullmatch(name)}
+    defined = {*environment, *dict(settings_of(services))}
     for name, value in settings_of(services):
         announced = {value} if _PASSWORD_NAME.fullmatch(name) else set[str]()
         announced.update(re.findall(rf"{_URL}(\$[^/@\s]+)@", value))
@@ -117,7 +126,7 @@ def variables_of(services: Services, environment: Mapping[str, str]) -> dict[str
             variable = match[1] or match[2]
             is_password = match[0] in announced or _PASSWORD_NAME.fullmatch(variable)
             in_force = environment.get(variable) or match[3] or ""
-            if is_password and not _NO_PASSWORD.fullmatch(in_force) and not found.get(variable):
+            if is_password and _is_literal(in_force, defined) and not found.get(variable):
                 found[variable] = in_force
     return found
 
@@ -135,16 +144,18 @@ def find(
     for _, written in settings:
         # A default is not in force if the variable has a value.
         value = _REFERENCE.sub(
-            lambda match: "$" if environment.get(match[2]) else match[0], written
+            lambda match: "${}" if environment.get(match[2]) else match[0], written
         )
         found += _in_text(value, is_code=False) if "\n" in value else _announced(value)
     for path in filter(is_setting, files):
         found += _in_text(files[path], is_code=path.endswith(_CODE))
 
     names: dict[str, list[str]] = {}
+    spellings: dict[str, str] = {}
+    defined = dict(settings).keys()
     for name, value in found:
-        if not _NO_PASSWORD.fullmatch(text := value.strip("'\"")):
-            names.setdefault(text, []).append(name)
+        if _is_literal(text := value.strip("'\""), defined):
+            names.setdefault(spellings.setdefault(_plain(text), text), []).append(name)
     everything = "\n".join([*(value for _, value in settings), *files.values()])
     others = [*_WORDS, *services, *(str(service.get("image")) for service in services.values())]
     others += [value for name, value in settings if _OTHER_NAME.fullmatch(name)]
@@ -154,7 +165,10 @@ def find(
             # The name tells the owner, and the guess of the admin's login, what the secret is for.
             name=next(filter(_DATABASE.search, names[text]), names[text][0]),
             is_unique=len(text) >= _SHORTEST_UNIQUE and not any(text in other for other in others),
-            is_hashed=hashlib.sha256(text.encode()).hexdigest() in everything,
+            is_hashed=any(
+                hashlib.sha256(spelling.encode()).hexdigest() in everything
+                for spelling in (text, text.replace("$$", "$"), _plain(text))
+            ),
         )
         for text in sorted(names, key=len, reverse=True)
     ]
@@ -178,6 +192,16 @@ def settings_of(services: Services) -> Iterator[tuple[str, str]]:
 def without_comments(text: str) -> str:
     """Returns the text of a settings file without its lines of comment."""
     return _COMMENT.sub("", text)
+
+
+def _is_literal(text: str, variables: Collection[str]) -> bool:
+    """Returns whether a password's value is the password itself, and no switch or reference."""
+    is_reference = any(name in variables for name in re.findall(r"\$(\w+)", text))
+    return not (is_reference or _NO_PASSWORD.fullmatch(text) or _RESOLVED.search(text))
+
+
+def _plain(text: str) -> str:
+    return _DOLLARS.sub("$", text)
 
 
 def _in_text(text: str, *, is_code: bool) -> Iterable[tuple[str, str]]:

@@ -224,7 +224,7 @@ def _generate_passwords(
         made.append(mark)
         marks.replace_value(password.text, mark)
         for name, value in environment.items():
-            if value.strip("'\"") == password.text and (name in variables or password.is_unique):
+            if password.is_spelt(value.strip("'\"")) and (name in variables or password.is_unique):
                 environment[name] = mark
             elif claims := password.claims_of(value):
                 environment[name] = marks.token(mark, claims, name)

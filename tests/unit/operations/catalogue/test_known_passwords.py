@@ -234,3 +234,23 @@ def test_a_folder_that_needs_a_generated_password_gets_one_if_the_lab_lacks_it(l
     lab.unset("cloudlet:stackSecrets")
     lab.add("app")
     assert lab.environment("app") == secrets(lab)
+
+
+@pytest.mark.parametrize(
+    ("written", "settings"),
+    [("pa$$word", ""), ("${KEY}", 'config.env = {KEY = "pa$word"}')],
+)
+def test_a_password_with_a_dollar_sign_is_generated_in_each_spelling(lab, written, settings):
+    database = {"image": "postgres:17", "environment": {"POSTGRES_PASSWORD": written}}
+    web = {"image": "web", "environment": {"URL": "postgres://app:pa%24word@db/app"}}
+    printed = added(lab, {"web": web, "db": database}, settings)
+    (secret,) = secrets(lab).values()
+    assert lab.environment("app", "db") == {"POSTGRES_PASSWORD": secret}
+    assert lab.environment("app", "web") == {"URL": f"postgres://app:{secret}@db/app"}
+    assert "knows the password" not in printed
+
+
+@pytest.mark.parametrize("value", ["$$OF_IMAGE", "x$$other", "$${a}", "$$(cat /a)", "$$__file{/a}"])
+def test_a_reference_that_the_container_resolves_is_no_password(lab, value):
+    added(lab, {"web": {"image": "web", "environment": {"DB_PASSWORD": value, "other": "a"}}})
+    assert lab.environment("app")["DB_PASSWORD"] == value.replace("$$", "$")
