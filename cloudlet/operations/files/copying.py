@@ -236,8 +236,8 @@ class FileCopy:
 
     @property
     def _may_be_written(self) -> bool:
-        request = self.request
-        return bool(self.copy.users) and not request.only and not is_release(request.volume)
+        # Before Linux 5.10, only the pause keeps a container from redirecting a read with a link.
+        return bool(self.copy.users) and not is_release(self.request.volume)
 
     def _pause(self, pause: ExitStack, confirmed: _Download, target: Path) -> _Download:
         """Pauses the volume's services until ``pause`` closes. Returns the plan for the files that

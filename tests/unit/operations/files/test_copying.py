@@ -1,5 +1,6 @@
 """`cp` over SSH, with the real script in a phone's shell."""
 
+import dataclasses
 import hashlib
 import math
 import os
@@ -319,6 +320,13 @@ def test_a_copy_out_of_a_volume_in_use_has_the_files_of_one_moment(wire, back, p
     assert "pausing app_db" in wire.cp("music:/", back, users=["app_db"])
     assert (back / "db").read_text() == (back / "log").read_text() == "22\n"
     assert not paused.exists()
+
+
+def test_a_copy_of_kept_files_pauses_the_service_too(wire, back, paused, monkeypatch):
+    request = dataclasses.replace(parse("music:/", str(back)), only=frozenset({"", "db"}))
+    monkeypatch.setitem(globals(), "parse", lambda *_: request)
+    assert "pausing app_db" in wire.cp("music:/", back, users=["app_db"])
+    assert {it.name: it.read_text() for it in back.iterdir()} == {"db": "22\n"}
 
 
 def test_a_copy_with_nothing_to_send_pauses_nothing(wire, back, paused):
