@@ -31,6 +31,7 @@ lazy from cloudlet.operations.configuration import authority as lab_authority
 lazy from cloudlet.operations.configuration.lab_edit import LabEdit
 lazy from cloudlet.operations.configuration.name_logins import ensure_passwords
 lazy from cloudlet.operations.configuration.secret_files import keep_new_out_of_git
+lazy from cloudlet.operations.configuration.unlisted_files import unlisted_env_files
 lazy from cloudlet.operations.labs import DeployedLab, RecordedLab
 lazy from cloudlet.operations.recorded import not_up
 lazy from cloudlet.toolchain import ensure
@@ -123,7 +124,7 @@ def authority(stack: PulumiStack) -> None:
 def new_secret_files(stack: PulumiStack, root: Path) -> None:
     """Makes git ignore the secret files of a stack that `add` has not seen, or not with them."""
     try:
-        new = git_files.untracked(root)
+        new = {*git_files.untracked(root), *map(str, unlisted_env_files(stack, root))}
     except GitError:
         # Then git cannot add anything here, either.
         return

@@ -124,3 +124,16 @@ def test_nothing_is_deployed_if_git_would_still_take_the_file(lab):
     (lab.root / ".gitignore").symlink_to("rules")
     with pytest.raises(pulumi.RunError, match="cannot be kept out of git"):
         run_program(lab)
+
+
+def test_an_env_file_that_git_ignores_already_is_listed_for_other_computers(lab, monkeypatch):
+    write(lab, ".env", 'environment: {PASSWORD: "${DB_PASSWORD:-weak}"}')
+    (lab.root / ".gitignore").write_text(".env\n")
+    prepare.new_secret_files(lab, lab.root)
+    assert lab.written["stacks"]["notes"]["localFiles"] == ["notes/.env"]
+    # Loading the stacks takes seconds, so it happens only once.
+    monkeypatch.setattr(prepare, "keep_new_out_of_git", None)
+    prepare.new_secret_files(lab, lab.root)
+    (lab.root / "notes/.env").unlink()
+    with pytest.raises(pulumi.RunError, match=r"this computer lacks notes/\.env"):
+        run_program(lab)

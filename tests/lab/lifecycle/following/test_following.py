@@ -171,7 +171,10 @@ def test_risky_commits_are_refused_and_change_nothing(lab, site):
     site.write("notes", site.version("notes"), volume="renamed")
     site.revert(assert_refused("leaves its data in notes_data", "up --force notes"))
     site.follower.run("mv apps/notes/.env ~").ok()
-    assert_refused("GREETING would be deployed without a value", "preview")
+    site.push()
+    refused = site.round()
+    assert (refused.status, lab.tasks()) == (1, tasks)
+    assert "this computer lacks apps/notes/.env" in refused.output
     site.follower.run("mv ~/.env apps/notes; ~/follow --retry").ok()
     assert lab.tasks() == tasks
     for name in APPS:
