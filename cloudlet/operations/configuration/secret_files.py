@@ -54,12 +54,14 @@ class _Places:
 @dataclass(frozen=True, kw_only=True)
 class _Found:
     """A stack's secret ``files`` by their real paths. The others are paths as the stack writes
-    them: ``needed`` for each deployment, and ``imported`` once."""
+    them: ``needed`` for each deployment, and ``imported`` once. ``imports`` are the paths of the
+    data that `up` copies into volumes."""
 
     places: _Places
     files: set[Path]
     needed: set[Path]
     imported: set[Path]
+    imports: Collection[Path] = ()
 
 
 @contextmanager
@@ -93,6 +95,10 @@ def kept_out_of_git(edit: LabEdit, name: str, show: Callable[[str], None]) -> Ge
     with ignored_if_refused(edit, edit.lab().stacks[name].files[0], show):
         found = _files(edit, name)
     tracked = _ignore_all(found.files, found.places, name, show)
+    for folder in found.imports:
+        with _explaining(shown := portable(folder, found.places.root)):
+            if secret_rules.ignore_import(folder, found.places.root):
+                show(one_line(f"git now ignores {shown}, which has the data of {name}"))
     # A clone has none of the data that the user ignores, but it has the files beside these.
     singly = secret_rules.listed(file.resolve() for file in found.imported)
     local = found.needed | {file for file in found.imported if file.resolve() in singly}
@@ -208,7 +214,8 @@ def _files(edit: LabEdit, name: str) -> _Found:
     imported: set[Path] = set()
     for path, mount in mounts.items():
         (imported if mount.source else needed).update(_sent(files, path, mount))
-    return _Found(places=places, files=files, needed=needed, imported=imported)
+    imports = secret_rules.pure_imports(spec, stack.files[0])
+    return _Found(places=places, files=files, needed=needed, imported=imported, imports=imports)
 
 
 def _sent(files: Iterable[Path], path: Path, mount: DataFolder) -> Iterator[Path]:

@@ -1,7 +1,8 @@
-"""Makes git ignore the new secret files of the stacks that a Pulumi program deploys."""
+"""Makes git ignore the new secret files and imported data of a Pulumi program's stacks."""
 
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Generator, Iterator, Mapping
+from contextlib import contextmanager
 from pathlib import Path
 
 import pulumi
@@ -10,6 +11,7 @@ from components.base.secret_names import editor_copies, is_secret_file
 from components.compose import ComposeError, StackSpec
 from components.compose.report import one_line
 from components.compose.translation.disk import GitError
+from components.config.paths import portable
 from components.project import run_options, template_origin
 from components.pulumi_compat import is_mocked
 
@@ -17,8 +19,8 @@ from . import git_files, secret_rules
 
 
 def ignore(compose_files: Mapping[str, Path], specs: Mapping[str, StackSpec], root: Path) -> None:
-    """Makes git ignore each stack's secret files that `git add` would take. ``compose_files`` has
-    each stack's first file. Raises ComposeError if git would still take one.
+    """Makes git ignore each stack's secret files and imported data that `git add` would take.
+    ``compose_files`` has each stack's first file. Raises ComposeError if git would still take one.
 
     Call it before a build context is read, which may contain the edited .gitignore.
     """
@@ -38,6 +40,10 @@ def ignore(compose_files: Mapping[str, Path], specs: Mapping[str, StackSpec], ro
         for file in sorted(_secret_files(new, first.parent.resolve(), specs[name], root)):
             _ignore(file, name, root)
             new.remove(file)
+        for folder in secret_rules.pure_imports(specs[name], first):
+            with _explaining(shown := portable(folder, root)):
+                if secret_rules.ignore_import(folder, root):
+                    pulumi.warn(one_line(f"git now ignores {shown}, which has the data of {name}"))
 
 
 def _secret_files(new: set[Path], folder: Path, spec: StackSpec, root: Path) -> Iterator[Path]:
@@ -57,11 +63,18 @@ def _secret_files(new: set[Path], folder: Path, spec: StackSpec, root: Path) -> 
 
 
 def _ignore(file: Path, stack: str, root: Path) -> None:
-    shown = file.relative_to(root)
-    try:
+    with _explaining(shown := str(file.relative_to(root))):
         secret_rules.note_unlisted(file, root)
         for path in (file, *editor_copies(file)):
             secret_rules.ignore(path, root)
+    copy = f"another computer that deploys {stack} needs a copy"
+    pulumi.warn(one_line(f"git now ignores {shown}; {copy}"))
+
+
+@contextmanager
+def _explaining(shown: str) -> Generator[None]:
+    try:
+        yield
     except (OSError, GitError) as error:
         reason = error.strerror if isinstance(error, OSError) else error
         problem = (
@@ -69,5 +82,3 @@ def _ignore(file: Path, stack: str, root: Path) -> None:
             "and run the command again"
         )
         raise ComposeError((one_line(problem),)) from None
-    copy = f"another computer that deploys {stack} needs a copy"
-    pulumi.warn(one_line(f"git now ignores {shown}; {copy}"))

@@ -11,6 +11,7 @@ from functools import cache
 from pathlib import Path
 from typing import Final
 
+from components.compose import StackSpec
 from components.compose.translation.disk import GitError
 from components.project import ignored_folders
 
@@ -41,6 +42,29 @@ def ignore(file: Path, top: Path) -> bool:
         start = text + b"\n" * (text[-1:] not in (b"", b"\n")) + _START
     rules.write_bytes(start + line + b"\n" + _END)
     return True
+
+
+def pure_imports(spec: StackSpec, compose_file: Path) -> list[Path]:
+    """Returns the stack's imported folders that have neither its compose file nor mounted code."""
+    mounts = [mount for mount in spec.data_folders if mount.has_files]
+    code = [compose_file, *(Path(mount.place) for mount in mounts if not mount.source)]
+    return sorted(
+        folder
+        for folder in (Path(mount.source) for mount in mounts if mount.source)
+        if not any(path.resolve().is_relative_to(folder.resolve()) for path in code)
+    )
+
+
+def ignore_import(folder: Path, root: Path) -> bool:
+    """Makes git ignore a folder of imported data in the project ``root``, unless the user has given
+    some of its files to git. Returns whether that was needed. Raises OSError or GitError."""
+    # Git stores a link, and not the content of its target.
+    path, root = folder.parent.resolve() / folder.name, root.resolve()
+    if path.is_symlink() or not path.parent.is_relative_to(root):
+        return False
+    if git_files.is_ignored(path) is not False or git_files.tracked(path):
+        return False
+    return ignore(path, path.parent)
 
 
 def listed(files: Iterable[Path]) -> dict[Path, bytes]:

@@ -137,3 +137,25 @@ def test_an_env_file_that_git_ignores_already_is_listed_for_other_computers(lab,
     (lab.root / "notes/.env").unlink()
     with pytest.raises(pulumi.RunError, match=r"this computer lacks notes/\.env"):
         run_program(lab)
+
+
+def test_git_add_takes_no_imported_data_after_up(lab):
+    write(lab, "data/rows.db", "volumes: [./data:/data]")
+    run_program(lab)
+    assert not is_taken(lab)
+
+
+def test_imported_data_that_the_user_has_given_to_git_stays(lab):
+    write(lab, "data/rows.db", "volumes: [./data:/data]")
+    git(lab, "add", ".")
+    (lab.root / "notes/data/more.db").touch()
+    run_program(lab)
+    assert not [*lab.root.rglob(".gitignore")]
+
+
+def test_an_import_that_has_the_compose_file_stays_in_git(lab):
+    mount = "{type: bind, source: ., target: /data, x-cloudlet-role: import}"
+    write(lab, "rows.db", f"volumes: [{mount}]")
+    run_program(lab)
+    git(lab, "add", ".")
+    assert "notes/compose.yaml" in git(lab, "ls-files")

@@ -351,7 +351,8 @@ def test_a_mounted_secret_reaches_the_phones_but_not_git(
     assert [*Path(folder.place).rglob(".gitignore")] == []
     git(lab, "add", ".")
     assert "PRIVATE KEY" not in git(lab, "diff", "--cached")
-    assert {f"notes/{name}" for name in others} <= {*git(lab, "ls-files").split()}
+    taken = {f"notes/{name}" for name in others} & {*git(lab, "ls-files").split()}
+    assert len(taken) == (0 if role == "import" else len(others))
     # The plan advises to commit these.
     assert mounted(lab).outside_git == ()
     file.unlink()

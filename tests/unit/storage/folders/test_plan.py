@@ -183,12 +183,15 @@ def test_files_that_lost_their_owners_on_the_way_get_the_services_user(lab):
 
 
 @pytest.mark.integration
-def test_add_warns_until_git_ignores_the_data(lab):
+def test_add_makes_git_ignore_the_data(lab):
     subprocess.run(["git", "init", "-q", lab.root], check=True)
     printed = added(lab, ["./data:/d"], {"data/one": LARGE})
-    assert "1 MB of data that git does not ignore; write /data into notes/.gitignore" in printed
-    write(lab.root, {"notes/.gitignore": b"/data\n"})
-    assert not [line for line in lab.stacks().warnings if "git" in line]
+    assert "git now ignores notes/data" in printed
+    assert "git does not ignore" not in printed
+    assert "./data" in imports(lab)
+    (lab.root / "notes/.gitignore").unlink()
+    advice = "1 MB of data that git does not ignore; write /data into notes/.gitignore"
+    assert any(advice in line for line in lab.stacks().warnings)
 
 
 @pytest.mark.parametrize("path", ["/mnt/usb/photos", "~/photos"])
