@@ -63,13 +63,13 @@ def documented(read):
         yield from entries(read(f"docs/reference/{page}"), detail_of)
     for name in re.findall(r"auto(?:class|function):: ([\w.]+)", read("docs/site/api.rst")):
         yield IMPORT + name
+    # The page of commands only links to some options, so these come from the working tree.
+    yield from entries(command_reference.text(elsewhere={}), make_variable)
 
 
 @pytest.mark.promise("released-names")
 def test_each_command_option_key_and_default_of_the_last_release_stays():
     present = {*documented(lambda page: (ROOT / page).read_text())}
-    # Release 0.10 also showed the options that the page now only links to.
-    present |= {*entries(command_reference.text(elsewhere={}), make_variable)}
     recorded = RECORDED.read_text().replace("\\|", "|")
     released = [entry for entry in recorded.splitlines() if IMPORT not in entry]
     assert [entry for entry in released if REPLACED.get(entry, entry) not in present] == []
