@@ -171,14 +171,16 @@ def _run_survey(
 def cached_survey(host: Host) -> Survey | None:
     """Returns the phone's state, cached briefly. On failure, prints the error and returns None."""
     # Not at the top: these load Pulumi's SDK, which `status` does not need.
-    from components.dynamic import echo  # noqa: PLC0415
+    from components.dynamic import echo_once  # noqa: PLC0415
     from components.dynamic.memo import cached  # noqa: PLC0415
 
     def read_or_warn() -> Survey | None:
         try:
             return survey(host)
         except PhoneError as error:
-            echo(f"{str(error).rstrip('.')}. Its facts stay as they are in the state")
+            # A line of its own, because other resources of the phone print the same error.
+            echo_once(str(error))
+            echo_once(f"{host.name}: its facts stay as they are in the state")
             return None
 
     return cached(_key(host), read_or_warn, CACHE_SECONDS)

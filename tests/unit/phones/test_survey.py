@@ -9,6 +9,7 @@ import time
 import pytest
 
 from components.dynamic.memo import cached, invalidate
+from components.phones import installed
 from components.phones import survey as surveys
 from components.phones.survey import FirewallStatus, LocalNode, cached_survey, parse
 from components.remote.ssh import Host, UnreachableError
@@ -151,4 +152,9 @@ def test_a_phone_that_is_off_is_dialled_and_reported_once_however_many_ask(
     assert [cached_survey(HOST), cached_survey(HOST)] == [None, None]
     surveys.invalidate_survey(HOST)
     assert len(dialled) == 1
-    assert capsys.readouterr().out.count("phone-7 does not answer. Its facts stay") == 1
+    # A resource that asks the phone itself gets the same error.
+    installed.read("phone-7", {}, lambda: refuse(HOST, fresh=False))
+    assert capsys.readouterr().out.splitlines() == [
+        "phone-7 does not answer.",
+        "phone-7: its facts stay as they are in the state",
+    ]
