@@ -22,6 +22,7 @@ from components.run import shared
 from . import ignored_folders, run_options, stack_settings
 from .folder import lab_folder
 from .hints import hint, option_hint
+from .public_passphrase import MADE_UP
 
 DEBUG: Final = "CLOUDLET_DEBUG"
 CONFIG_FILE: Final = stack_settings.CONFIG_FILE
@@ -72,7 +73,9 @@ class Log:
                     written = dict(user_files.read_yaml(self.file)["config"])
                 self._redactor = Redactor(self._configuration or written, written)
                 self._redactor.hide(
-                    value for key, value in os.environ.items() if SECRET_NAME.search(key)
+                    value
+                    for key, value in os.environ.items()
+                    if SECRET_NAME.search(key) and key != MADE_UP
                 )
             return self._redactor
 

@@ -127,6 +127,13 @@ def test_foreign_text_is_left_out_if_the_secrets_cannot_be_decrypted(file):
     assert log.errors.read_text().endswith(f"web  error: {run_log.WITHHELD}\n")
 
 
+def test_the_log_hides_the_environments_secrets_but_not_a_switchs_value(log, monkeypatch):
+    monkeypatch.setenv("CLOUDLET_MADE_UP_SECRETS", "1")
+    monkeypatch.setenv("CLOUDLET_BACKUP_PASSPHRASE", "drawer")
+    run_log.write("web", "1 task, 1.8 s, drawer", always=True)
+    assert log.errors.read_text().endswith("web  1 task, 1.8 s, [secret]\n")
+
+
 def test_a_full_log_keeps_its_newest_lines(log, monkeypatch):
     monkeypatch.setattr(run_log, "MAX_BYTES", 1000)
     for number in range(100):
