@@ -95,7 +95,7 @@ class TestAfterTheFirstUp:
             run_every_script(lab, phone, path)
         assert whole(lab, phone) == before
 
-    def test_a_fifth_phone_touches_none_of_the_four_nor_do_written_host_keys(self, lab):
+    def test_the_four_only_admit_a_fifth_phone_and_written_host_keys_change_nothing(self, lab):
         before, shown = lab.value("phones"), lab.outputs()["phones"]
         four = {name: it | {"hostKey": shown[name]["hostKey"]} for name, it in before.items()}
         fifth = own_configuration(6)["cloudlet:phones"]["phone-5"]
@@ -103,4 +103,5 @@ class TestAfterTheFirstUp:
         touched = changed(lab.pulumi("preview").ok())
         change_settings(lab, phones=before)
         assert "phone-5-engine" in touched
-        assert not {name for name in touched if any(phone in name for phone in PHONES)}
+        of_the_four = {name for name in touched if any(phone in name for phone in PHONES)}
+        assert of_the_four == {f"{phone}-phones-only" for phone in PHONES}
