@@ -82,6 +82,7 @@ def unpack(folder: Path, release: str = FIRST) -> Path:
     (folder / ".venv").symlink_to(ROOT / ".venv")
     _keep_plugin_versions(folder)
     _accept_todays_pulumi(folder)
+    _keep_compression(folder)
     lend_pulumi(folder)
     (folder / ".cloudlet" / "labs").symlink_to(ROOT / ".cloudlet" / "labs")
     subprocess.run([sys.executable, "-m", "toolchain", "ensure"], cwd=folder, check=True)
@@ -105,6 +106,14 @@ def _accept_todays_pulumi(folder: Path) -> None:
         *folder.glob("cloudlet/toolchain/versions.py"),
     )
     file.write_text(re.sub(r"(?m)^WANTED\b.*", f'WANTED = "{WANTED}"', file.read_text()))
+
+
+def _keep_compression(folder: Path) -> None:
+    """Makes the release pack mounted folders as on its own Python, whose gzip had the default
+    level 9. An archive's bytes name its config."""
+    for file in (folder / "components" / "compose").rglob("*.py"):
+        text = file.read_text()
+        file.write_text(text.replace('mode="wb", mtime=0)', 'mode="wb", compresslevel=9, mtime=0)'))
 
 
 def lend_pulumi(folder: Path) -> None:
