@@ -50,7 +50,6 @@ from components.services import holds, stack_order, stopping
 from components.services.readiness import waiting
 from components.storage.downgrades import downgrade_check, downgrade_inputs
 from components.storage.downgrades.downgrade_check import DowngradeCheck
-from components.storage.downgrades.image_history import OTHER_DATA
 from components.storage.folders import first_copy, last_deployment, source
 from components.storage.folders.app_folder import AppFolder
 from components.storage.folders.folder_record import FolderRecord
@@ -140,8 +139,6 @@ class Machine:
         self.lab, self.phone, self.free = lab, name, free
         self.volumes, self.staged, self.awaited, self.containers = {}, {}, "", []
         self.unnamed, self.images = {}, set()
-        # The records of data without a primary phone, which only the managers have.
-        self.other_data = {}
 
     def script(self, name, *words, settings=None, **_):
         if name == "inventory.sh":
@@ -159,15 +156,12 @@ class Machine:
     def do_list(self):
         return "".join(
             f"{key} {'files' if it.rows else 'empty'} {it.record}\n"
-            for key, it in (self.volumes | self.other_data).items()
+            for key, it in self.volumes.items()
         )
 
     def do_write(self, records):
         for name, _, text in (line.partition(" ") for line in records.splitlines()):
-            if name.startswith(OTHER_DATA):
-                self.other_data[name] = Data(rows={"unknown"}, record=text)
-            else:
-                self.volumes[name].record = text
+            self.volumes[name].record = text
 
     def do_await(self, lines):
         self.awaited = lines

@@ -33,22 +33,6 @@ def pinned_data(spec: StackSpec) -> list[str]:
     return sorted(name for name in written if not name.startswith(OTHER_DATA))
 
 
-def unpinned_data(spec: StackSpec) -> list[str]:
-    """Names each mount at which the stack writes data that no update backs up. A local volume
-    that its service may leave has disposable data, but such a bind mount may be a network share."""
-    return [
-        f"{mount.target} of {spec.name}_{key}"
-        for key, service in spec.services.items()
-        for mount in service.mounts
-        if not mount.read_only and mount.source not in service.pinned_volumes
-        if storage.is_remote(mount.volume_driver, mount.volume_driver_options)
-        or (
-            storage.is_local_data(mount)
-            and (mount.type == "bind" or not storage.leaves_volume(service.labels))
-        )
-    ]
-
-
 def declared(specs: Iterable[StackSpec]) -> list[str]:
     """Returns the full Swarm name of each service in the stacks."""
     return [f"{spec.name}_{key}" for spec in specs for key in spec.services]

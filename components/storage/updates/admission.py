@@ -11,7 +11,6 @@ from threading import Lock
 from components.base.errors import CloudletError
 from components.compose import StackSpec
 from components.compose.identifiers import ROLLED_BACK_LABEL
-from components.compose.report import one_line
 from components.images.versions.update_record import Stage, Update
 from components.project import run_options
 from components.project.hints import hint
@@ -186,34 +185,9 @@ class Admission:
         """Returns the reason why the images must not start, or their trial if they need one."""
         if resumed:
             return "", self._resumed(spec, planned, resumed)
-        if refusal := self._unpinned_data(spec, verdict, given):
-            return refusal, None
         if self._needs_backup(spec.name, planned, verdict):
             return self._plan(spec, planned, verdict, given)
         return self._unnamed_data(spec.name, planned, given), None
-
-    def _unpinned_data(self, spec: StackSpec, verdict: VersionVerdict, given: Consent) -> str:
-        """Returns the refusal if a service's new image would start in a stack with data that no
-        backup covers. `update` names that data itself, and a downgrade has its own consent."""
-        places = downgrade_inputs.unpinned_data(spec)
-        if not places or spec.name == self._options.updating:
-            return ""
-        other = OTHER_DATA + spec.name
-        older = {one.service for one in verdict.findings if isinstance(one, Downgrade)}
-        # The record covers the whole stack, so an added service may have a folder of its own.
-        known = verdict.observed.get(other, {}).keys() - older
-        phrases = [
-            consent.without_backup(change.image)
-            for change in verdict.new_images
-            if change.volume == other and change.service in known
-        ]
-        if all(phrase in given.phrases for phrase in phrases):
-            return ""
-        reason = (
-            "cloudlet backs up only volumes that have one primary phone, so copy "
-            f"{one_line(', '.join(places))} yourself"
-        )
-        return version_messages.no_backup(spec.name, reason, phrases)
 
     def _needs_backup(
         self, stack: str, planned: Sequence[PlannedService], verdict: VersionVerdict

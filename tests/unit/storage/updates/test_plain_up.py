@@ -237,54 +237,6 @@ def test_a_backup_that_does_not_fit_stops_nothing_and_only_the_label_skips_it(la
     assert "starts without a backup" in lab.text
 
 
-NFS = {"driver_opts": {"type": "nfs", "o": "addr=127.0.0.1", "device": ":/files"}}
-BIND = {
-    "type": "bind",
-    "source": "/srv/files",
-    "target": "/files",
-    "bind": {"create_host_path": False},
-}
-DISPOSABLE = {"cloudlet.leaves-volume": "true"}
-
-
-def deploy_beside(lab, release, mount, labels, **keys):
-    """Deploys the stack x with a second service, which has this ``mount``."""
-    lab.data = lambda volume: Lab.data(lab, volume) if volume in lab.labels else Data()
-    lab.write(release, **keys)
-    files = {"image": f"{APP}:1.0.0", "volumes": [mount], "deploy": {"labels": labels}}
-    lab.stacks["x"]["services"]["files"] = files
-    lab.stacks["x"]["volumes"] |= {"share": NFS, "cache": {}}
-    lab.said.clear()
-    return lab.up()
-
-
-@pytest.mark.parametrize(
-    ("mount", "labels"),
-    [(BIND, {}), (BIND, DISPOSABLE), ("share:/files", {})],
-)
-def test_a_new_tag_meets_data_that_gets_no_backup_only_with_consent(lab, mount, labels):
-    assert deploy_beside(lab, 0, mount, labels) == 0
-    assert (deploy_beside(lab, 1, mount, labels), lab.data("x_data").schema) == (1, 0)
-    assert "/files of x_files" in lab.text
-    accepted = lab.accepting()
-    assert (lab.up(force="x"), deploy_beside(lab, 2, mount, labels, **accepted)) == (1, 1)
-    assert (deploy_beside(lab, 1, mount, labels, **accepted), lab.data("x_data").schema) == (0, 1)
-    assert len(lab.copies) == 1
-    assert deploy_beside(lab, 1, mount, labels) == 0
-
-
-@pytest.mark.parametrize(
-    ("mount", "labels"),
-    [
-        (BIND | {"read_only": True}, {}),
-        ("/var/lib/docker/volumes:/files", {}),
-        ("cache:/files", DISPOSABLE),
-    ],
-)
-def test_a_mount_without_data_to_lose_holds_no_new_tag_back(lab, mount, labels):
-    assert [deploy_beside(lab, release, mount, labels) for release in (0, 1)] == [0, 0]
-
-
 def test_a_stack_that_was_removed_by_an_earlier_up_does_not_hold_back_a_new_one(lab):
     lab.stacks.clear()
     assert lab.deploy(0, stack="y") == 1
