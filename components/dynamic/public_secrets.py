@@ -34,5 +34,5 @@ def warn() -> None:
             f"{file.name} is encrypted with the simulated lab's public passphrase. Run "
             f"`{hint('passphrase', change=True, stack=lab)}`. If others may have the file, as from "
             f"git, then rotate its secrets: {', '.join(sorted(names)) or 'it has none yet'}. The "
-            "Pulumi state also reveals your SSH key, the join tokens and the stacks' secret files"
+            "Pulumi state also reveals the join tokens and the stacks' secret files"
         )
