@@ -151,7 +151,15 @@ def test_a_preview_knows_the_id_of_a_resource_that_it_reads(monitor, asked, answ
     assert monitor.ReadResource(resource_pb2.ReadResourceRequest(id=asked)).id == expected
 
 
-def test_a_preview_sends_unknown_secrets_as_unknown_and_known_ones_as_secrets(monitor):
+@pytest.mark.parametrize(
+    ("type_", "unknown"),
+    [
+        ("command:remote:Command", rpc.UNKNOWN),
+        ("docker:index/secret:Secret", rpc.wrap_rpc_secret(rpc.UNKNOWN)),
+        ("pulumi-python:dynamic/cloudlet:Drain", rpc.wrap_rpc_secret(rpc.UNKNOWN)),
+    ],
+)
+def test_a_preview_drops_the_secret_mark_only_from_a_commands_unknowns(monitor, type_, unknown):
     sent = []
     monitor.RegisterResource = sent.append
 
@@ -162,10 +170,10 @@ def test_a_preview_sends_unknown_secrets_as_unknown_and_known_ones_as_secrets(mo
         pulumi_compat.begin_program()
         secrets = map(pulumi.Output.secret, (pulumi.UNKNOWN, "password"))
         given = await rpc.serialize_properties(inputs(*secrets), {})
-        monitor.RegisterResource(resource_pb2.RegisterResourceRequest(object=given))
+        monitor.RegisterResource(resource_pb2.RegisterResourceRequest(type=type_, object=given))
 
     run(program())
-    expected = inputs(rpc.UNKNOWN, rpc.wrap_rpc_secret("password"))
+    expected = inputs(unknown, rpc.wrap_rpc_secret("password"))
     assert [MessageToDict(it.object) for it in sent] == [expected]
 
 
