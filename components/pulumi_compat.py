@@ -131,11 +131,11 @@ def _fail_dependents() -> None:
 
 
 def _send_unknowns_unmarked() -> None:
-    """Sends a command's unknown input without its secret mark. It has no value to hide.
+    """Sends a command's unknown ``connection`` without its secret mark. It has no value to hide.
 
-    pulumi-command turns a marked unknown ``connection`` into its defaults. `up --plan` then refuses
-    the real one. Other resources keep their marks, because `up --plan` also refuses a secret where
-    the plan has none. The SDK's marks come from
+    pulumi-command turns a marked one into its defaults. `up --plan` then refuses the real one.
+    Other inputs keep their marks, because `up --plan` also refuses a secret where the plan has
+    none. The SDK's marks come from
     https://github.com/pulumi/pulumi/pull/24500
     """
     monitor = _settings.get_monitor()
@@ -153,8 +153,9 @@ def _send_unknowns_unmarked() -> None:
                     value.string_value = rpc.UNKNOWN
 
     def register_unmarked(request: Any) -> Any:
-        if request.type.startswith("command:"):
-            unmark(request.object.fields.values())
+        inputs = request.object.fields
+        if request.type.startswith("command:") and "connection" in inputs:
+            unmark([inputs["connection"]])
         return register(request)
 
     monitor.RegisterResource = register_unmarked

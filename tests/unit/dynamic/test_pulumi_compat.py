@@ -159,7 +159,7 @@ def test_a_preview_knows_the_id_of_a_resource_that_it_reads(monitor, asked, answ
         ("pulumi-python:dynamic/cloudlet:Drain", rpc.wrap_rpc_secret(rpc.UNKNOWN)),
     ],
 )
-def test_a_preview_drops_the_secret_mark_only_from_a_commands_unknowns(monitor, type_, unknown):
+def test_a_preview_unmarks_only_a_commands_unknown_connection(monitor, type_, unknown):
     sent = []
     monitor.RegisterResource = sent.append
 
@@ -173,7 +173,8 @@ def test_a_preview_drops_the_secret_mark_only_from_a_commands_unknowns(monitor, 
         monitor.RegisterResource(resource_pb2.RegisterResourceRequest(type=type_, object=given))
 
     run(program())
-    expected = inputs(unknown, rpc.wrap_rpc_secret("password"))
+    expected = inputs(*map(rpc.wrap_rpc_secret, (rpc.UNKNOWN, "password")))
+    expected["connection"] = unknown
     assert [MessageToDict(it.object) for it in sent] == [expected]
 
 
