@@ -95,12 +95,13 @@ def own_resources(steps: Sequence[PreviewStep]) -> Iterator[Item]:
     """Yields the changed resources that the user's own Pulumi program adds to the lab."""
     for step in steps:
         if step.action and step.is_custom and step.is_users:
+            changes = resource_changes.between(step.old, step.new, step.changed_inputs)
             yield Item(
                 kind=ItemKind.RESOURCE,
                 name=step.name,
                 action=step.action,
                 summary=step.type,
-                changes=resource_changes.between(step.old, step.new) if step.new else (),
+                changes=changes if step.new else (),
             )
 
 

@@ -1,6 +1,6 @@
 """Compares the inputs of a resource from the user's own program, with passwords masked. No I/O."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 from itertools import pairwise
 from typing import cast
 
@@ -13,8 +13,9 @@ from .events import Props, as_text
 from .model import ValueChange
 
 
-def between(old: Props, new: Props) -> tuple[ValueChange, ...]:
-    """Returns the inputs that differ. If Pulumi hides either value, both are hidden."""
+def between(old: Props, new: Props, changed: Container[str] = ()) -> tuple[ValueChange, ...]:
+    """Returns the inputs that differ. If Pulumi hides either value, both are hidden. If it hides
+    both, only its own list of ``changed`` inputs tells whether they differ."""
     before, after = dict(_flat(old, "")), dict(_flat(new, ""))
     secret = tuple(
         f"{key}."
@@ -29,7 +30,8 @@ def between(old: Props, new: Props) -> tuple[ValueChange, ...]:
 
     changes: list[ValueChange] = []
     for key in dict.fromkeys([*after, *before]):
-        if as_text(before.get(key)) != as_text(after.get(key)):
+        text = as_text(after.get(key))
+        if as_text(before.get(key)) != text or (text == SECRET and key in changed):
             one, other = shown(key, before.get(key)), shown(key, after.get(key))
             if other and one == other:
                 other = other.replace(SECRET, NEW_SECRET)
