@@ -82,7 +82,10 @@ def test_the_first_plan_after_an_upgrade_has_both_values_and_its_warning_once(re
     assert {it["name"]: [[*one.values()] for one in it["changes"]] for it in services} == {
         "postgres": [["image", "postgres:14-alpine", "postgres:13-alpine"]],
         **{name: [["memory", "128M", "160M"]] for name in small},
+        "rabbitmq": [],
     }
+    # An accepted downgrade begins with a backup, for which the whole stack stops.
+    assert [it["effects"] for it in services] == [["pause"]] * len(services)
     assert done.stdout.count("goes back to an older version") == 1
 
 
