@@ -14,6 +14,8 @@ from components.config.model import Configuration
 
 FILE = Path(__file__).parents[1] / "docs" / "Pulumi.schema.json"
 _NAMESPACE = "cloudlet:"
+# `pulumi config set` rewrites each number and switch directly below `config` as text.
+_AS_TEXT = {"cloudlet:backup": "^false$", "cloudlet:tokenEpoch": "^[0-9]+$"}
 
 
 class _EditorSchema(GenerateJsonSchema):
@@ -58,8 +60,14 @@ def schema() -> dict[str, Any]:
 
 
 def text() -> str:
-    """Returns the content of docs/Pulumi.schema.json."""
-    return json.dumps(schema(), indent=2, ensure_ascii=False) + "\n"
+    """Returns the content of docs/Pulumi.schema.json, which also accepts what Pulumi writes."""
+    whole = schema()
+    keys = whole["properties"]["config"]["properties"]
+    for key, pattern in _AS_TEXT.items():
+        description = keys[key].pop("description")
+        forms = [keys[key], {"type": "string", "pattern": pattern}]
+        keys[key] = {"anyOf": forms, "description": description}
+    return json.dumps(whole, indent=2, ensure_ascii=False) + "\n"
 
 
 if __name__ == "__main__":

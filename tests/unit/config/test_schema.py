@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import jsonschema
@@ -54,3 +55,16 @@ def test_a_labs_file_gives_the_editor_its_schema_and_keeps_to_it(name: str) -> N
         f"# yaml-language-server: $schema={schema.FILE.relative_to(CHECKOUT)}"
     )
     jsonschema.validate(yaml.safe_load(text), schema.schema())
+
+
+def test_an_editor_accepts_each_plain_setting_as_pulumi_rewrites_it() -> None:
+    written = json.loads(schema.FILE.read_bytes())["properties"]["config"]["properties"]
+    accepted = set()
+    for key, described in written.items():
+        setting = jsonschema.Draft202012Validator({**described, "$defs": schema.schema()["$defs"]})
+        for value in (True, False, 0, 12):
+            if setting.is_valid(value):
+                assert setting.is_valid(json.dumps(value)), key
+                assert not setting.is_valid("maybe"), key
+                accepted.add(key)
+    assert accepted >= {"cloudlet:backup", "cloudlet:tokenEpoch"}
