@@ -80,7 +80,9 @@ def read(lab: config.LabConfig, stacks: LabStacks) -> LabNames | None:
 
     notes = [*public.notes(sites, stacks.specs), *_login_notes(names)]
     if certificate is _NOT_SIGNED and not acme_settings:
-        notes.append(f"names: `{hint('up')}` creates the lab's authority, saved in the lab's file")
+        notes.append(
+            f"names: `{hint('up')}` creates the lab's authority, with a new root certificate"
+        )
     if names.domain:
         notes.append(f"names: your name server needs this entry: *.{names.domain}. A {address}")
 
