@@ -32,7 +32,12 @@ def _stack_files(written: Document, root: Path) -> Iterator[ConfigProblem]:
         given = [key for key in ("file", "files", "compose") if _is_given(written, *place, key)]
         if not given:
             what = WrittenStack.model_fields["file"].description
-            yield ConfigProblem(path=(*place, "file"), missing=True, text=f"is missing: {what}")
+            yield ConfigProblem(
+                path=(*place, "file"),
+                missing=True,
+                alternatives=((*place, "files"), (*place, "compose")),
+                text=f"is missing: {what}",
+            )
         elif len(given) > 1:
             yield ConfigProblem(
                 path=place, text=f"has both {given[0]} and {given[1]}; remove one of them"

@@ -42,13 +42,15 @@ class ConfigProblem:
     """One error in a lab's config file. ``text`` is printed after ``path``, the setting's key path.
 
     ``invalidates`` makes later checks skip the value; it is false if only the key's name is wrong.
-    ``missing`` marks an absent key, and ``meant`` is the key that the user probably intended.
+    ``missing`` marks an absent key, for which one of its ``alternatives`` would also do. ``meant``
+    is the key that the user probably intended.
     """
 
     path: Path
     text: str
     invalidates: bool = True
     missing: bool = False
+    alternatives: tuple[Path, ...] = ()
     meant: Path = ()
 
     def __str__(self) -> str:
@@ -117,7 +119,11 @@ def deduplicate(problems: Iterable[ConfigProblem]) -> list[ConfigProblem]:
     """Drops each "is missing" error whose key is already reported as misspelt."""
     listed = list(problems)
     meant = {problem.meant for problem in listed}
-    return [problem for problem in listed if not (problem.missing and problem.path in meant)]
+    return [
+        problem
+        for problem in listed
+        if not (problem.missing and meant & {problem.path, *problem.alternatives})
+    ]
 
 
 def _text(

@@ -200,6 +200,14 @@ LAB: dict[str, tuple[dict[str, Any], str]] = {
         {"stacks/web": {"fiel": "web.yml"}},
         "stacks.web.fiel: unknown key; did you mean file?",
     ),
+    "a stack with a misspelt compose": (
+        {"stacks/web": {"compse": "web"}},
+        "stacks.web.compse: unknown key; did you mean compose?",
+    ),
+    "a stack with misspelt files": (
+        {"stacks/web": {"filess": ["web.yml"]}},
+        "stacks.web.filess: unknown key; did you mean files?",
+    ),
     "a misspelt login": (
         {"ssh": GONE, "shh": {"user": "cloudlet", "privateKeyFile": "id"}},
         "shh: unknown key; did you mean ssh?",
