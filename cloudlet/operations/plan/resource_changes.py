@@ -31,7 +31,7 @@ def between(old: Props, new: Props, changed: Container[str] = ()) -> tuple[Value
     changes: list[ValueChange] = []
     for key in dict.fromkeys([*after, *before]):
         text = as_text(after.get(key))
-        if as_text(before.get(key)) != text or (text == SECRET and key in changed):
+        if as_text(before.get(key)) != text or (key in changed and SECRET in (text or "")):
             one, other = shown(key, before.get(key)), shown(key, after.get(key))
             if other and one == other:
                 other = other.replace(SECRET, NEW_SECRET)

@@ -432,8 +432,9 @@ def test_own_resources_get_the_same_masks():
     assert found["env.DB_PASSWORD"] == ("[secret]", "[new secret]")
 
 
-def test_an_own_resources_changed_secret_is_named_although_both_sides_are_hidden():
-    hidden = {"data": "[secret]", "token": "[secret]", "name": "same"}
+@pytest.mark.parametrize("data", ["[secret]", ["v1", "[secret]"]])
+def test_an_own_resources_changed_secret_is_named_although_both_sides_are_hidden(data):
+    hidden = {"data": data, "token": "[secret]", "name": "same"}
     (change,) = resource_changes.between(hidden, hidden, changed={"data", "name"})
     assert (change.key, change.old) == ("data", "[secret]")
     assert change.new != change.old
