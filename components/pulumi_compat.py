@@ -18,9 +18,10 @@ from contextlib import contextmanager, suppress
 from importlib import metadata
 from itertools import pairwise
 from pathlib import Path
-from types import FrameType, SimpleNamespace
+from types import CodeType, FrameType, SimpleNamespace
 from typing import Any
 
+import dill  # pyright: ignore[reportMissingTypeStubs]
 import grpc
 import pulumi
 from google.protobuf import struct_pb2
@@ -40,6 +41,7 @@ THREADS = 128
 # pyright cannot check the SDK's private names.
 _resource: Any = resource
 _settings: Any = settings
+_dill: Any = dill
 _DYNAMIC_TYPE = "pulumi-python:dynamic/cloudlet:"
 
 # The program's launcher comes with the CLI. That of Pulumi 3.281 evaluates this name whenever the
@@ -48,6 +50,18 @@ _DYNAMIC_TYPE = "pulumi-python:dynamic/cloudlet:"
 # It is set on import, because a program may fail before its first resource.
 if not hasattr(settings, "_ErrorAlreadyReported"):
     _settings._ErrorAlreadyReported = type("NeverRaised", (Exception,), {})
+
+
+@_dill.register(CodeType)
+def _save_code(pickler: Any, code: CodeType) -> None:  # pyright: ignore[reportUnusedFunction]
+    """Stores the code of a user's own dynamic provider, in a form that dill loads unpatched.
+
+    dill 0.4.1, which the SDK uses, reads ``co_lnotab``, and Python 3.15 lacks that.
+    """
+    fields = """argcount posonlyargcount kwonlyargcount nlocals stacksize flags code consts names
+        varnames filename name qualname firstlineno linetable exceptiontable freevars cellvars"""
+    values = tuple(getattr(code, f"co_{field}") for field in fields.split())
+    pickler.save_reduce(_dill._dill._create_code, values, obj=code)
 
 
 def speed_up_program() -> None:
