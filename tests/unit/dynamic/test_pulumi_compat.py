@@ -44,8 +44,8 @@ def test_only_one_module_uses_private_names_of_pulumi_or_reads_the_call_stack():
     files = (it for top in ("cloudlet", "components") for it in (ROOT / top).rglob("*.py"))
     texts = {it: it.read_text() for it in files}
     own = texts.pop(ROOT / "components/pulumi_compat.py")
-    # The other names belong to Python's standard library.
-    assert {*PRIVATE.findall(own)} == PRIVATE_NAMES | {"_max_workers"}
+    # The other names belong to Python's standard library and dill.
+    assert {*PRIVATE.findall(own)} == PRIVATE_NAMES | {"_max_workers", "_dill", "_create_code"}
     users = (it for it in texts.values() if "import pulumi" in it or "from pulumi" in it)
     used = {name for it in users for name in PRIVATE.findall(it) if not is_defined(name, it)}
     assert used <= {"_exit", "_run_exitfuncs"}
