@@ -1,6 +1,7 @@
 """Compares the inputs of a resource from the user's own program, with passwords masked. No I/O."""
 
-from collections.abc import Container, Iterator, Mapping
+import re
+from collections.abc import Iterable, Iterator, Mapping
 from itertools import pairwise
 from typing import cast
 
@@ -13,10 +14,11 @@ from .events import Props, as_text
 from .model import ValueChange
 
 
-def between(old: Props, new: Props, changed: Container[str] = ()) -> tuple[ValueChange, ...]:
+def between(old: Props, new: Props, changed: Iterable[str] = ()) -> tuple[ValueChange, ...]:
     """Returns the inputs that differ. If Pulumi hides either value, both are hidden. If it hides
     both, only its own list of ``changed`` inputs tells whether they differ."""
     before, after = dict(_flat(old, "")), dict(_flat(new, ""))
+    named = {*map(_input_at, changed)}
     secret = tuple(
         f"{key}."
         for key, setting in (*before.items(), *after.items())
@@ -31,12 +33,17 @@ def between(old: Props, new: Props, changed: Container[str] = ()) -> tuple[Value
     changes: list[ValueChange] = []
     for key in dict.fromkeys([*after, *before]):
         text = as_text(after.get(key))
-        if as_text(before.get(key)) != text or (key in changed and SECRET in (text or "")):
+        if as_text(before.get(key)) != text or (key in named and SECRET in (text or "")):
             one, other = shown(key, before.get(key)), shown(key, after.get(key))
             if other and one == other:
                 other = other.replace(SECRET, NEW_SECRET)
             changes.append(ValueChange(key, one, other))
     return tuple(changes)
+
+
+def _input_at(path: str) -> str:
+    """Returns the input for one of Pulumi's paths, as ``files.a.txt`` for ``files["a.txt"][0]``."""
+    return re.sub(r'\["(.*?)"\]', r".\1", path).removeprefix(".").partition("[")[0]
 
 
 def _flat(props: Props, prefix: str) -> Iterator[tuple[str, object]]:

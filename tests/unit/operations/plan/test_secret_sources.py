@@ -438,3 +438,20 @@ def test_an_own_resources_changed_secret_is_named_although_both_sides_are_hidden
     (change,) = resource_changes.between(hidden, hidden, changed={"data", "name"})
     assert (change.key, change.old) == ("data", "[secret]")
     assert change.new != change.old
+
+
+@pytest.mark.parametrize(
+    ("path", "key"),
+    [
+        ("spec.args[1]", "spec.args"),
+        ("spec.args[1].value", "spec.args"),
+        ('spec["tls.key"]', "spec.tls.key"),
+        ('spec["a.b"][0]', "spec.a.b"),
+        ('["c.d"]', "c.d"),
+    ],
+)
+def test_a_changed_secret_is_named_however_pulumi_writes_its_path(path, key):
+    spec = {"args": ["v1", "[secret]"], "tls.key": "[secret]", "a.b": ["[secret]"]}
+    hidden = {"spec": spec, "c.d": "[secret]"}
+    changes = resource_changes.between(hidden, hidden, changed={"spec", path})
+    assert [change.key for change in changes] == [key]

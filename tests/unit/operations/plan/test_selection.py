@@ -13,6 +13,7 @@ from cloudlet.operations.plan.shared_parts import stack_of
 from cloudlet.pulumi_run.events import parse
 from components.handover.limited import checksum
 from components.project.run_limit import Limit
+from components.services.specs.spec_changes import NOT_KNOWN_YET
 from tests.support.lab.school_edits import recorded
 
 DEPLOYED = {"site": [], "go_coffee": []}
@@ -76,6 +77,25 @@ def test_no_stack_is_deployed_on_a_swarm_that_lacks_one_of_its_resources():
     ]
     with pytest.raises(OperationError, match=r"the swarm's setup is not complete\. Run `make up`"):
         selection.choose(Limit(stacks=["site"], deployed=DEPLOYED), steps, ())
+
+
+def borrowed(made):
+    """Lets `site` newly use a config of `go_coffee`, whose own edits wait."""
+    new = {"kind": "configs", "object": "menu", "maker": "go_coffee", "made": made}
+    steps = steps_of("config_content")
+    user = next(step for step in steps if stack_of(step) == "site" and step.is_custom)
+    external = replace(user, type="External", urn="menu", old={}, new=new | {"made_name": "menu_1"})
+    limit = Limit(stacks=["site"], deployed=DEPLOYED)
+    return selection.choose(limit, [*steps, external], [])[0].borrowed
+
+
+def test_a_stack_borrows_the_deployed_object_of_a_waiting_stack():
+    assert borrowed("id-1") == {"configs/menu": ["go_coffee", "id-1", "menu_1"]}
+
+
+def test_no_stack_borrows_an_object_that_is_not_deployed_yet():
+    with pytest.raises(OperationError, match="config menu of go_coffee is not deployed yet"):
+        borrowed(NOT_KNOWN_YET)
 
 
 def test_a_resource_that_a_waiting_edit_renames_is_not_deleted(monkeypatch):
