@@ -130,10 +130,7 @@ def new_secret_files(stack: PulumiStack, root: Path) -> None:
         return
     # Only names decide whether to look, because loading each stack takes seconds.
     named = (root.resolve() / path for path in new if is_secret_file(Path(path).name))
-    # The .env of a catalogue's application has only placeholders.
-    files = [
-        file for file in named if not any(map(template_origin.of_file, file.parent.glob("*.y*ml")))
-    ]
+    files = [file for file in named if not template_origin.is_beside_template(file)]
     if files := [*files, *secret_rules.unlisted(root)]:
         keep_new_out_of_git(LabEdit(stack, root), files, say)
         secret_rules.forget_unlisted(root)

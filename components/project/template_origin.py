@@ -33,3 +33,8 @@ def of_file(file: Path) -> TemplateOrigin | None:
         return TemplateOrigin(template=header[1], is_built_in=bool(header[2]))
     # A file with an edited header still counts as third-party.
     return TemplateOrigin(template="", is_built_in=False) if line.startswith(_START) else None
+
+
+def is_beside_template(file: Path) -> bool:
+    """Returns whether the file lies in a template's folder, whose .env has only placeholders."""
+    return any(map(of_file, file.parent.glob("*.y*ml")))

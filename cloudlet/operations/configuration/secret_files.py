@@ -9,12 +9,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from cloudlet.operations import last_deployed
-from cloudlet.operations.errors import OperationError
 from cloudlet.program import stack_files
 from components.base import private_keys
 from components.base.errors import CloudletError
 from components.base.secret_names import editor_copies, is_editor_copy, is_secret_file
-from components.compose import DataFolder
+from components.compose import ComposeError, DataFolder
 from components.compose.report import one_line
 from components.compose.translation.disk import GitError
 from components.config.fields import compose_files
@@ -80,7 +79,7 @@ def ignored_if_refused(edit: LabEdit, file: Path, show: Callable[[str], None]) -
             files = _in_reach([folder / ".env", *_search(places, data=inner)], places)
             try:
                 _ignore_all(files, places, "this application", show)
-            except OperationError as error:
+            except ComposeError as error:
                 show(f"warning: {error}")
         raise
 
@@ -90,13 +89,13 @@ def kept_out_of_git(edit: LabEdit, name: str, show: Callable[[str], None]) -> Ge
     """Makes git ignore the secret files of the stack ``name``, and lists those that it reads or
     mounts under ``localFiles``. Changes git's index only if the ``with`` block raises no error.
 
-    Raises ComposeError for a mistake in the stack, and OperationError if git would take a file.
+    Raises ComposeError for a mistake in the stack, or if git would take a file.
     """
     with ignored_if_refused(edit, edit.lab().stacks[name].files[0], show):
         found = _files(edit, name)
     tracked = _ignore_all(found.files, found.places, name, show)
     for folder in found.imports:
-        with _explaining(shown := portable(folder, found.places.root)):
+        with secret_rules.explaining(shown := portable(folder, found.places.root)):
             if secret_rules.ignore_import(folder, found.places.root):
                 show(one_line(f"git now ignores {shown}, which has the data of {name}"))
     # A clone has none of the data that the user ignores, but it has the files beside these.
@@ -109,7 +108,7 @@ def kept_out_of_git(edit: LabEdit, name: str, show: Callable[[str], None]) -> Ge
     # A .gitignore has no effect on a file in the index.
     used = {file.resolve() for file in local}
     for file in tracked:
-        with _explaining(shown := portable(file, found.places.root)):
+        with secret_rules.explaining(shown := portable(file, found.places.root)):
             show(one_line(_untrack(file, shown, is_read=file in used)))
 
 
@@ -117,7 +116,7 @@ def keep_new_out_of_git(
     edit: LabEdit, files: Collection[Path], show: Callable[[str], None]
 ) -> None:
     """Does what `add` does for each stack that has one of these new secret ``files``, given by
-    their real paths. Raises OperationError if git would still take one."""
+    their real paths. Raises ComposeError if git would still take one."""
     for name in edit.get("stacks"):
         try:
             found = _files(edit, name)
@@ -144,7 +143,7 @@ def _ignore_all(
             with suppress(OSError, GitError):
                 secret_rules.ignore(file, places.for_rules(file))
             continue
-        with _explaining(shown := portable(file, places.root)):
+        with secret_rules.explaining(shown := portable(file, places.root)):
             is_new = secret_rules.ignore(file, places.for_rules(file))
             if git_files.tracked(file):
                 tracked.append(file)
@@ -174,20 +173,6 @@ def _untrack(file: Path, shown: str, *, is_read: bool) -> str:
         f"warning: {shown} is committed already; if it has a password, run "
         f"`git rm --cached {shlex.quote(shown)}`, and change the password"
     )
-
-
-@contextmanager
-def _explaining(shown: str) -> Generator[None]:
-    try:
-        yield
-    except (OSError, GitError) as error:
-        reason = error.strerror if isinstance(error, OSError) else error
-        raise OperationError(
-            one_line(
-                f"{shown} may have secrets, but cannot be kept out of git ({reason}); correct "
-                "that, and run the command again"
-            )
-        ) from None
 
 
 def _files(edit: LabEdit, name: str) -> _Found:

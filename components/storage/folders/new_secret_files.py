@@ -1,14 +1,13 @@
 """Makes git ignore the new secret files and imported data of a Pulumi program's stacks."""
 
 import os
-from collections.abc import Generator, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 import pulumi
 
 from components.base.secret_names import editor_copies, is_secret_file
-from components.compose import ComposeError, StackSpec
+from components.compose import StackSpec
 from components.compose.report import one_line
 from components.compose.translation.disk import GitError
 from components.config.paths import portable
@@ -41,7 +40,7 @@ def ignore(compose_files: Mapping[str, Path], specs: Mapping[str, StackSpec], ro
             _ignore(file, name, root)
             new.remove(file)
         for folder in secret_rules.pure_imports(specs[name], first):
-            with _explaining(shown := portable(folder, root)):
+            with secret_rules.explaining(shown := portable(folder, root)):
                 if secret_rules.ignore_import(folder, root):
                     pulumi.warn(one_line(f"git now ignores {shown}, which has the data of {name}"))
 
@@ -57,28 +56,15 @@ def _secret_files(new: set[Path], folder: Path, spec: StackSpec, root: Path) -> 
         if file in named or (
             is_secret_file(file.name)
             and any(map(file.is_relative_to, tops))
-            and not any(map(template_origin.of_file, file.parent.glob("*.y*ml")))
+            and not template_origin.is_beside_template(file)
         ):
             yield file
 
 
 def _ignore(file: Path, stack: str, root: Path) -> None:
-    with _explaining(shown := str(file.relative_to(root))):
+    with secret_rules.explaining(shown := str(file.relative_to(root))):
         secret_rules.note_unlisted(file, root)
         for path in (file, *editor_copies(file)):
             secret_rules.ignore(path, root)
     copy = f"another computer that deploys {stack} needs a copy"
     pulumi.warn(one_line(f"git now ignores {shown}; {copy}"))
-
-
-@contextmanager
-def _explaining(shown: str) -> Generator[None]:
-    try:
-        yield
-    except (OSError, GitError) as error:
-        reason = error.strerror if isinstance(error, OSError) else error
-        problem = (
-            f"{shown} may have secrets, but cannot be kept out of git ({reason}); correct that, "
-            "and run the command again"
-        )
-        raise ComposeError((one_line(problem),)) from None

@@ -6,12 +6,14 @@ in a block of their own, and the rules for roles leave them out.
 
 import os
 import re
-from collections.abc import Iterable
+from collections.abc import Generator, Iterable
+from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
 from typing import Final
 
-from components.compose import StackSpec
+from components.compose import ComposeError, StackSpec
+from components.compose.report import one_line
 from components.compose.translation.disk import GitError
 from components.project import ignored_folders
 
@@ -42,6 +44,20 @@ def ignore(file: Path, top: Path) -> bool:
         start = text + b"\n" * (text[-1:] not in (b"", b"\n")) + _START
     rules.write_bytes(start + line + b"\n" + _END)
     return True
+
+
+@contextmanager
+def explaining(shown: str) -> Generator[None]:
+    """Turns a failure to keep the file ``shown`` out of git into a ComposeError for the user."""
+    try:
+        yield
+    except (OSError, GitError) as error:
+        reason = error.strerror if isinstance(error, OSError) else error
+        problem = (
+            f"{shown} may have secrets, but cannot be kept out of git ({reason}); correct that, "
+            "and run the command again"
+        )
+        raise ComposeError((one_line(problem),)) from None
 
 
 def pure_imports(spec: StackSpec, compose_file: Path) -> list[Path]:

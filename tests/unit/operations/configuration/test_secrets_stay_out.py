@@ -213,6 +213,19 @@ def test_the_files_of_an_application_below_the_added_file_stay_in_git(lab):
 
 
 @pytest.mark.integration
+@pytest.mark.parametrize(
+    ("web", "message"),
+    [("image: web", "cannot be kept out of git"), ("image: web, ports: [http]", "ports")],
+)
+def test_add_names_a_mistake_first_and_then_a_file_that_git_would_take(lab, web, message):
+    write(lab, {"compose.yaml": f"services: {{web: {{{web}}}}}", ".env": "PORT=80", "rules": ""})
+    (lab.root / "notes/.gitignore").symlink_to("rules")
+    git(lab, "init")
+    with pytest.raises(OperationError, match=message):
+        lab.add_path("notes")
+
+
+@pytest.mark.integration
 def test_a_refused_add_leaves_gits_index_as_it_is(lab):
     write(lab, {"compose.yaml": "services: {web: {build: absent}}", ".env": "PORT=80"})
     for command in ("init", "add ."):
