@@ -18,7 +18,7 @@ def between(old: Props, new: Props, changed: Iterable[str] = ()) -> tuple[ValueC
     """Returns the inputs that differ. If Pulumi hides either value, both are hidden. If it hides
     both, only its own list of ``changed`` inputs tells whether they differ."""
     before, after = dict(_flat(old, "")), dict(_flat(new, ""))
-    named = {*map(_input_at, changed)}
+    paths = [f"{_dotted(path)}." for path in changed]
     secret = tuple(
         f"{key}."
         for key, setting in (*before.items(), *after.items())
@@ -33,7 +33,8 @@ def between(old: Props, new: Props, changed: Iterable[str] = ()) -> tuple[ValueC
     changes: list[ValueChange] = []
     for key in dict.fromkeys([*after, *before]):
         text = as_text(after.get(key))
-        if as_text(before.get(key)) != text or (key in named and SECRET in (text or "")):
+        is_new_secret = SECRET in (text or "") and any(path.startswith(f"{key}.") for path in paths)
+        if as_text(before.get(key)) != text or is_new_secret:
             one, other = shown(key, before.get(key)), shown(key, after.get(key))
             if other and one == other:
                 other = other.replace(SECRET, NEW_SECRET)
@@ -41,9 +42,9 @@ def between(old: Props, new: Props, changed: Iterable[str] = ()) -> tuple[ValueC
     return tuple(changes)
 
 
-def _input_at(path: str) -> str:
-    """Returns the input for one of Pulumi's paths, as ``files.a.txt`` for ``files["a.txt"][0]``."""
-    return re.sub(r'\["(.*?)"\]', r".\1", path).removeprefix(".").partition("[")[0]
+def _dotted(path: str) -> str:
+    """Writes a path of Pulumi with dots only: ``files["a.txt"][0]`` becomes ``files.a.txt.0``."""
+    return re.sub(r'\["(.*?)"\]|\[(\d+)\]', r".\1\2", path).removeprefix(".").replace('\\"', '"')
 
 
 def _flat(props: Props, prefix: str) -> Iterator[tuple[str, object]]:

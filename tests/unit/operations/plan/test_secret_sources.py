@@ -448,10 +448,15 @@ def test_an_own_resources_changed_secret_is_named_although_both_sides_are_hidden
         ('spec["tls.key"]', "spec.tls.key"),
         ('spec["a.b"][0]', "spec.a.b"),
         ('["c.d"]', "c.d"),
+        ("spec.data.password", "spec.data"),
+        ('spec.data["tls.key"]', "spec.data"),
+        ('spec["a[0]"]', "spec.a[0]"),
+        (r'spec["a\"b"]', 'spec.a"b'),
     ],
 )
 def test_a_changed_secret_is_named_however_pulumi_writes_its_path(path, key):
     spec = {"args": ["v1", "[secret]"], "tls.key": "[secret]", "a.b": ["[secret]"]}
+    spec |= dict.fromkeys(("data", "dat", "a[0]", 'a"b'), "[secret]")
     hidden = {"spec": spec, "c.d": "[secret]"}
     changes = resource_changes.between(hidden, hidden, changed={"spec", path})
     assert [change.key for change in changes] == [key]
