@@ -18,7 +18,7 @@ def between(old: Props, new: Props, changed: Iterable[str] = ()) -> tuple[ValueC
     """Returns the inputs that differ. If Pulumi hides either value, both are hidden. If it hides
     both, only its own list of ``changed`` inputs tells whether they differ."""
     before, after = dict(_flat(old, "")), dict(_flat(new, ""))
-    paths = [f"{_dotted(path)}." for path in changed]
+    named = {_key_at(path, [*before, *after]) for path in changed}
     secret = tuple(
         f"{key}."
         for key, setting in (*before.items(), *after.items())
@@ -33,13 +33,18 @@ def between(old: Props, new: Props, changed: Iterable[str] = ()) -> tuple[ValueC
     changes: list[ValueChange] = []
     for key in dict.fromkeys([*after, *before]):
         text = as_text(after.get(key))
-        is_new_secret = SECRET in (text or "") and any(path.startswith(f"{key}.") for path in paths)
-        if as_text(before.get(key)) != text or is_new_secret:
+        if as_text(before.get(key)) != text or (key in named and SECRET in (text or "")):
             one, other = shown(key, before.get(key)), shown(key, after.get(key))
             if other and one == other:
                 other = other.replace(SECRET, NEW_SECRET)
             changes.append(ValueChange(key, one, other))
     return tuple(changes)
+
+
+def _key_at(path: str, keys: Iterable[str]) -> str | None:
+    """Returns the flat key that has Pulumi's path. The longest wins, as key.pub does over key."""
+    dotted = f"{_dotted(path)}."
+    return max((key for key in keys if dotted.startswith(f"{key}.")), key=len, default=None)
 
 
 def _dotted(path: str) -> str:

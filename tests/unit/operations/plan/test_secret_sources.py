@@ -456,7 +456,7 @@ def test_an_own_resources_changed_secret_is_named_although_both_sides_are_hidden
 )
 def test_a_changed_secret_is_named_however_pulumi_writes_its_path(path, key):
     spec = {"args": ["v1", "[secret]"], "tls.key": "[secret]", "a.b": ["[secret]"]}
-    spec |= dict.fromkeys(("data", "dat", "a[0]", 'a"b'), "[secret]")
+    spec |= dict.fromkeys(("data", "dat", "tls", "a[0]", 'a"b'), "[secret]")
     hidden = {"spec": spec, "c.d": "[secret]"}
     changes = resource_changes.between(hidden, hidden, changed={"spec", path})
     assert [change.key for change in changes] == [key]
