@@ -13,22 +13,25 @@ from components.services.specs.spec_changes import NEW_SECRET
 from .events import Props, as_text
 from .model import ValueChange
 
+# The names that lead to a value through nested maps. A name may contain dots.
+type _Key = tuple[str, ...]
+
 
 def between(old: Props, new: Props, changed: Iterable[str] = ()) -> tuple[ValueChange, ...]:
     """Returns the inputs that differ. If Pulumi hides either value, both are hidden. If it hides
     both, only its own list of ``changed`` inputs tells whether they differ."""
-    before, after = dict(_flat(old, "")), dict(_flat(new, ""))
-    named = {_key_at(path, [*before, *after]) for path in changed}
-    secret = tuple(
-        f"{key}."
+    before, after = dict(_flat(old, ())), dict(_flat(new, ()))
+    named = {_holder(_segments(path), [*before, *after]) for path in changed}
+    secret = [
+        key
         for key, setting in (*before.items(), *after.items())
         if SECRET in (as_text(setting) or "")
-    )
+    ]
 
-    def shown(key: str, value: object) -> str | None:
-        text = as_text(_masked(key, value))
+    def shown(key: _Key, value: object) -> str | None:
+        text = as_text(_masked(".".join(key), value))
         # Pulumi may hide a whole map on one side, whose entries the other side has.
-        return SECRET if text and f"{key}.".startswith(secret) else text
+        return SECRET if text and _holder(key, secret) else text
 
     changes: list[ValueChange] = []
     for key in dict.fromkeys([*after, *before]):
@@ -37,28 +40,28 @@ def between(old: Props, new: Props, changed: Iterable[str] = ()) -> tuple[ValueC
             one, other = shown(key, before.get(key)), shown(key, after.get(key))
             if other and one == other:
                 other = other.replace(SECRET, NEW_SECRET)
-            changes.append(ValueChange(key, one, other))
+            changes.append(ValueChange(".".join(key), one, other))
     return tuple(changes)
 
 
-def _key_at(path: str, keys: Iterable[str]) -> str | None:
-    """Returns the flat key that has Pulumi's path. The longest wins, as key.pub does over key."""
-    dotted = f"{_dotted(path)}."
-    return max((key for key in keys if dotted.startswith(f"{key}.")), key=len, default=None)
+def _holder(path: _Key, keys: Iterable[_Key]) -> _Key | None:
+    """Returns the innermost key whose value is at the path, or contains it."""
+    return max((key for key in keys if path[: len(key)] == key), key=len, default=None)
 
 
-def _dotted(path: str) -> str:
-    """Writes a path of Pulumi with dots only: ``files["a.txt"][0]`` becomes ``files.a.txt.0``."""
-    return re.sub(r'\["(.*?)"\]|\[(\d+)\]', r".\1\2", path).removeprefix(".").replace('\\"', '"')
+def _segments(path: str) -> _Key:
+    """Splits a path of Pulumi: ``files["a.txt"][0]`` has ``files``, ``a.txt`` and ``0``."""
+    found = re.findall(r'\["(.*?)"\]|([^.\[\]]+)', path)
+    return tuple(plain or quoted.replace('\\"', '"') for quoted, plain in found)
 
 
-def _flat(props: Props, prefix: str) -> Iterator[tuple[str, object]]:
+def _flat(props: Props, parent: _Key) -> Iterator[tuple[_Key, object]]:
     # Pulumi's own inputs begin with two underscores.
-    for key in sorted(key for key in props if not key.startswith("__")):
-        if inner := section(props, key):
-            yield from _flat(inner, f"{prefix}{key}.")
+    for name in sorted(name for name in props if not name.startswith("__")):
+        if inner := section(props, name):
+            yield from _flat(inner, (*parent, name))
         else:
-            yield prefix + key, props[key]
+            yield (*parent, name), props[name]
 
 
 def _masked(name: str, value: object) -> object:

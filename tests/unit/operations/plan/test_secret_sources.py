@@ -460,3 +460,19 @@ def test_a_changed_secret_is_named_however_pulumi_writes_its_path(path, key):
     hidden = {"spec": spec, "c.d": "[secret]"}
     changes = resource_changes.between(hidden, hidden, changed={"spec", path})
     assert [change.key for change in changes] == [key]
+
+
+@pytest.mark.parametrize(
+    ("path", "key"),
+    [("m.a[0]", "m.a"), ('m["a.0"]', "m.a.0"), ("m.b.c", "m.b"), ('m["b.c"]', "m.b.c")],
+)
+def test_a_changed_secret_is_not_taken_for_a_sibling_whose_name_looks_like_its_path(path, key):
+    hidden = {"a": ["[secret]"], "a.0": "[secret]", "b": "[secret]", "b.c": "[secret]"}
+    changes = resource_changes.between({"m": hidden}, {"m": hidden}, changed={path})
+    assert [change.key for change in changes] == [key]
+
+
+def test_a_changed_input_is_shown_beside_a_sibling_whose_name_looks_like_its_path():
+    old, new = ({"a": {"b": value}, "a.b": "same"} for value in ("1", "2"))
+    (change,) = resource_changes.between(old, new)
+    assert (change.key, change.old, change.new) == ("a.b", "1", "2")
