@@ -21,7 +21,9 @@ def between(old: Props, new: Props, changed: Iterable[str] = ()) -> tuple[ValueC
     """Returns the inputs that differ. If Pulumi hides either value, both are hidden. If it hides
     both, only its own list of ``changed`` inputs tells whether they differ."""
     before, after = dict(_flat(old, ())), dict(_flat(new, ()))
-    named = {_holder(_segments(path), [*before, *after]) for path in changed}
+    # Pulumi lists the plain names of inputs, which may contain dots, as well as paths.
+    paths = ((entry,) if entry in old or entry in new else _segments(entry) for entry in changed)
+    named = {_holder(path, [*before, *after]) for path in paths}
     secret = [
         key
         for key, setting in (*before.items(), *after.items())

@@ -476,3 +476,11 @@ def test_a_changed_input_is_shown_beside_a_sibling_whose_name_looks_like_its_pat
     old, new = ({"a": {"b": value}, "a.b": "same"} for value in ("1", "2"))
     (change,) = resource_changes.between(old, new)
     assert (change.key, change.old, change.new) == ("a.b", "1", "2")
+
+
+@pytest.mark.parametrize("name", ["tls.key", "tls[0]"])
+@pytest.mark.parametrize("form", [["{}"], ['["{}"]'], ["{}", '["{}"]']])
+def test_a_changed_secret_is_named_whether_pulumi_lists_its_plain_name_or_its_path(name, form):
+    hidden = {"tls": "[secret]", name: "[secret]"}
+    changes = resource_changes.between(hidden, hidden, [entry.format(name) for entry in form])
+    assert [change.key for change in changes] == [name]
