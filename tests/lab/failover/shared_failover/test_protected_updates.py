@@ -69,6 +69,8 @@ class TestThePrimaryDiesDuringARollback:
 
     def test_no_version_starts_while_the_old_data_is_on_the_dead_phone(self, lab, notes):
         name, old = notes.name, notes.old
+        # On a busy computer, the primary drops its standby for a while, and then none takes over.
+        assert await_standby(lab, name)[1:3] == (old.home, old.standby)
         with switched_off(lab, old.home):
             until(lab, lambda: record(lab, name).home == old.standby, stack=name)
             printed = lab.up().output
