@@ -1,6 +1,7 @@
 """Keeps Pulumi from changing other values when it writes to ``Pulumi.<lab>.yaml``.
 
 Pulumi writes the whole file again from parsed values, so ``022`` becomes 18 and ``1.10`` 1.1.
+It also puts quotes around some values, such as ``false``.
 """
 
 import re
@@ -51,7 +52,7 @@ def changing_only(file: Path, may_change: Callable[[KeyPath], bool]) -> Generato
             # These values are no key. Pulumi fills them in, or omits them.
             if kept.get((key,)) in ("", "default", "passphrase"):
                 del kept[key,]
-        new = _with_spellings(new, kept)
+        new = _with_spellings(new, old, kept)
         new_values = {key: scalar.value for key, scalar in scalars(new).items()}
         if lost := [key for key in kept if new_values.get(key, "") != kept[key]]:
             raise SetupError(
@@ -75,15 +76,21 @@ def replaced(text: str, new: Iterable[tuple[yaml.Node, str]]) -> str:
     return text
 
 
-def _with_spellings(text: str, values: dict[KeyPath, str]) -> str:
+def _with_spellings(text: str, old: str, values: dict[KeyPath, str]) -> str:
+    """Gives the ``values`` in ``text`` the spelling that they have in the file's ``old`` text."""
+    unquoted = {
+        key
+        for key, node in scalars(old).items()
+        if old[node.start_mark.index : node.end_mark.index] == node.value
+    }
     # Pulumi respells only unquoted numbers, dates, booleans and nulls.
     return replaced(
         text,
         (
             (node, values[key])
             for key, node in scalars(text).items()
-            if values.get(key, node.value) != node.value
-            and re.fullmatch(r"[\w.:+~ -]*", values[key])
+            if key in values and re.fullmatch(r"[\w.:+~ -]*", values[key])
+            if values[key] != node.value or (node.style and key in unquoted)
         ),
     )
 
