@@ -78,9 +78,11 @@ def replaced(text: str, new: Iterable[tuple[yaml.Node, str]]) -> str:
 
 def _with_spellings(text: str, old: str, values: dict[KeyPath, str]) -> str:
     """Gives the ``values`` in ``text`` the spelling that they have in the file's ``old`` text."""
+    # Pulumi quotes each value directly under ``config``. Further down, its quotes may be needed.
     unquoted = {
         key
         for key, node in scalars(old).items()
+        if key[:-1] == ("config",)
         if old[node.start_mark.index : node.end_mark.index] == node.value
     }
     # Pulumi respells only unquoted numbers, dates, booleans and nulls.

@@ -26,13 +26,21 @@ def test_only_the_requested_value_changes(tmp_path):
 
 
 @pytest.mark.parametrize("value", ["false", "true", "3", "1.10", "no", "", '"false"', "'3'"])
-def test_a_value_gets_no_quotes_that_the_user_has_not_written(tmp_path, value):
+def test_a_setting_gets_no_quotes_that_the_user_has_not_written(tmp_path, value):
     lab = "config:\n  cloudlet:a: {}\n  cloudlet:b: {}\n"
     (file := tmp_path / "lab").write_text(lab.format(value, "old"))
     quoted = value if value.startswith(('"', "'")) else f'"{value}"'
     with lab_writes.changing_only(file, lab_writes.at(["cloudlet:b"])) as draft:
         draft.write_text(lab.format(quoted, '"2"'))
     assert file.read_text() == lab.format(value, '"2"')
+
+
+def test_a_value_keeps_the_quotes_that_it_needs_where_pulumi_expands_an_alias(tmp_path):
+    lab = "config:\n  cloudlet:a:\n    x: &e\n      LISTEN: :8080\n    y: {env: ENV}\n"
+    (file := tmp_path / "lab").write_text(lab.replace("ENV", "*e"))
+    with lab_writes.changing_only(file, lab_writes.at(["cloudlet:b"])) as draft:
+        draft.write_text(expanded := lab.replace("ENV", "{LISTEN: ':8080'}"))
+    assert file.read_text() == expanded
 
 
 def test_a_write_that_loses_another_key_is_refused_and_undone(tmp_path):
