@@ -32,8 +32,10 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(scope="class")
 def outage(lab):
     """The primary is off, with a write that no other phone has. `end` switches it on."""
-    old = make_primary(lab, WORKER)
-    before, unsent = write_to_both(lab, "before"), write(lab, "unsent")
+    make_primary(lab, WORKER)
+    before = write_to_both(lab, "before")
+    old = marker_stack.await_standby(lab)
+    unsent = write(lab, "unsent")
     with ExitStack() as fault:
         fault.enter_context(marker_stack.switched_off(lab, WORKER))
         yield SimpleNamespace(standby=old.standby, before=before, unsent=unsent, end=fault.close)

@@ -11,12 +11,13 @@ pytestmark = pytest.mark.slow
 
 def test_a_stack_fails_over_and_returns_beside_its_stopped_containers(lab):
     stopped = f"docker ps -aq -f status=exited -f volume={VOLUME}"
-    old = make_primary(lab, WORKER)
+    make_primary(lab, WORKER)
     (killed,) = containers(lab)[WORKER]
     lab.on(WORKER, f"docker kill {killed}")
     until(lab, lambda: containers(lab).get(WORKER, [killed]) != [killed])
     assert killed in lab.on(WORKER, stopped)
     before = marker_stack.write_to_both(lab, "before")
+    old = marker_stack.await_standby(lab)
     with marker_stack.switched_off(lab, WORKER):
         until(lab, lambda: serving(lab) == [old.standby])
         after = marker_stack.write(lab, "after")

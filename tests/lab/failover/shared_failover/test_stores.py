@@ -137,6 +137,7 @@ class TestAStoreInTrouble:
         rows = busy_postgres.await_write(lab, stack.name)
         write_to_both(lab, "replicated", stack.name)
         copies = set_aside(lab, old.home, f"{stack.name}_postgres")
+        assert await_standby(lab, stack.name)[1:3] == (old.home, old.standby)
         with ExitStack() as partition:
             for other in {*lab.phones} - {old.home}:
                 partition.enter_context(FAULTS.split(old.home, other))
