@@ -58,6 +58,11 @@ def explain(error: yaml.MarkedYAMLError, text: str) -> tuple[yaml.Mark | None, s
         what = "a tab as indentation; write spaces"
     elif problem == "found character that cannot start any token":
         what = f"a value that begins with {after[:1]} must be in quotes"
+    elif problem.startswith("found undefined alias"):
+        # This problem and the next quote the word, which may be a password.
+        what = "no anchor above has this name; a value that begins with * must be in quotes"
+    elif problem.startswith("could not determine a constructor for the tag"):
+        what = "an unknown tag; a value that begins with ! must be in quotes"
     elif problem.startswith("but") and context:
         what = f"{context}, {problem}"
     else:

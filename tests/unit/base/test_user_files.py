@@ -103,3 +103,10 @@ def test_a_list_in_brackets_takes_a_url_with_a_query():
 def test_an_endless_number_is_refused():
     with pytest.raises(YamlLimitError, match="1000 characters"):
         load_yaml("a: 1" + ":1" * 1000)
+
+
+@pytest.mark.parametrize("first", ["*", "!", "!!", "@", "%", "`", "|", ">"])
+def test_a_mistake_does_not_repeat_an_unquoted_password(first):
+    with pytest.raises(user_files.YamlError) as raised:
+        user_files.load_yaml(f"a: {first}Sesame77")
+    assert "esame77" not in str(raised.value)

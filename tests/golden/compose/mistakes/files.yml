@@ -104,7 +104,7 @@
   file: |
     services: *gone
   problems:
-    - "line 1, column 11: not valid YAML: found undefined alias 'gone'"
+    - "line 1, column 11: not valid YAML: no anchor above has this name; a value that begins with * must be in quotes"
 
 - about: an anchor within itself
   file: |
