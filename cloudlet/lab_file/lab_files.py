@@ -10,6 +10,7 @@ from typing import Final
 
 from cloudlet.errors import SetupError
 from components.base import user_files
+from components.project import lab_key
 from components.project.folder import lab_folder
 from components.project.hints import hint
 from components.project.layout import current_layout
@@ -94,6 +95,18 @@ def check_command(about: Invocation, state: Path | None) -> None:
         raise SetupError(
             f"Pulumi.yaml has the name {about.project}, but the keys of {file.name} begin with "
             f"`{PROJECT}:`. Write `name: {PROJECT}` in Pulumi.yaml"
+        )
+    elif state and (reads_file or about.command == "config"):
+        _require_salt(file)
+
+
+def _require_salt(file: Path) -> None:
+    """Pulumi would write a new salt, which opens none of the file's secrets."""
+    key = lab_key.read(file)
+    if key.secrets and not (key.value or key.is_service):
+        raise SetupError(
+            f"{file.name} has secrets, but no encryptionsalt, and a new one would not open them; "
+            "restore that line, as from git"
         )
 
 

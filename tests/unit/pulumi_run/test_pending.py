@@ -136,3 +136,16 @@ def test_a_running_lab_is_not_made_a_second_time_where_its_project_was_renamed(
     known.touch()
     with pytest.raises(SetupError, match="Write `name: cloudlet` in"):
         check_command(about, tmp_path)
+
+
+@pytest.mark.parametrize("command", ["up", "preview", "config get a", "config set a b"])
+def test_a_file_that_has_lost_its_salt_gets_no_new_one_beside_its_secrets(tmp_path, command):
+    (tmp_path / "Pulumi.yaml").write_text("name: cloudlet\n")
+    (lab := tmp_path / "Pulumi.dev.yaml").write_text(text := "config: {cloudlet:a: {secure: b}}\n")
+    about = parse_invocation([*command.split(), "--stack", "dev"], tmp_path)
+    with pytest.raises(SetupError, match="has secrets, but no encryptionsalt"):
+        check_command(about, tmp_path)
+    # Pulumi Cloud keeps the key itself.
+    check_command(about, None)
+    lab.write_text(f"{text}encryptionsalt: v1:a\n")
+    check_command(about, tmp_path)
