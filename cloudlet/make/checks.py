@@ -148,6 +148,8 @@ def _check_lab(target: str, make: MakeCall) -> None:
         _refuse_lab_in_name(target, make)
     if target in ("up", "preview", "backup", "restore"):
         _refuse_empty_app(make)
+    if target == "restore":
+        _refuse_empty_choice_of_data(make)
     if target == "clean":
         _refuse_lab_for_clean(make)
     if target in ("remove", "stop", "start"):
@@ -171,6 +173,14 @@ def _refuse_empty_app(make: MakeCall) -> None:
     """Refuses `make up APP=$name` with an unset shell variable."""
     if "APP" in make.given and not make.value("APP"):
         raise UsageError("APP is empty; name a stack, or leave it out for the whole lab")
+
+
+def _refuse_empty_choice_of_data(make: MakeCall) -> None:
+    """Refuses `make restore FILE=$file` with an unset shell variable. Without one of these
+    variables, `restore` takes a different backup, or more volumes."""
+    for name in ("FILE", "VOLUMES", "AT"):
+        if name in make.typed and not make.value(name):
+            raise UsageError(f"{name} is empty; give it a value, or leave it out")
 
 
 def _refuse_lab_as_word_or_lab_variable(target: str, make: MakeCall) -> None:

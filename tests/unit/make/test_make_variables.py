@@ -210,3 +210,8 @@ def test_a_variable_that_the_target_lacks_gets_one_warning_and_the_command_runs(
 @pytest.mark.parametrize("target", ["up", "preview", "backup", "restore"])
 def test_an_empty_app_does_not_mean_the_whole_lab(target, level):
     assert "APP is empty" in refusal(f"{target} APP=", level)
+
+
+@pytest.mark.parametrize("name", ["FILE", "VOLUMES", "AT"])
+def test_an_empty_variable_does_not_make_restore_take_other_data(name):
+    assert f"{name} is empty" in refusal(f"restore {name}= YES=1")
