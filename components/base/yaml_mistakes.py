@@ -12,11 +12,17 @@ _UNCLOSED = {
     "while parsing a flow sequence": "the [ is not closed, or a comma is missing",
     "while scanning a quoted scalar": "the quote is not closed",
 }
-# By the error's problem, or else by its context.
+# By the error's problem, or else by its context. The word that a problem quotes may be a password.
 _ADVICE = {
     "found unexpected ':'": "write a space after the colon, or the value in quotes",
     "found invalid Unicode character escape code": (
         "this escape is no whole character; write the character itself"
+    ),
+    "found undefined alias": (
+        "no anchor above has this name; a value that begins with * must be in quotes"
+    ),
+    "could not determine a constructor for the tag": (
+        "an unknown tag; a value that begins with ! must be in quotes"
     ),
     "while parsing a quoted scalar": (
         "a backslash in double quotes begins an escape; use single quotes"
@@ -41,7 +47,8 @@ def explain(error: yaml.MarkedYAMLError, text: str) -> tuple[yaml.Mark | None, s
         glued = glued_key(_line_around(error.context_mark, text)[1])
         return error.context_mark, glued or "a key without a colon and a space after it"
     before, after = _line_around(error.problem_mark, text)
-    if advice := _ADVICE.get(problem) or _ADVICE.get(context):
+    without_word = re.sub(r" ['\"].*", "", problem)
+    if advice := _ADVICE.get(problem) or _ADVICE.get(without_word) or _ADVICE.get(context):
         what = advice
     elif problem.startswith("mapping values are not allowed"):
         if error.problem_mark and (mistake := _glued_above(error.problem_mark, text)):
@@ -58,11 +65,6 @@ def explain(error: yaml.MarkedYAMLError, text: str) -> tuple[yaml.Mark | None, s
         what = "a tab as indentation; write spaces"
     elif problem == "found character that cannot start any token":
         what = f"a value that begins with {after[:1]} must be in quotes"
-    elif problem.startswith("found undefined alias"):
-        # This problem and the next quote the word, which may be a password.
-        what = "no anchor above has this name; a value that begins with * must be in quotes"
-    elif problem.startswith("could not determine a constructor for the tag"):
-        what = "an unknown tag; a value that begins with ! must be in quotes"
     elif problem.startswith("but") and context:
         what = f"{context}, {problem}"
     else:
