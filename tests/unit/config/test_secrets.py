@@ -88,3 +88,32 @@ def test_secrets_in_plain_text_are_refused_where_pulumis_own_list_is_known(root:
         "logins: is in plain text; to encrypt it, run make secret "
         "SET=logins.REGISTRY.password STACK=<lab>",
     )
+
+
+@pytest.mark.parametrize(
+    ("path", "name"),
+    [
+        ("secrets/MINE", "MINE"),
+        ("stackSecrets/notes/MINE", "notes.MINE"),
+        ("phonePasswords/phone-2", "phonePasswords.phone-2"),
+    ],
+)
+def test_a_plain_secret_is_refused_also_beside_encrypted_ones(root, path, name):
+    plain = f"{MARKER}-typed"
+    key, *steps = path.split("/")
+    values = handed(changed({path: plain}))
+
+    def loaded(written):
+        for step in reversed(steps):
+            written = {step: written, "other": {"secure": "v1:a:b"}}
+        (root / "Pulumi.dev.yaml").write_text(json.dumps({"config": {f"cloudlet:{key}": written}}))
+        return load(values, root=root, encrypted=values.keys())
+
+    with pytest.raises(ConfigError) as caught:
+        loaded(plain)
+    assert caught.value.problems == (
+        f"{path.replace('/', '.')}: is in plain text; to encrypt it, run make secret SET={name} "
+        "STACK=<lab>",
+    )
+    assert loaded({"secure": "v1:a:b"})
+    assert loaded("from a file that Pulumi has not read")
