@@ -29,6 +29,8 @@ from .lab_location import (
 )
 
 _READING_FILE: Final = ("up", "update", "preview", "watch")
+# What Pulumi encrypts with a passphrase: a nonce and the text, both in padded Base64.
+_ENCRYPTED: Final = re.compile(r"v1:[\w+/]{16}:([\w+/]{4})*[\w+/]{2}[\w+/=]{2}")
 # A smaller file fits, even if JSON escapes most of its characters.
 _SMALL: Final = 32 * 1024
 # In labs of the first release, the keys' prefix may be a different project name.
@@ -96,18 +98,28 @@ def check_command(about: Invocation, state: Path | None) -> None:
             f"Pulumi.yaml has the name {about.project}, but the keys of {file.name} begin with "
             f"`{PROJECT}:`. Write `name: {PROJECT}` in Pulumi.yaml"
         )
-    elif state and (reads_file or about.command == "config"):
-        _require_salt(file)
+    elif reads_file or (about.command == "config" and about.words[1:2] != ("rm",)):
+        _check_secrets(file, state)
 
 
-def _require_salt(file: Path) -> None:
-    """Pulumi would write a new salt, which opens none of the file's secrets."""
+def _check_secrets(file: Path, state: Path | None) -> None:
     key = lab_key.read(file)
-    if key.secrets and not (key.value or key.is_service):
+    if key.is_service:
+        return
+    # Pulumi would write a new salt. Only Pulumi Cloud keeps the key itself.
+    if state and key.secrets and not key.value:
         raise SetupError(
             f"{file.name} has secrets, but no encryptionsalt, and a new one would not open them; "
             "restore that line, as from git"
         )
+    # Pulumi would only say "bad value".
+    for path, text in key.secrets.items():
+        if key.value and not _ENCRYPTED.fullmatch(text):
+            raise SetupError(
+                f"{file.name}: {path.removeprefix(f'{PROJECT}:')}: the text after `secure:` is "
+                "not an encrypted value; restore it, as from git, or delete the entry, and write "
+                f"it with `{hint('secret', set='NAME')}`"
+            )
 
 
 def check_limits(file: Path, name: str = "") -> None:

@@ -1,8 +1,8 @@
 """Reads from a lab's config file how its secrets are encrypted. Decrypts nothing."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 import yaml
@@ -13,12 +13,12 @@ from components.base import user_files
 @dataclass(frozen=True, kw_only=True)
 class LabKey:
     """``provider`` is ``passphrase``, a key service's URL, or empty for the backend's default.
-    ``value`` is the passphrase's salt, or the service's encrypted key. ``secrets`` has the path of
-    each encrypted value."""
+    ``value`` is the passphrase's salt, or the service's encrypted key. ``secrets`` has each
+    encrypted value by its path."""
 
     provider: str = ""
     value: str = ""
-    secrets: tuple[str, ...] = ()
+    secrets: Mapping[str, str] = field(default_factory=dict[str, str], repr=False)
 
     @property
     def is_service(self) -> bool:
@@ -38,13 +38,13 @@ def read(file: Path) -> LabKey:
     if provider in ("", "default", "passphrase"):
         value = written.get("encryptionsalt", "")
         provider = "passphrase" if value or provider == "passphrase" else ""
-    return LabKey(provider=provider, value=value, secrets=tuple(_encrypted(top.get("config"), ())))
+    return LabKey(provider=provider, value=value, secrets=dict(_encrypted(top.get("config"), ())))
 
 
-def _encrypted(node: yaml.Node | None, path: tuple[str, ...]) -> Iterator[str]:
+def _encrypted(node: yaml.Node | None, path: tuple[str, ...]) -> Iterator[tuple[str, str]]:
     children = _children(node)
     if [*children] == ["secure"] and children["secure"].tag.endswith(":str"):
-        yield ".".join(path)
+        yield ".".join(path), str(children["secure"].value)
     for key, inner in children.items():
         yield from _encrypted(inner, (*path, key))
 

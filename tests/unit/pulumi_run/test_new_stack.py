@@ -87,7 +87,8 @@ def test_a_new_key_is_neither_public_nor_put_over_old_secrets(created, text, tol
     "line", ["encryptionsalt: old", "secretsprovider: awskms://a\nencryptedkey: b"]
 )
 def test_a_file_whose_key_is_restored_keeps_its_secrets(created, line):
-    FILE.write_text(secrets := "config: {a: {secure: b}, c: {secure: d}}\n")
+    secret = "{secure: 'v1:AAAAAAAAAAAAAAAA:YQ=='}"
+    FILE.write_text(secrets := f"config: {{a: {secret}, c: {secret}}}\n")
     with pytest.raises(SetupError, match="restore that line"):
         launch("up")
     FILE.write_text(FILE.read_text() + line)

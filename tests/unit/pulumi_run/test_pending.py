@@ -13,6 +13,8 @@ from cloudlet.lab_file.lab_location import Invocation, parse_invocation, plain_s
 from cloudlet.pulumi_run.recovery import _unfinished, prepare
 from cloudlet.pulumi_run.short_commands import PulumiCli
 
+ENCRYPTED = "v1:AAAAAAAAAAAAAAAA:YQ=="
+
 
 def cli(folder):
     about = Invocation(command="up", project="cloudlet", stack="dev", directory=Path())
@@ -141,7 +143,8 @@ def test_a_running_lab_is_not_made_a_second_time_where_its_project_was_renamed(
 @pytest.mark.parametrize("command", ["up", "preview", "config get a", "config set a b"])
 def test_a_file_that_has_lost_its_salt_gets_no_new_one_beside_its_secrets(tmp_path, command):
     (tmp_path / "Pulumi.yaml").write_text("name: cloudlet\n")
-    (lab := tmp_path / "Pulumi.dev.yaml").write_text(text := "config: {cloudlet:a: {secure: b}}\n")
+    text = f"config: {{cloudlet:a: {{secure: '{ENCRYPTED}'}}}}\n"
+    (lab := tmp_path / "Pulumi.dev.yaml").write_text(text)
     about = parse_invocation([*command.split(), "--stack", "dev"], tmp_path)
     with pytest.raises(SetupError, match="has secrets, but no encryptionsalt"):
         check_command(about, tmp_path)
@@ -149,3 +152,17 @@ def test_a_file_that_has_lost_its_salt_gets_no_new_one_beside_its_secrets(tmp_pa
     check_command(about, None)
     lab.write_text(f"{text}encryptionsalt: v1:a\n")
     check_command(about, tmp_path)
+
+
+@pytest.mark.parametrize(
+    "value", ["sesame77", "v1:sesame77", "v1:c2VzYW1l:sesame7", "v2:YQ==:YQ=="]
+)
+def test_a_value_that_pulumi_has_not_encrypted_is_named_but_not_shown(tmp_path, value):
+    (tmp_path / "Pulumi.yaml").write_text("name: cloudlet\n")
+    secrets = f"{{A: {{secure: '{ENCRYPTED}'}}, B: {{secure: '{value}'}}}}"
+    (tmp_path / "Pulumi.dev.yaml").write_text(
+        f"config: {{cloudlet:secrets: {secrets}}}\nencryptionsalt: v1:a\n"
+    )
+    with pytest.raises(SetupError, match=r"^Pulumi\.dev\.yaml: secrets\.B: ") as raised:
+        check_command(parse_invocation(["up", "--stack", "dev"], tmp_path), tmp_path)
+    assert "sesame" not in str(raised.value)
