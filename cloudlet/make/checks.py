@@ -152,7 +152,7 @@ def _check_lab(target: str, make: MakeCall) -> None:
         _refuse_empty_choice_of_data(make)
     if target == "clean":
         _refuse_lab_for_clean(make)
-    if target in ("remove", "stop", "start"):
+    if target in ("remove", "stop", "start", "logs", "restart"):
         _refuse_application_as_stack(target, make)
     if target in ("down", "clean"):
         _refuse_partial_removal(target, make)
@@ -236,7 +236,7 @@ def _refuse_lab_for_clean(make: MakeCall) -> None:
 
 def _refuse_application_as_stack(target: str, make: MakeCall) -> None:
     """Refuses `make stop STACK=notes`: Docker calls an application a stack, and Pulumi a lab."""
-    if make.value("APP") or make.bare_words:
+    if make.value("APP") or make.value("SERVICE") or make.bare_words:
         return
     if list(make.typed) == ["STACK"] and not Path(f"Pulumi.{make.stack}.yaml").exists():
         raise UsageError(

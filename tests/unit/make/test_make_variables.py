@@ -215,3 +215,10 @@ def test_an_empty_app_does_not_mean_the_whole_lab(target, level):
 @pytest.mark.parametrize("name", ["FILE", "VOLUMES", "AT"])
 def test_an_empty_variable_does_not_make_restore_take_other_data(name):
     assert f"{name} is empty" in refusal(f"restore {name}= YES=1")
+
+
+@pytest.mark.parametrize("target", ["remove", "stop", "start", "logs", "restart"])
+def test_an_application_after_stack_is_answered_with_app(target):
+    call = MakeCall(environment_of(f"{target} STACK=notes", "1") | {"FROM_MAKE_STACK": "notes"})
+    with pytest.raises(UsageError, match=f"write `make {target} APP=notes`"):
+        check(target, call)
