@@ -15,6 +15,7 @@ from components import config
 from components.base.errors import CloudletError
 from components.compose import StackSpec, secret_places
 from components.compose.units import parse_duration
+from components.config import plain_secrets
 from components.config.paths import portable
 from components.images import lab_images, registry_login
 from components.images.builds.build_context import Context
@@ -31,6 +32,7 @@ from components.phones.admission import Admission
 from components.phones.login import ssh_login
 from components.phones.wifi import Static
 from components.placement import dns_port
+from components.project import stack_settings
 from components.project.own_program import Form, record_form
 from components.pulumi_compat import is_mocked
 from components.remote.ssh import Host
@@ -178,13 +180,13 @@ def _lab(
     prefix = f"{project}:"
     project_keys = [key for key in values if key.startswith(prefix)]
     problems = config.stray_keys(values, project)
+    settings = {key.removeprefix(prefix): values[key] for key in project_keys}
+    secret_keys = {key.removeprefix(prefix) for key in project_keys if key in encrypted}
+    name = pulumi.get_stack()
     try:
-        lab = config.load(
-            {key.removeprefix(prefix): values[key] for key in project_keys},
-            root=root,
-            encrypted={key.removeprefix(prefix) for key in project_keys if key in encrypted},
-            name=pulumi.get_stack(),
-        )
+        lab = config.load(settings, root=root, encrypted=secret_keys, name=name)
+        # Not in `load`, because such a lab can still be inspected, backed up and restored.
+        plain_secrets.refuse(settings, secret_keys, stack_settings.file_of(root, name))
     except config.ConfigError as error:
         raise config.ConfigError([*problems, *error.problems]) from None
     if problems:

@@ -11,7 +11,7 @@ from pydantic import ValidationError
 from components.project import stack_settings
 from components.project.hints import DEFAULT_STACK
 
-from . import local_authority, plain_secrets, plain_variables
+from . import local_authority, plain_variables
 from .checks import check_across_keys
 from .document import Document
 from .encrypted_values import EncryptedValues
@@ -42,13 +42,10 @@ def load(
     secret stored in plain text is an error. Raises ConfigError with all errors, quoting no secret.
     """
     written, problems = _check(values, root, encrypted)
-    file = stack_settings.file_of(root, name)
-    secrets = EncryptedValues(values, encrypted or (), file)
+    secrets = EncryptedValues(values, encrypted or (), stack_settings.file_of(root, name))
     if written is None or problems:
         shown = secrets.in_problems(problems, lambda other: _check(other, root, encrypted)[1])
         raise ConfigError(str(problem) for problem in sorted(shown, key=_place))
-    if readable := [*plain_secrets.find(values, encrypted or (), file)]:
-        raise ConfigError(map(str, readable))
     if encrypted is None or "stacks" in encrypted:
         plain = plain_variables.find(written.stacks, root, name)
     else:

@@ -11,24 +11,31 @@ from typing import Final, cast
 from components.project import stack_settings
 from components.project.hints import set_secret
 
-from .problems import ConfigProblem
+from .problems import ConfigError
 
-# The maps in which each value is a secret, and what `secret --set` needs before a value's path.
-_PREFIXES: Final = {"secrets": "secrets.", "stackSecrets": "", "phonePasswords": "phonePasswords."}
+# The maps of secrets, and what `secret --set` needs before a value's path.
+_PREFIXES: Final = {
+    "secrets": "secrets.",
+    "stackSecrets": "",
+    "phonePasswords": "phonePasswords.",
+    "namePasswords": "namePasswords.",
+    "logins": "logins.",
+}
 
 
-def find(
-    values: Mapping[str, str], encrypted: Collection[str], file: pathlib.Path
-) -> Iterator[ConfigProblem]:
-    """Yields an error for each such secret. Pulumi's ``values`` must be valid."""
+def refuse(values: Mapping[str, str], encrypted: Collection[str], file: pathlib.Path) -> None:
+    """Raises ConfigError with each such secret. Pulumi's ``values`` must be valid."""
     keys = [key for key in _PREFIXES if key in encrypted and key in values]
     written = stack_settings.read(file) if keys else {}
+    problems: list[str] = []
     for key in keys:
         for path in _unencrypted(written.get(f"cloudlet:{key}"), json.loads(values[key]), ()):
-            command = set_secret(f"cloudlet:{_PREFIXES[key]}{'.'.join(path)}")
-            yield ConfigProblem(
-                path=(key, *path), text=f"is in plain text; to encrypt it, run {command}"
-            )
+            if key != "logins" or path[-1] == "password":
+                name = ".".join(path)
+                command = set_secret(f"cloudlet:{_PREFIXES[key]}{name}")
+                problems.append(f"{key}.{name}: is in plain text; to encrypt it, run {command}")
+    if problems:
+        raise ConfigError(problems)
 
 
 def _unencrypted(

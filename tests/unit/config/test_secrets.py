@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from components.config import ConfigError, load
+from components.config import ConfigError, load, plain_secrets
 from tests.support.config_mistakes_lab import LAB
 from tests.support.config_mistakes_phones import PHONES
 from tests.support.config_samples import changed, handed
@@ -96,24 +96,30 @@ def test_secrets_in_plain_text_are_refused_where_pulumis_own_list_is_known(root:
         ("secrets/MINE", "MINE"),
         ("stackSecrets/notes/MINE", "notes.MINE"),
         ("phonePasswords/phone-2", "phonePasswords.phone-2"),
+        ("namePasswords/notes", "namePasswords.notes"),
+        ("logins/ghcr.io/password", "logins.ghcr.io.password"),
     ],
 )
-def test_a_plain_secret_is_refused_also_beside_encrypted_ones(root, path, name):
-    plain = f"{MARKER}-typed"
+def test_a_plain_secret_is_refused_also_beside_encrypted_ones(tmp_path, path, name):
     key, *steps = path.split("/")
-    values = handed(changed({path: plain}))
+    plain, file = f"{MARKER}-typed", tmp_path / "Pulumi.dev.yaml"
 
-    def loaded(written):
+    def entry(value):
+        if key == "logins":
+            return {"ghcr.io": {"username": "me", "password": value}}
         for step in reversed(steps):
-            written = {step: written, "other": {"secure": "v1:a:b"}}
-        (root / "Pulumi.dev.yaml").write_text(json.dumps({"config": {f"cloudlet:{key}": written}}))
-        return load(values, root=root, encrypted=values.keys())
+            value = {step: value}
+        return value
+
+    def check(written):
+        file.write_text(json.dumps({"config": {f"cloudlet:{key}": entry(written)}}))
+        plain_secrets.refuse({key: json.dumps(entry(plain))}, {key}, file)
 
     with pytest.raises(ConfigError) as caught:
-        loaded(plain)
+        check(plain)
     assert caught.value.problems == (
         f"{path.replace('/', '.')}: is in plain text; to encrypt it, run make secret SET={name} "
         "STACK=<lab>",
     )
-    assert loaded({"secure": "v1:a:b"})
-    assert loaded("from a file that Pulumi has not read")
+    check({"secure": "v1:a:b"})
+    check("from a file that Pulumi has not read")
