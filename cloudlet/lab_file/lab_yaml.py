@@ -1,11 +1,29 @@
 """Explains YAML mistakes in ``Pulumi.<lab>.yaml``, as Pulumi names a wrong line and no remedy."""
 
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, cast
+from typing import Any, Final, cast
 
 import yaml
 
 from components.base import user_files
+
+_KNOWN_TAGS: Final = {
+    f"tag:yaml.org,2002:{kind}"
+    for kind in [
+        "map",
+        "seq",
+        "str",
+        "int",
+        "float",
+        "bool",
+        "null",
+        "timestamp",
+        "binary",
+        "merge",
+        "value",
+    ]
+}
 
 
 def mistake(file: Path) -> str:
@@ -28,6 +46,10 @@ def mistake(file: Path) -> str:
                 f"{file.name}: {outside[0]} must be under `config:`, two spaces to the right; "
                 "Pulumi ignores it where it is"
             )
+        # Pulumi would take the word for a tag, and read an empty value.
+        if tagged := next(_with_unknown_tag(node), None):
+            position = user_files.position(tagged.start_mark)
+            return f"{file.name}: {position}a value that begins with ! must be in quotes"
         if not _has_duplicate_key(node):
             return ""
     except user_files.YamlLimitError as error:
@@ -53,6 +75,14 @@ def _entries(node: yaml.Node | None) -> list[tuple[Any, yaml.Node]]:
 
 def _keys(node: yaml.Node | None) -> list[str]:
     return [str(key.value) for key, _ in _entries(node) if isinstance(key, yaml.ScalarNode)]
+
+
+def _with_unknown_tag(node: yaml.Node | None) -> Iterator[yaml.Node]:
+    if node and node.tag not in _KNOWN_TAGS:
+        yield node
+    items = cast("list[yaml.Node]", node.value) if isinstance(node, yaml.SequenceNode) else []
+    for child in (*items, *(child for _, child in _entries(node))):
+        yield from _with_unknown_tag(child)
 
 
 def _has_duplicate_key(node: yaml.Node | None) -> bool:

@@ -197,7 +197,7 @@ def _untagged(node: yaml.ScalarNode) -> yaml.ScalarNode:
 
 
 def _unknown_tag(node: yaml.Node) -> yaml.YAMLError:
-    problem = "compose files cannot have this tag; remove it"
+    problem = "compose files cannot have this tag; remove it, or write the value in quotes"
     if node.tag in _REPLACING:
         problem = (
             f"docker stack deploy does not know {node.tag}; change the earlier file, or "

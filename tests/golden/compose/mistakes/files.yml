@@ -130,7 +130,7 @@
   file: |
     services: {web: {image: !vault shop}}
   problems:
-    - "line 1, column 25: not valid YAML: compose files cannot have this tag; remove it"
+    - "line 1, column 25: not valid YAML: compose files cannot have this tag; remove it, or write the value in quotes"
 
 - about: two documents
   file: |
