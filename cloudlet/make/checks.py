@@ -179,7 +179,7 @@ def _refuse_empty_choice_of_data(make: MakeCall) -> None:
     """Refuses `make restore FILE=$file` with an unset shell variable. Without one of these
     variables, `restore` takes a different backup, or more volumes."""
     for name in ("FILE", "VOLUMES", "AT"):
-        if name in make.typed and not make.value(name):
+        if name in make.given and not make.value(name):
             raise UsageError(f"{name} is empty; give it a value, or leave it out")
 
 

@@ -6,6 +6,7 @@ from functools import partial
 from pathlib import Path
 
 import click
+from click.core import ParameterSource
 
 from cloudlet import lifecycle, project
 from cloudlet.cli import app_argument, options, prepare
@@ -66,6 +67,7 @@ def run(  # noqa: PLR0913  one for each option
     kept in the same way. A name such as notes_dir-data.files-20261201-080000 restores the files
     that `up` replaced in a folder's volume.
     """
+    _refuse_empty_options(at=at, volumes=volumes)
     if not volumes and _names_stack(file):
         file, app = "", (file, *app)
     volumes = app_argument.volumes(app, volumes)
@@ -93,6 +95,14 @@ def run(  # noqa: PLR0913  one for each option
         _from_file(Path(file), stack, volumes, images=images, yes=yes)
     else:
         _from_scheduled_backups(request)
+
+
+def _refuse_empty_options(**values: str) -> None:
+    """An unset shell variable must not mean the newest backup, or all volumes."""
+    context = click.get_current_context()
+    for name, value in values.items():
+        if not value and context.get_parameter_source(name) is ParameterSource.COMMANDLINE:
+            raise OperationError(f"--{name} is empty; give it a value, or leave it out")
 
 
 def _names_stack(word: str) -> bool:

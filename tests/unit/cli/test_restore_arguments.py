@@ -14,3 +14,9 @@ def test_a_set_aside_copy_in_the_place_of_a_file_gets_the_right_command(copy):
     with pytest.raises(OperationError, match="not the file of a backup") as raised:
         restore.run.main([copy], standalone_mode=False)
     assert hint("restore", volumes=copy) in str(raised.value)
+
+
+@pytest.mark.parametrize("option", ["--at", "--volumes"])
+def test_an_empty_option_does_not_restore_other_data(option):
+    with pytest.raises(OperationError, match=f"^{option} is empty"):
+        restore.run.main(["backup.age", option, "", "--yes"], standalone_mode=False)

@@ -212,9 +212,10 @@ def test_an_empty_app_does_not_mean_the_whole_lab(target, level):
     assert "APP is empty" in refusal(f"{target} APP=", level)
 
 
+@pytest.mark.parametrize("level", ["1", "2"])
 @pytest.mark.parametrize("name", ["FILE", "VOLUMES", "AT"])
-def test_an_empty_variable_does_not_make_restore_take_other_data(name):
-    assert f"{name} is empty" in refusal(f"restore {name}= YES=1")
+def test_an_empty_variable_does_not_make_restore_take_other_data(name, level):
+    assert f"{name} is empty" in refusal(f"restore {name}= YES=1", level)
 
 
 @pytest.mark.parametrize("target", ["remove", "stop", "start", "logs", "restart"])
