@@ -29,6 +29,7 @@ _SEVERITY: Final = re.compile(r"(warning|error): ")
 _GENERIC_FAILURES: Final = (
     "preview failed",
     "update failed",
+    "Resource monitor has terminated, shutting down",
     "an unhandled error occurred: program exited with non-zero exit code: 1",
 )
 # The engine prints this for `ignore_changes` of a service whose mode changes.

@@ -118,6 +118,7 @@ def test_each_message_appears_once_in_each_form_whoever_sent_it():
     ("events", "printed"),
     [
         (said("error", "the-reason", "preview failed"), "error: the-reason\n"),
+        (said("error", "the-reason", "Resource monitor has terminated, shutting down"), ""),
         ([], "error: the-reason\n"),
         ([], "the-reason\n"),
     ],
