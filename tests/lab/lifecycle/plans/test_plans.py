@@ -1,5 +1,6 @@
 """The real Pulumi previews a recorded lab. These tests need no phone and no Docker."""
 
+import copy
 import json
 import re
 
@@ -56,6 +57,17 @@ def base_commit(schools):
     return creation(schools[UPGRADED], "nothing")
 
 
+def with_expiry_applied(events, status):
+    """A commit counts as deployed by today's code. The recorded state lacks that code's output."""
+    events = copy.deepcopy(events)
+    for event in events:
+        for phase in ("resourcePreEvent", "resOutputsEvent"):
+            step = event.get(phase, {}).get("metadata", {})
+            if step.get("type", "").endswith(":SwarmInit"):
+                step["old"]["outputs"]["is_expiry_applied"] = True
+    return events, status
+
+
 def outcome(plan):
     """Everything but the notes, most of which say what `up` does on its way."""
     about_data = [it for it in plan.notes if "pauses the stack and backs up" in it]
@@ -68,7 +80,7 @@ def outcome(plan):
 @pytest.mark.parametrize("name", [it for it in EDITS if state_of(it) == UPGRADED])
 def test_a_base_commit_gives_the_plan_of_the_state(schools, base_commit, name):
     plan = comparison.plan("school", base_commit, creation(schools[UPGRADED], name))
-    assert outcome(plan) == outcome(plan_of(*recorded()[name]))
+    assert outcome(plan) == outcome(plan_of(*with_expiry_applied(*recorded()[name])))
 
 
 @pytest.mark.promise("preview", "old-states")
