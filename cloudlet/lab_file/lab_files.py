@@ -29,7 +29,6 @@ from .lab_location import (
 )
 
 _READING_FILE: Final = ("up", "update", "preview", "watch")
-_FROM_STATE: Final = "PULUMI_FALLBACK_TO_STATE_SECRETS_MANAGER"
 # What Pulumi encrypts with a passphrase: a nonce and the text, both in padded Base64.
 _ENCRYPTED: Final = re.compile(r"v1:[\w+/]{16}:([\w+/]{4})*[\w+/]{2}[\w+/=]{2}")
 # A smaller file fits, even if JSON escapes most of its characters.
@@ -108,11 +107,11 @@ def _check_secrets(file: Path, state: Path | None) -> None:
     if key.is_service:
         return
     # Pulumi would write a new salt. Only Pulumi Cloud keeps the key itself.
-    if state and key.secrets and not key.value and not os.environ.get(_FROM_STATE):
+    if state and key.secrets and not key.value:
         raise SetupError(
             f"{file.name} has secrets, but no encryptionsalt, and a new one would not open them; "
-            "restore that line, as from git. If the lab is deployed, a preview with "
-            f"{_FROM_STATE}=true takes it from the state"
+            "restore that line, as from git. If the lab is deployed, `pulumi stack export` prints "
+            "its value as salt"
         )
     # Pulumi would only say "bad value".
     for path, text in key.secrets.items():

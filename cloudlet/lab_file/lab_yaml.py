@@ -1,5 +1,6 @@
 """Explains YAML mistakes in ``Pulumi.<lab>.yaml``, as Pulumi names a wrong line and no remedy."""
 
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final, cast
@@ -8,22 +9,9 @@ import yaml
 
 from components.base import user_files
 
-_KNOWN_TAGS: Final = {
-    f"tag:yaml.org,2002:{kind}"
-    for kind in [
-        "map",
-        "seq",
-        "str",
-        "int",
-        "float",
-        "bool",
-        "null",
-        "timestamp",
-        "binary",
-        "merge",
-        "value",
-    ]
-}
+_KNOWN_TAG: Final = re.compile(
+    r"tag:yaml\.org,2002:(map|seq|str|int|float|bool|null|timestamp|binary|merge|value)"
+)
 
 
 def mistake(file: Path) -> str:
@@ -46,10 +34,8 @@ def mistake(file: Path) -> str:
                 f"{file.name}: {outside[0]} must be under `config:`, two spaces to the right; "
                 "Pulumi ignores it where it is"
             )
-        # Pulumi would take the word for a tag, and read an empty value.
-        if tagged := next(_with_unknown_tag(node), None):
-            position = user_files.position(tagged.start_mark)
-            return f"{file.name}: {position}a value that begins with ! must be in quotes"
+        if lost := _lost_value(node):
+            return f"{file.name}: {lost}"
         if not _has_duplicate_key(node):
             return ""
     except user_files.YamlLimitError as error:
@@ -67,6 +53,23 @@ def mistake(file: Path) -> str:
     return ""
 
 
+def lost_value(file: Path) -> str:
+    """Describes the first value that Pulumi has read incompletely, without any error of its own.
+    Empty if there is none, or if the file is missing or invalid."""
+    try:
+        lost = _lost_value(user_files.compose_yaml(user_files.read_bytes(file)))
+    except OSError, ValueError:
+        return ""
+    return lost and f"{file.name}: {lost}"
+
+
+def _lost_value(top: yaml.Node | None) -> str:
+    if node := next(_misread(top), None):
+        position = user_files.position(node.start_mark)
+        return f"{position}a value that begins with ! or & must be in quotes"
+    return ""
+
+
 def _entries(node: yaml.Node | None) -> list[tuple[Any, yaml.Node]]:
     if isinstance(node, yaml.MappingNode):
         return cast("list[tuple[Any, yaml.Node]]", node.value)
@@ -77,12 +80,17 @@ def _keys(node: yaml.Node | None) -> list[str]:
     return [str(key.value) for key, _ in _entries(node) if isinstance(key, yaml.ScalarNode)]
 
 
-def _with_unknown_tag(node: yaml.Node | None) -> Iterator[yaml.Node]:
-    if node and node.tag not in _KNOWN_TAGS:
+def _misread(node: yaml.Node | None) -> Iterator[yaml.Node]:
+    """Yields the values whose first word Pulumi would take for a tag or an anchor, and drop."""
+    if node is None:
+        return
+    is_empty = isinstance(node, yaml.ScalarNode) and not (node.value or node.style)
+    has_text = node.end_mark.index > node.start_mark.index
+    if (is_empty and has_text) or not _KNOWN_TAG.fullmatch(node.tag):
         yield node
     items = cast("list[yaml.Node]", node.value) if isinstance(node, yaml.SequenceNode) else []
     for child in (*items, *(child for _, child in _entries(node))):
-        yield from _with_unknown_tag(child)
+        yield from _misread(child)
 
 
 def _has_duplicate_key(node: yaml.Node | None) -> bool:

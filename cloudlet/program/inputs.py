@@ -11,6 +11,7 @@ from typing import Any
 import pulumi
 from pydantic import SecretStr
 
+from cloudlet.lab_file import lab_yaml
 from components import config
 from components.base.errors import CloudletError
 from components.compose import StackSpec, secret_places
@@ -183,10 +184,13 @@ def _lab(
     settings = {key.removeprefix(prefix): values[key] for key in project_keys}
     secret_keys = {key.removeprefix(prefix) for key in project_keys if key in encrypted}
     name = pulumi.get_stack()
+    file = stack_settings.file_of(root, name)
+    if lost := lab_yaml.lost_value(file):
+        raise config.ConfigError([lost])
     try:
         lab = config.load(settings, root=root, encrypted=secret_keys, name=name)
         # Not in `load`, because such a lab can still be inspected, backed up and restored.
-        plain_secrets.refuse(settings, secret_keys, stack_settings.file_of(root, name))
+        plain_secrets.refuse(settings, secret_keys, file)
     except config.ConfigError as error:
         raise config.ConfigError([*problems, *error.problems]) from None
     if problems:

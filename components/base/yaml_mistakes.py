@@ -27,6 +27,8 @@ _ADVICE = {
     "while parsing a quoted scalar": (
         "a backslash in double quotes begins an escape; use single quotes"
     ),
+    "while scanning a tag": "a value that begins with ! must be in quotes",
+    "found undefined tag handle": "a value that begins with ! must be in quotes",
     "while scanning an alias": "a value that begins with * or & must be in quotes",
     "while scanning an anchor": "a value that begins with * or & must be in quotes",
 }

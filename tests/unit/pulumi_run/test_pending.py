@@ -99,6 +99,9 @@ def test_a_stack_whose_file_is_gone_is_reported_before_pulumi_misses_its_keys(
         ("config:\n  a:b: 1\n  a:b: 2\n", "line 3, column 3: .* the key a:b is given twice"),
         ("config:\n  a:b: !Sesame\n", "line 2, column 8: a value that begins with ! .* quotes$"),
         ("config:\n  a:b: [!!Sesame x]\n", "line 2, column 9: a value that begins with ! .*"),
+        ("config:\n  a:b: &Sesame\n", "line 2, column 8: a value that begins with ! or & .*"),
+        ("config:\n  a:b: {c: !Sesame}\n", "line 2, .* begins with ! must be in quotes"),
+        ("config:\n  a:b: !Sesa!me\n", "line 2, .* begins with ! must be in quotes"),
     ],
 )
 def test_a_labs_file_that_is_no_yaml_gets_the_line_and_the_remedy(
@@ -110,7 +113,7 @@ def test_a_labs_file_that_is_no_yaml_gets_the_line_and_the_remedy(
     for command in ("up", "preview", "destroy"):
         with pytest.raises(SetupError, match=rf"^Pulumi\.dev\.yaml: {told}"):
             check_command(parse_invocation([command], tmp_path), tmp_path)
-    lab.write_text("config:\n  1: [a, &x {b: 'c'}, !!str 1, =, {<<: *x}]\n")
+    lab.write_text("config:\n  1: [a, &x {b: 'c'}, !!str 1, =, {<<: *x}, {d: }, &y '']\n")
     check_command(parse_invocation(["up"], tmp_path), tmp_path)
 
 
@@ -152,9 +155,6 @@ def test_a_file_that_has_lost_its_salt_gets_no_new_one_beside_its_secrets(tmp_pa
         check_command(about, tmp_path)
     # Pulumi Cloud keeps the key itself.
     check_command(about, None)
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("PULUMI_FALLBACK_TO_STATE_SECRETS_MANAGER", "true")
-        check_command(about, tmp_path)
     lab.write_text(f"{text}encryptionsalt: v1:a\n")
     check_command(about, tmp_path)
 
