@@ -178,8 +178,8 @@ def _refuse_empty_app(make: MakeCall) -> None:
 def _refuse_empty_choice_of_data(make: MakeCall) -> None:
     """Refuses `make restore FILE=$file` with an unset shell variable. Without one of these
     variables, `restore` takes a different backup, or more volumes."""
-    for name in ("FILE", "VOLUMES", "AT"):
-        if name in make.given and not make.value(name):
+    for name in ("FILE", "VOLUMES", "AT", "PHONE"):
+        if name in make.given and not make.value(name).strip():
             raise UsageError(f"{name} is empty; give it a value, or leave it out")
 
 

@@ -203,7 +203,7 @@ TARGETS: Final[Mapping[str, Sequence[Variable]]] = {
     ],
     "backup-test": [],
     "restore": [
-        _argument("FILE"),
+        _argument("FILE", optional=True),
         _ONLY_APP,
         *map(_option, ("VOLUMES", "PHONE", "AT")),
         *map(_flag, ("LIST", "IMAGES", "YES")),

@@ -1,5 +1,6 @@
 import os
 import re
+from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import partial
@@ -67,8 +68,10 @@ def run(  # noqa: PLR0913  one for each option
     kept in the same way. A name such as notes_dir-data.files-20261201-080000 restores the files
     that `up` replaced in a folder's volume.
     """
-    _refuse_empty_options(at=at, volumes=volumes)
-    if not volumes and _names_stack(file):
+    _refuse_empty({"at": at, "volumes": volumes, "phone": phone})
+    if app or volumes:
+        _refuse_empty({"file": file})
+    if _is_makes_app(file) or (not volumes and _names_stack(file)):
         file, app = "", (file, *app)
     volumes = app_argument.volumes(app, volumes)
     request = _Request(
@@ -97,12 +100,18 @@ def run(  # noqa: PLR0913  one for each option
         _from_scheduled_backups(request)
 
 
-def _refuse_empty_options(**values: str) -> None:
+def _refuse_empty(values: Mapping[str, str]) -> None:
     """An unset shell variable must not mean the newest backup, or all volumes."""
     context = click.get_current_context()
     for name, value in values.items():
-        if not value and context.get_parameter_source(name) is ParameterSource.COMMANDLINE:
-            raise OperationError(f"--{name} is empty; give it a value, or leave it out")
+        if not value.strip() and context.get_parameter_source(name) is ParameterSource.COMMANDLINE:
+            shown = "FILE" if name == "file" else f"--{name}"
+            raise OperationError(f"{shown} is empty; give it a value, or leave it out")
+
+
+def _is_makes_app(word: str) -> bool:
+    """Without FILE, make passes APP first, and leaves it in the environment."""
+    return bool(word) and word == os.environ.get("APP") and not os.environ.get("FILE")
 
 
 def _names_stack(word: str) -> bool:

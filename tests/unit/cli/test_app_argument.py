@@ -78,3 +78,17 @@ def test_an_option_for_an_application_that_waits_is_refused(restored, capsys, op
 def test_the_refusal_of_a_file_has_the_line_that_works(restored, capsys, typed, variables):
     assert cli.main(typed.split())
     assert f"`{hint(typed.split()[0], **variables)}`" in " ".join(capsys.readouterr().err.split())
+
+
+def test_an_application_in_makes_form_needs_no_file(restored):
+    assert cli.main(["restore", "APP=notes"]) == 0
+    assert restored == [("", "notes")]
+
+
+@pytest.mark.parametrize("app", ["notes", "notes wiki", "notes,wiki"])
+def test_makes_application_is_never_taken_for_a_file(restored, monkeypatch, tmp_path, app):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / app).touch()
+    monkeypatch.setenv("APP", app)
+    assert cli.main(["restore", app]) == 0
+    assert restored == [("", app)]

@@ -16,7 +16,14 @@ def test_a_set_aside_copy_in_the_place_of_a_file_gets_the_right_command(copy):
     assert hint("restore", volumes=copy) in str(raised.value)
 
 
-@pytest.mark.parametrize("option", ["--at", "--volumes"])
-def test_an_empty_option_does_not_restore_other_data(option):
+@pytest.mark.parametrize("value", ["", " "])
+@pytest.mark.parametrize("option", ["--at", "--volumes", "--phone"])
+def test_an_empty_option_does_not_restore_other_data(option, value):
     with pytest.raises(OperationError, match=f"^{option} is empty"):
-        restore.run.main(["backup.age", option, "", "--yes"], standalone_mode=False)
+        restore.run.main(["backup.age", option, value, "--yes"], standalone_mode=False)
+
+
+@pytest.mark.parametrize("volumes", [["notes"], ["--volumes", "notes"]])
+def test_an_empty_file_does_not_mean_the_scheduled_backups(volumes):
+    with pytest.raises(OperationError, match=r"^FILE is empty"):
+        restore.run.main(["", *volumes, "--yes"], standalone_mode=False)

@@ -213,7 +213,7 @@ def test_an_empty_app_does_not_mean_the_whole_lab(target, level):
 
 
 @pytest.mark.parametrize("level", ["1", "2"])
-@pytest.mark.parametrize("name", ["FILE", "VOLUMES", "AT"])
+@pytest.mark.parametrize("name", ["FILE", "VOLUMES", "AT", "PHONE"])
 def test_an_empty_variable_does_not_make_restore_take_other_data(name, level):
     assert f"{name} is empty" in refusal(f"restore {name}= YES=1", level)
 
