@@ -13,6 +13,10 @@ from . import completers, daily_options
 
 
 def _check(context: click.Context, _parameter: click.Parameter, words: tuple[str, ...]) -> Any:
+    return checked(context, words)
+
+
+def checked(context: click.Context, words: tuple[str, ...]) -> tuple[str, ...]:
     """Refuses a lab's name, a file, and an empty word, which must not mean the whole lab."""
     if context.resilient_parsing:
         return words

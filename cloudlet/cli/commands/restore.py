@@ -71,7 +71,11 @@ def run(  # noqa: PLR0913  one for each option
     _refuse_empty({"at": at, "volumes": volumes, "phone": phone})
     if app or volumes:
         _refuse_empty({"file": file})
-    if _is_makes_app(file) or (not volumes and _names_stack(file)):
+    if _is_makes_app(file):
+        context = click.get_current_context()
+        file = context.params["file"] = ""
+        app = app_argument.checked(context, (os.environ["APP"],))
+    elif not volumes and _names_stack(file):
         file, app = "", (file, *app)
     volumes = app_argument.volumes(app, volumes)
     request = _Request(
@@ -104,14 +108,16 @@ def _refuse_empty(values: Mapping[str, str]) -> None:
     """An unset shell variable must not mean the newest backup, or all volumes."""
     context = click.get_current_context()
     for name, value in values.items():
-        if not value.strip() and context.get_parameter_source(name) is ParameterSource.COMMANDLINE:
+        is_given = context.get_parameter_source(name) is ParameterSource.COMMANDLINE
+        if is_given and not app_argument.names([value]):
             shown = "FILE" if name == "file" else f"--{name}"
             raise OperationError(f"{shown} is empty; give it a value, or leave it out")
 
 
 def _is_makes_app(word: str) -> bool:
     """Without FILE, make passes APP first, and leaves it in the environment."""
-    return bool(word) and word == os.environ.get("APP") and not os.environ.get("FILE")
+    is_given = "APP" in os.environ.get("FROM_MAKE_VARIABLES", "").split()
+    return is_given and word == os.environ.get("APP") and not os.environ.get("FILE")
 
 
 def _names_stack(word: str) -> bool:

@@ -1,6 +1,8 @@
 """`up`, `backup` and `restore` take an application's name in the same way."""
 
+import os
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
@@ -23,7 +25,9 @@ def restored(monkeypatch, tmp_path):
     )
     Path("wiki").mkdir()
     Path("monday").touch()
-    return seen
+    # A line in make's form leaves its variables in the environment.
+    with mock.patch.dict(os.environ):
+        yield seen
 
 
 @pytest.mark.parametrize(
@@ -80,15 +84,30 @@ def test_the_refusal_of_a_file_has_the_line_that_works(restored, capsys, typed, 
     assert f"`{hint(typed.split()[0], **variables)}`" in " ".join(capsys.readouterr().err.split())
 
 
-def test_an_application_in_makes_form_needs_no_file(restored):
-    assert cli.main(["restore", "APP=notes"]) == 0
-    assert restored == [("", "notes")]
-
-
 @pytest.mark.parametrize("app", ["notes", "notes wiki", "notes,wiki"])
 def test_makes_application_is_never_taken_for_a_file(restored, monkeypatch, tmp_path, app):
     monkeypatch.chdir(tmp_path)
     (tmp_path / app).touch()
-    monkeypatch.setenv("APP", app)
-    assert cli.main(["restore", app]) == 0
+    assert cli.main(["restore", f"APP={app}"]) == 0
     assert restored == [("", app)]
+
+
+@pytest.mark.parametrize(
+    ("typed", "told"),
+    [
+        ("APP=,", "APP is empty"),
+        ("APP= ", "APP is empty"),
+        ("APP=backups/x.age", "not a file such as backups/x.age"),
+        ("VOLUMES=,", "is empty"),
+    ],
+)
+def test_a_restore_without_a_file_takes_no_mistake_for_all_volumes(restored, capsys, typed, told):
+    assert cli.main(["restore", typed, "YES=1"]) != 0
+    assert told in capsys.readouterr().err
+    assert restored == []
+
+
+def test_an_exported_app_does_not_turn_a_file_into_an_application(restored, monkeypatch):
+    monkeypatch.setenv("APP", "x.age")
+    assert cli.main(["restore", "x.age"]) == 0
+    assert restored == [("x.age", "")]
