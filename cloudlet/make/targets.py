@@ -230,7 +230,12 @@ def _variables(target: str, make: MakeCall) -> list[Variable]:
     if (
         (target in ("up", "preview", "ps") and is_of_other_goal)
         or ("SERVICE" in names and "SERVICE" in make.given)
-        or ("VOLUMES" in names and make.is_nested and make.value("VOLUMES"))
+        or (
+            "VOLUMES" in names
+            and make.is_nested
+            and "VOLUMES" in make.given
+            and make.value("VOLUMES")
+        )
     ):
         return [variable for variable in variables if variable != _ONLY_APP]
     return [variable for variable in variables if variable.name != "SERVICE"]

@@ -71,7 +71,7 @@ def run(  # noqa: PLR0913  one for each option
     _refuse_empty({"at": at, "volumes": volumes, "phone": phone})
     if app or volumes:
         _refuse_empty({"file": file})
-    if _is_makes_app(file):
+    if not app and _is_makes_app(file):
         context = click.get_current_context()
         file = context.params["file"] = ""
         app = app_argument.checked(context, (os.environ["APP"],))

@@ -111,3 +111,9 @@ def test_an_exported_app_does_not_turn_a_file_into_an_application(restored, monk
     monkeypatch.setenv("APP", "x.age")
     assert cli.main(["restore", "x.age"]) == 0
     assert restored == [("x.age", "")]
+
+
+def test_a_recipe_that_names_more_than_makes_app_loses_no_application(restored):
+    os.environ.update(APP="notes", FROM_MAKE_VARIABLES="APP")
+    assert cli.main(["restore", "notes", "wiki"]) == 0
+    assert restored == [("", "notes wiki")]

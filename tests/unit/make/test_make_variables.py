@@ -223,3 +223,9 @@ def test_an_application_after_stack_is_answered_with_app(target):
     call = MakeCall(environment_of(f"{target} STACK=notes", "1") | {"FROM_MAKE_STACK": "notes"})
     with pytest.raises(UsageError, match=f"write `make {target} APP=notes`"):
         check(target, call)
+
+
+@pytest.mark.parametrize("level", ["1", "2"])
+def test_exported_volumes_do_not_take_the_place_of_a_typed_app(level):
+    call = MakeCall(environment_of("restore APP=notes", level) | {"VOLUMES": "wiki"})
+    assert "notes" in command("restore", call)
