@@ -205,6 +205,10 @@ for name in root.cloudlet.list_commands(context):
 """
 
 
+def with_ciphertext(entry):
+    return {"secure": "v1:AAAAAAAAAAAAAAAA:YQ=="} if entry.keys() == {"secure"} else entry
+
+
 def invalid_everywhere():
     settings = SOUND
     for path in sorted(PATHS, key=len):
@@ -239,7 +243,8 @@ esac
     write_lab(folder / "Pulumi.school.yaml", settings)
     file = folder / "Pulumi.school.yaml"
     # Nothing but Pulumi can read an encrypted value from the file.
-    file.write_text(MARKER.sub("cipher", yaml.safe_dump(json.loads(file.read_text()))))
+    written = json.loads(file.read_text(), object_hook=with_ciphertext) | {"encryptionsalt": "v1:a"}
+    file.write_text(MARKER.sub("cipher", yaml.safe_dump(written)))
     done = subprocess.run(
         [sys.executable, "-c", RUN_ALL_COMMANDS],
         env=os.environ | {"PATH": NO_PROGRAMS, "PULUMI_CONFIG_PASSPHRASE": "a passphrase"},
