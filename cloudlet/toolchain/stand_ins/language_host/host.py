@@ -38,7 +38,11 @@ class LanguageHost(language_pb2_grpc.LanguageRuntimeServicer):
     def run_programs(self) -> None:
         """Runs each Pulumi program that the engine requests, forever. Needs the main thread."""
         while True:
-            request, outcome = self._requests.get()
+            try:
+                # Only this thread runs signal handlers, and a signal may wake a different one.
+                request, outcome = self._requests.get(timeout=_POLL_SECONDS)
+            except queue.Empty:
+                continue
             outcome.set_result(run(request, self._engine))
 
     def Handshake(self, request: Any, context: Any) -> Any:

@@ -164,6 +164,19 @@ def test_a_plugin_ends_when_its_engine_asks(start, name):
     assert run.engine.stderr.read() == b""
 
 
+# The dynamic provider waits in Pulumi's own code, as the official plugin does.
+@pytest.mark.parametrize("name", ["command", "docker", "language_host"])
+def test_a_plugin_ends_whichever_of_its_threads_gets_the_signal(start, name):
+    run = start(name)
+    assert not run.ends_within(0.5)
+    # The language host serves from a child process.
+    pid = int(Path(f"/proc/{run.pid}/task/{run.pid}/children").read_text() or run.pid)
+    threads = [int(task.name) for task in Path(f"/proc/{pid}/task").iterdir()]
+    # Linux prefers the thread whose id it is given.
+    os.kill(next(thread for thread in threads if thread != pid), signal.SIGTERM)
+    assert run.ends_within(20)
+
+
 @pytest.mark.parametrize("is_deaf", [False, True])
 def test_the_program_is_interrupted_and_then_killed_but_its_host_stays(
     start, monitor, tmp_path, is_deaf
