@@ -7,7 +7,7 @@ from components.compose import StackSpec
 from components.compose.identifiers import PROXY_STACKS
 from components.project import run_limit
 from components.state.identities import docker_stacks
-from components.state.records import Record, Saved
+from components.state.records import Record, Saved, current
 
 from . import name_plan, network_plan, service_plan
 
@@ -21,8 +21,9 @@ def waiting_urns(saved: Saved, limit: run_limit.Limit) -> list[str]:
 
 
 def checksum(saved: Saved, limit: run_limit.Limit) -> str:
-    """Returns the value for ``Limit.checksum``."""
-    return hashlib.sha256("\n".join(waiting_urns(saved, limit)).encode()).hexdigest()
+    """Returns the value for ``Limit.checksum``. Resources that only wait for their deletion do not
+    count, because a command sees them and the program does not."""
+    return hashlib.sha256("\n".join(waiting_urns(current(saved), limit)).encode()).hexdigest()
 
 
 def without_waiting(saved: Saved, specs: Specs) -> tuple[Saved, Specs]:

@@ -1,5 +1,6 @@
 """`up APP` changes the application and its share of the lab, in previews of the real Pulumi."""
 
+import json
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -12,8 +13,11 @@ from cloudlet.operations.plan.model import PlanAction
 from cloudlet.operations.plan.shared_parts import stack_of
 from cloudlet.pulumi_run.events import parse
 from components.handover.limited import checksum
+from components.project import run_options
 from components.project.run_limit import Limit
+from components.project.run_options import RunOptions
 from components.services.specs.spec_changes import NOT_KNOWN_YET
+from components.state import saved_state
 from tests.support.lab.school_edits import recorded
 
 DEPLOYED = {"site": [], "go_coffee": []}
@@ -98,21 +102,36 @@ def test_no_stack_borrows_an_object_that_is_not_deployed_yet():
         borrowed(NOT_KNOWN_YET)
 
 
-def test_a_resource_that_a_waiting_edit_renames_is_not_deleted(monkeypatch):
-    """For an alias, the survey has only a step with the new URN."""
-    survey = [*map(parse, recorded()["new_secret"][0])]
+def surveyed_lab(monkeypatch, edit, stacks=DEPLOYED, **flags):
+    """Returns a lab with a recorded edit. Its state gives `site` a secret with these flags."""
+    survey = [*map(parse, recorded()[edit][0])]
     (noted,) = (step for step in events.begun(survey) if step.urn.endswith("site-compatibility"))
     saved = [
         {"urn": "root", "type": "pulumi:pulumi:Stack", "outputs": {"swarmId": "s", "phones": {}}},
         {"urn": noted.urn, "type": noted.type, "parent": noted.parent, "inputs": {"stack": "site"}},
-        {"urn": "old-name", "type": "docker:index/secret:Secret", "parent": noted.parent},
+        {"urn": "old-name", "type": "docker:index/secret:Secret", "parent": noted.parent} | flags,
     ]
-    configured = SimpleNamespace(stacks=DEPLOYED, program_stacks={})
+    configured = SimpleNamespace(stacks=stacks, program_stacks={})
     monkeypatch.setattr(labs, "configured", lambda _: configured)
     monkeypatch.setattr(preview, "events_of", lambda *_, **__: (survey, "", 0))
-    lab = SimpleNamespace(name="school", resources=lambda: saved)
+    return SimpleNamespace(name="school", resources=lambda: saved)
+
+
+def test_a_resource_that_a_waiting_edit_renames_is_not_deleted(monkeypatch):
+    """For an alias, the survey has only a step with the new URN."""
+    lab = surveyed_lab(monkeypatch, "new_secret")
     assert "--exclude=old-name" in limited.prepare(lab, ["go_coffee"]).arguments
     assert "--exclude=old-name" not in limited.prepare(lab, ["site"]).arguments
+
+
+def test_what_a_failed_update_has_left_in_the_state_stops_no_other_stack(monkeypatch, tmp_path):
+    lab = surveyed_lab(monkeypatch, "new_secret", delete=True)
+    run = limited.prepare(lab, ["go_coffee"])
+    file = tmp_path / "school.json"
+    file.write_text(json.dumps({"checkpoint": {"latest": {"resources": lab.resources()}}}))
+    monkeypatch.setattr(run_options, "current", lambda: RunOptions(state_file=str(file)))
+    assert run.limit.checksum == checksum(saved_state.resources("school"), run.limit)
+    assert "--exclude=old-name" in run.arguments
 
 
 def test_a_service_that_pulumi_would_keep_for_a_waiting_stack_is_refused():
