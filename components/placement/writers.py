@@ -6,7 +6,10 @@ servers of well-known databases count.
 """
 
 import posixpath
+import re
 from collections.abc import Iterable, Iterator
+from itertools import pairwise
+from pathlib import PurePosixPath
 
 from components.compose import Service, StackSpec, storage
 from components.compose.identifiers import ONE_WRITER_LABEL
@@ -16,13 +19,16 @@ from components.compose.secret_places import masked
 from .diagnostics import may_be_only_read
 from .pipeline import needs_guard, tasks_overlap, wants_one_writer
 
-# By the name of an official image, the programs of its server, and its folders for data.
+# By the name of an official image: the programs of its server, the option that names its folder for
+# data, and the default folder.
 _SERVERS = {
-    "postgres": (("postgres",), ("/var/lib/postgresql", "/var/lib/postgresql/data")),
-    "mysql": (("mysqld",), ("/var/lib/mysql",)),
-    "mariadb": (("mariadbd", "mysqld"), ("/var/lib/mysql",)),
-    "mongo": (("mongod",), ("/data/db",)),
+    "postgres": (("postgres",), "-D", "/var/lib/postgresql/data"),
+    "mysql": (("mysqld",), "--datadir", "/var/lib/mysql"),
+    "mariadb": (("mariadbd", "mysqld"), "--datadir", "/var/lib/mysql"),
+    "mongo": (("mongod",), "--dbpath", "/data/db"),
 }
+# From this version on, PostgreSQL's image has a default folder for each major version.
+_FIRST_WITH_OWN_FOLDER = 18
 
 
 def refusals(spec: StackSpec, others: Iterable[StackSpec] = ()) -> list[str]:
@@ -55,23 +61,50 @@ def _second_servers(spec: StackSpec, stacks: Iterable[StackSpec]) -> Iterator[st
                 )
 
 
-def _databases(service: Service) -> set[tuple[str, str, str]]:
-    """Returns the volume and subfolders of a database server's data; nothing for other services."""
-    programs, folders = _SERVERS.get(untagged(service.image).rpartition("/")[2], ((), ()))
-    program = service.command[0] if service.command else "-"
-    is_server = not service.entrypoint and (program in programs or program.startswith("-"))
-    if not (is_server and service.started_replicas and wants_one_writer(service)):
+def _databases(service: Service) -> set[tuple[str, PurePosixPath]]:
+    """Returns the volume of a database server's data, with the path in that volume; nothing for
+    other services."""
+    if not (service.started_replicas and wants_one_writer(service)):
         return set()
-    return {
-        (
-            mount.source,
-            posixpath.normpath(mount.volume_subpath),
-            service.environment.get("PGDATA", ""),
-        )
-        for mount in service.mounts
-        if posixpath.normpath(mount.target) in folders
-        if mount.source in service.pinned_volumes and not mount.read_only
-    }
+    places: set[tuple[str, PurePosixPath]] = set()
+    for folder in map(_normalized, _data_folders(service)):
+        above = (one for one in service.mounts if folder.is_relative_to(_normalized(one.target)))
+        mount = max(above, key=lambda one: _normalized(one.target), default=None)
+        if mount and mount.source in service.pinned_volumes and not mount.read_only:
+            inner = folder.relative_to(_normalized(mount.target))
+            places.add((mount.source, _normalized(mount.volume_subpath) / inner))
+    return places
+
+
+def _data_folders(service: Service) -> list[str]:
+    """Returns the folders of its container in which a database server may keep its data."""
+    name = untagged(service.image).rpartition("/")[2]
+    if name not in _SERVERS or service.entrypoint:
+        return []
+    programs, option, default = _SERVERS[name]
+    command = service.command or programs[:1]
+    if command[0] not in programs and not command[0].startswith("-"):
+        return []
+    words = [part for word in command for part in word.split("=", 1)]
+    if named := [value for word, value in pairwise(words) if word == option]:
+        return named[-1:]
+    return _postgres_folders(service, default) if name == "postgres" else [default]
+
+
+def _postgres_folders(service: Service, default: str) -> list[str]:
+    if folder := service.environment.get("PGDATA"):
+        return [folder]
+    major = re.match(r":(\d+)", service.image.removeprefix(untagged(service.image)))
+    number = int(major[1]) if major else _FIRST_WITH_OWN_FOLDER
+    own = f"/var/lib/postgresql/{number}/docker"
+    if not major:
+        # A digest, or a tag such as `latest`, may stand for either kind of image.
+        return [default, own]
+    return [own if number >= _FIRST_WITH_OWN_FOLDER else default]
+
+
+def _normalized(path: str) -> PurePosixPath:
+    return PurePosixPath(posixpath.normpath(f"/{path.lstrip('/')}"))
 
 
 def _runs_two_tasks(service: Service) -> bool:

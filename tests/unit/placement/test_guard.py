@@ -123,9 +123,11 @@ def test_tasks_that_share_no_written_data_are_not_refused(keys):
     assert refusals(stack(db=keys)) == []
 
 
-def server(name, key, keys="", volume="data", folder="/var/lib/postgresql/data"):
+def server(
+    name, key, keys="", volume="data", folder="/var/lib/postgresql/data", image="postgres:16"
+):
     defined = "{name: rows}" if name == "s" else "{name: rows, external: true}"
-    service = f"{{image: 'postgres:16', volumes: ['{volume}:{folder}'], {keys}}}"
+    service = f"{{image: '{image}', volumes: ['{volume}:{folder}'], {keys}}}"
     text = f"services: {{{key}: {service}}}\nvolumes: {{data: {defined}, own: {{}}}}"
     return compose.load(text, source="s.yml", stack=name, variables={}, read=lambda path: path)
 
@@ -152,6 +154,45 @@ def test_two_database_servers_on_one_volume_are_refused(stack_name, second, is_r
     placed = place({"s": first, stack_name: other}, Ingress())
     lines = writers.refusals(placed["s"], placed.values())
     assert any(f"and {stack_name}_copy would both run" in it for it in lines) == is_refused
+
+
+def pgdata(path, **more):
+    return {"keys": f"environment: {{PGDATA: '{path}'}}"} | more
+
+
+PARENT = {"folder": "/var/lib/postgresql"}
+MYSQL = {"image": "mysql:9", "folder": "/var/lib/mysql"}
+MONGO = {"image": "mongo:8", "folder": "/data/db"}
+
+
+@pytest.mark.parametrize(
+    ("one", "other", "is_refused"),
+    [
+        ({}, pgdata("/var/lib/postgresql/data"), True),
+        ({}, pgdata(""), True),
+        (pgdata("/var/lib/postgresql/data/a"), pgdata("/var/lib/postgresql/data/a/"), True),
+        (pgdata("/data", folder="/data"), pgdata("/data", folder="/data"), True),
+        (pgdata("/a/db", folder="/a"), pgdata("/b/./db", folder="/b/"), True),
+        (pgdata("/a/one", folder="/a"), pgdata("/a/two", folder="/a"), False),
+        (pgdata("/elsewhere"), pgdata("/elsewhere"), False),
+        ({}, {"keys": "command: postgres -D /a", "folder": "/a"}, True),
+        (
+            PARENT | {"image": "postgres:18.1-alpine"},
+            pgdata("/a/18/docker", folder="/a"),
+            True,
+        ),
+        (PARENT | {"image": "postgres"}, PARENT | {"image": "postgres:18"}, True),
+        (PARENT | {"image": "postgres:18"}, PARENT | {"image": "postgres:19"}, False),
+        (MYSQL, MYSQL, True),
+        (MYSQL, MYSQL | {"keys": "command: --datadir=/a", "folder": "/a"}, True),
+        (MYSQL, MYSQL | {"keys": "command: --datadir=/var/lib/mysql/two"}, False),
+        (MONGO, MONGO | {"keys": "command: mongod --dbpath /a", "folder": "/a"}, True),
+    ],
+)
+def test_servers_are_compared_by_their_folder_in_the_volume(one, other, is_refused):
+    placed = place({"s": server("s", "db", **one), "t": server("t", "db", **other)}, Ingress())
+    lines = writers.refusals(placed["s"], placed.values())
+    assert any("would both run" in it for it in lines) == is_refused
 
 
 def test_a_refused_stack_can_still_be_stopped():
