@@ -12,7 +12,7 @@ _LFS_POINTER = re.compile(
 )
 _GIT_CRYPT = b"\0GITCRYPT\0"
 # In each of its formats, SOPS stores an encrypted checksum under this name.
-_SOPS = re.compile(rb"""^[ \t]*"?(sops_)?mac"? ?[:=] ?["']?ENC\[AES256_GCM,""", re.MULTILINE)
+_SOPS = re.compile(rb"""(?m)^[ \t]*"?(sops_)?mac"?[ \t]*[:=][ \t]*["']?ENC\[AES256_GCM,""")
 
 
 def why_missing(start: bytes) -> str:

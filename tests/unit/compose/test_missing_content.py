@@ -1,6 +1,7 @@
 """What git leaves in place of a file's content is refused with its remedy."""
 
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
@@ -12,10 +13,11 @@ from tests.support.compose_app import LARGE, ComposeApp, chosen
 
 POINTER = b"version https://git-lfs.github.com/spec/v1\noid sha256:" + b"4d" * 32 + b"\nsize 9\n"
 LOCKED = b"\0GITCRYPT\0" + b"\xfe" * 30
-CIPHER = "ENC[AES256_GCM,data:aGk=,iv:aGk=,tag:aGk=,type:str]"
-SOPS = f"DB_PASSWORD={CIPHER}\nsops_mac={CIPHER}\nsops_version=3.9.4\n".encode()
-SOPS_YAML = f"password: {CIPHER}\nsops:\n    mac: {CIPHER}\n".encode()
-SOPS_JSON = f'{{\n\t"data": "{CIPHER}",\n\t"sops": {{\n\t\t"mac": "{CIPHER}"\n}}}}'.encode()
+# As `sops encrypt --age` of sops 3.13.1 has written them, in each of its formats.
+SOPS = {
+    kind: (Path(__file__).parents[2] / f"golden/sops/encrypted.{kind}").read_bytes()
+    for kind in ("env", "yaml", "json", "ini", "bin")
+}
 NOT_CHECKED_OUT = "is a git submodule that is not checked out; run `git submodule update --init"
 WEB = "services: {web: {image: web, %s}}\n"
 READ = {
@@ -58,7 +60,7 @@ def test_a_stack_file_is_refused_too(app, text):
 
 
 @pytest.mark.parametrize("use", READ)
-@pytest.mark.parametrize("data", [SOPS, SOPS_YAML, SOPS_JSON])
+@pytest.mark.parametrize("data", SOPS.values(), ids=SOPS)
 def test_ciphertext_never_becomes_a_password(app, use, data):
     app.write({"compose.yaml": READ[use].encode(), "www/file": data})
     with pytest.raises(ComposeError, match=r"www/file.*sops --decrypt"):
@@ -66,19 +68,19 @@ def test_ciphertext_never_becomes_a_password(app, use, data):
 
 
 def test_a_secret_that_the_service_decrypts_is_refused_with_a_way_out(app):
-    app.write({"compose.yaml": READ["secret"].encode(), "www/file": SOPS_YAML})
+    app.write({"compose.yaml": READ["secret"].encode(), "www/file": SOPS["yaml"]})
     with pytest.raises(ComposeError, match="If the service decrypts it, list it under configs"):
         app.plan()
 
 
 @pytest.mark.parametrize("use", SENT)
 def test_a_file_that_the_service_may_decrypt_gets_one_warning(app, use):
-    app.write({"compose.yaml": SENT[use].encode(), "www/file": SOPS_YAML})
+    app.write({"compose.yaml": SENT[use].encode(), "www/file": SOPS["yaml"]})
     assert sum("www/file" in line and "SOPS" in line for line in app.plan().warnings) == 1
 
 
 def test_a_text_about_these_formats_is_an_ordinary_file(app):
-    page = b"A pointer:\n" + POINTER + f"SOPS writes {CIPHER}".encode()
+    page = b"A pointer:\n" + POINTER + b"SOPS writes mac = ENC[AES256_GCM,data:aGk=,type:str]"
     app.write({"compose.yaml": SENT["mounted folder"].encode(), "www/file": page})
     assert not app.plan().warnings
 
