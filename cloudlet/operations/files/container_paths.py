@@ -46,7 +46,9 @@ def _in_volume(request: CopyRequest, specs: Iterable[ServiceSpec], *, is_missing
         if mount and request.volume == (mount.get("Source") if is_missing else spec["Name"]):
             top = mount.get("VolumeOptions", {}).get("Subpath", "")
             inner = PurePosixPath("/", top, path.relative_to(mount["Target"]))
-            return f"{mount.get('Source')}:{inner}"
+            # Without its slash, a missing folder would become the name of the uploaded file.
+            slash = "/" if request.is_upload and request.into_folder and inner.name else ""
+            return f"{mount.get('Source')}:{inner}{slash}"
     return ""
 
 

@@ -22,6 +22,31 @@ def find(_lab, request, _phone):
     return Mock()
 
 
+@pytest.fixture
+def advice(monkeypatch, tmp_path):
+    """Returns a function that runs `cp`, and returns the argument that its error suggests."""
+    web = service("notes_web")
+    inner = {"Source": "notes_cache", "Target": "/data/cache", "VolumeOptions": {"Subpath": "web"}}
+    web["Spec"]["TaskTemplate"]["ContainerSpec"]["Mounts"] = [
+        {"Type": "volume", "Source": "notes_data", "Target": "/data"},
+        {"Type": "volume", **inner},
+        {"Type": "tmpfs", "Target": "/data/tmp"},
+        {"Type": "volume", "Source": "notes_dir-site.release", "Target": "/data/site"},
+    ]
+    monkeypatch.setattr(running, "read_from", lambda *_: swarm([web], []))
+    monkeypatch.setattr(place, "find", find)
+    monkeypatch.setattr(copying, "connect", lambda _: nullcontext())
+    monkeypatch.setattr(on_phone, "listing", lambda *_: SimpleNamespace(tree={}))
+
+    def run(source, target):
+        request = parse(source, target)
+        with pytest.raises(OperationError) as refusal:
+            copying.copy_files(lab(tmp_path, {"phone-1": "manager"}), request, "", print, yes=True)
+        return str(refusal.value).partition("; write ")[2]
+
+    return run
+
+
 @pytest.mark.parametrize(
     ("source", "meant"),
     [
@@ -35,20 +60,19 @@ def find(_lab, request, _phone):
         ("notes_data:/b.txt", ""),
     ],
 )
-def test_a_path_of_the_container_gets_its_place_in_the_volume(monkeypatch, tmp_path, source, meant):
-    web = service("notes_web")
-    inner = {"Source": "notes_cache", "Target": "/data/cache", "VolumeOptions": {"Subpath": "web"}}
-    web["Spec"]["TaskTemplate"]["ContainerSpec"]["Mounts"] = [
-        {"Type": "volume", "Source": "notes_data", "Target": "/data"},
-        {"Type": "volume", **inner},
-        {"Type": "tmpfs", "Target": "/data/tmp"},
-        {"Type": "volume", "Source": "notes_dir-site.release", "Target": "/data/site"},
-    ]
-    monkeypatch.setattr(running, "read_from", lambda *_: swarm([web], []))
-    monkeypatch.setattr(place, "find", find)
-    monkeypatch.setattr(copying, "connect", lambda _: nullcontext())
-    monkeypatch.setattr(on_phone, "listing", lambda *_: SimpleNamespace(tree={}))
-    request = parse(source, str(tmp_path))
-    with pytest.raises(OperationError) as refusal:
-        copying.copy_files(lab(tmp_path, {"phone-1": "manager"}), request, "", print, yes=True)
-    assert str(refusal.value).partition("; write ")[2] == meant
+def test_a_path_of_the_container_gets_its_place_in_the_volume(advice, tmp_path, source, meant):
+    assert advice(source, f"{tmp_path}/") == meant
+
+
+@pytest.mark.parametrize(
+    ("target", "meant"),
+    [
+        ("notes_web:/data/uploads/", "notes_data:/uploads/"),
+        ("notes_web:/data/uploads", "notes_data:/uploads"),
+        ("notes_web:/data/cache/", "notes_cache:/web/"),
+        ("notes_web:/data/", "notes_data:/"),
+    ],
+)
+def test_a_target_that_is_written_as_a_folder_stays_one(advice, tmp_path, target, meant):
+    (photo := tmp_path / "photo.jpg").touch()
+    assert advice(str(photo), target) == meant
