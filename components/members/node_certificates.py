@@ -59,12 +59,14 @@ def apply_expiry(manager: Engine, hosts: Mapping[str, Host]) -> bool:
         # Or only its SSH settings in the list of managers are outdated.
         wait_until(lambda: _absent_nodes(manager), DOWN_TIMEOUT_SECONDS, every=1.0)
     absent = _absent_nodes(manager)
+    failures = "; ".join(map(str, errors))
     if not found:
-        return _postpone("; ".join(map(str, errors)) or "no phone's certificate can be read")
+        return _postpone(failures or "no phone's certificate can be read")
     if all(abs(certificate.lifetime - wanted) <= _TOLERANCE for certificate in found):
         # A node that is none of these phones may stay away for good.
-        unread = [node for node in absent if _host_of(node, hosts)]
-        return _postpone_for(unread) if unread else True
+        if unread := [node for node in absent if _host_of(node, hosts)]:
+            return _postpone_for(unread)
+        return _postpone(failures) if errors else True
     if config.get("ExternalCAs") or any(one.issuer != _SWARMS_OWN_CA for one in found):
         echo(
             "warning: swarm.certificateExpiry is not applied, because the swarm has a certificate "

@@ -98,6 +98,21 @@ def test_unreadable_certificates_do_not_count_as_right(old, monkeypatch, capsys)
     assert "m1: Docker does not answer" in capsys.readouterr().out
 
 
+@pytest.mark.parametrize("error", [PhoneError, UnreachableError])
+def test_one_unreadable_certificate_is_read_again_by_the_next_up(swarm, monkeypatch, capsys, error):  # noqa: F811
+    def read(host):
+        if host.name == "m3":
+            raise error("m3: no certificate")
+        return swarm.read_certificate(host)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(node_certificates, "read", read)
+        state = up(INPUTS)
+    assert not state["is_expiry_applied"]
+    assert "m3: no certificate" in capsys.readouterr().out
+    assert (up(state)["is_expiry_applied"], swarm.rotations) == (True, 0)
+
+
 def test_the_up_after_a_kill_records_the_tokens_of_the_same_rotation(old, monkeypatch):
     post = Engine.post
 
