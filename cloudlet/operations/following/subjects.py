@@ -8,6 +8,8 @@ from components.images.versions.lock_file import StackLock, read
 from components.images.versions.tag_versions import tag_of
 
 _ANY_CHANGE: Final = "record the deployed versions"
+# `sha256:` and the twelve digits that Docker shows.
+_SHORT_DIGEST_LENGTH: Final = 19
 
 
 def describe(old: str, new: str) -> str:
@@ -30,16 +32,17 @@ def _changes(old: StackLock, new: StackLock) -> Iterator[str]:
             yield _step(update.old.get(service), update.new[service])
     for service, version in new.failed.items():
         if version != old.failed.get(service):
-            yield f"rolled back from {_tag(version)}"
+            yield f"rolled back from {_label(version)}"
     if old.is_held_back and not new.is_held_back:
         yield "is no longer held back"
 
 
 def _step(old: Locked | None, new: Locked) -> str:
-    if old is None or _tag(old) == _tag(new):
-        return f"gets a new image of {_tag(new)}"
-    return f"{_tag(old)} → {_tag(new)}"
+    if old is None or _label(old) == _label(new):
+        return f"gets a new image of {_label(new)}"
+    return f"{_label(old)} → {_label(new)}"
 
 
-def _tag(version: Locked) -> str:
-    return tag_of(version.name())
+def _label(version: Locked) -> str:
+    """Returns the version's tag, or else the start of its digest."""
+    return tag_of(version.reference()) or version.digest[:_SHORT_DIGEST_LENGTH]
