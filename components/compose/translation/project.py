@@ -122,8 +122,8 @@ class Project:
         """Merges compose ``files`` and their includes. ``above`` lists the including files."""
         whole = YamlNode(value=None, path="", report=scope.report)
         for place in files:
-            if place.text() in above or len(above) > _MAX_DEPTH or len(self.parts) > _MAX_FILES:
-                place.problem("the files include each other in a cycle; remove this entry")
+            if why := self._why_not_included(place.text(), above):
+                place.problem(why)
                 continue
             for document in self._documents(place, scope):
                 if not above:
@@ -131,6 +131,18 @@ class Project:
                 sections = self._sections(document, folder, scope, (*above, place.text()))
                 whole = overridden(whole, node_like(whole, sections), document.tagged)
         return whole
+
+    def _why_not_included(self, path: str, above: tuple[str, ...]) -> str:
+        if path in above:
+            return "the files include each other in a cycle; remove this entry"
+        if len(above) > _MAX_DEPTH:
+            return f"the includes are more than {_MAX_DEPTH} levels deep; use fewer levels"
+        if len(self.parts) > _MAX_FILES:
+            return (
+                f"the application has more than {_MAX_FILES} files, if each include counts; "
+                "include fewer"
+            )
+        return ""
 
     def _documents(self, place: YamlNode, scope: Scope) -> list[_Document]:
         report = scope.report.of(self.disk.shown(place.text()))
@@ -265,8 +277,10 @@ class Project:
                 self._bases[known] = self._base_file(place, file.scope)
             home = self._bases[known]
         below = (*below, (file.path, name))
-        if (home.path, base) in below or len(below) > _MAX_DEPTH:
+        if (home.path, base) in below:
             extends.problem("the services extend each other in a cycle; remove this key")
+        elif len(below) > _MAX_DEPTH:
+            extends.problem(f"the bases are more than {_MAX_DEPTH} levels deep; use fewer levels")
         elif base in home.names:
             first = self._extended(home, base, below)
             return overridden(first, node, file.tagged, ("services", name))

@@ -214,6 +214,34 @@ def test_a_refusal_is_one_line_with_its_cause(
     assert reason in line
 
 
+def chain(length: int, link: str, end: str) -> dict[str, str]:
+    """Returns files of which each names the next one in place of NEXT."""
+    files = {f"{number}.yml": link.replace("NEXT", f"{number + 1}.yml") for number in range(length)}
+    return files | {f"{length}.yml": end}
+
+
+@pytest.mark.parametrize(
+    ("web", "top", "files", "reason"),
+    [
+        ("", "include: [0.yml]", chain(40, "include: [NEXT]", "{}"), "more than 30 levels deep"),
+        ("", "include: [0.yml]", chain(11, "include: [NEXT, NEXT]", "{}"), "more than 2000 files"),
+        (
+            "extends: {file: 0.yml, service: a}",
+            "",
+            chain(40, "services: {a: {extends: {file: NEXT, service: a}}}", "services: {a: {}}"),
+            "more than 30 levels deep",
+        ),
+    ],
+    ids=["deep includes", "many includes", "deep extends"],
+)
+def test_a_limit_is_not_called_a_cycle(
+    web: str, top: str, files: Mapping[str, str], reason: str
+) -> None:
+    with pytest.raises(ComposeError) as caught:
+        ours(app(web, files=files, top=top))
+    assert all(reason in line and "cycle" not in line for line in caught.value.problems)
+
+
 @pytest.mark.parametrize("path", [r".\html", r"C:\Users\me"])
 def test_a_path_of_windows_does_not_become_an_empty_volume(path: str) -> None:
     with pytest.raises(ComposeError, match="is a path of Windows"):
