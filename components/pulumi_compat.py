@@ -29,7 +29,7 @@ from pulumi.runtime import mocks, resource, rpc, rpc_manager, settings, stack
 from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc, language_pb2, resource_pb2, source_pb2
 
 from components.history import notes
-from components.project import run_log, stack_settings
+from components.project import run_limit, run_log, stack_settings
 from components.project.folder import PROJECT_FILE
 from components.run import begin_run, shared
 
@@ -203,13 +203,15 @@ def _note_success() -> None:
     register, wait = monitor.RegisterResource, monitor.SignalAndWaitForShutdown
     urns: list[str] = []
     declared: set[str] = set()
+    # The engine checks no excluded resource, but in such a run none of them has an edit.
+    needs_checks = not run_limit.current().is_whole
 
     def register_and_list(request: Any) -> Any:
         response = register(request)
         declared.add(response.urn)
         # With --continue-on-error, a different provider's resource may have failed.
         has_failed = response.result != resource_pb2.Result.SUCCESS
-        if has_failed or request.type.startswith(_DYNAMIC_TYPE):
+        if has_failed or (needs_checks and request.type.startswith(_DYNAMIC_TYPE)):
             urns.append(response.urn)
         return response
 

@@ -3,6 +3,7 @@
 Pulumi tells nobody how a run has ended, or whether it had a ``--target``. So the entry is first
 stored as unfinished. It becomes `deployed` only if the program has noted the engine's success, and
 the engine has checked each of the program's resources: it checks none that it leaves out.
+The exception is an `up APP` that leaves out no edit (``Limit.is_whole``).
 """
 
 from collections.abc import Callable, Collection, Generator, Iterable, Mapping, Sequence

@@ -24,7 +24,7 @@ _POLL_SECONDS = 0.05
 class NoteKind(StrEnum):
     """The kinds of notes, each with what its values are."""
 
-    SUCCEEDED = "succeeded"  # the URNs of cloudlet's dynamic resources, and of any failed one
+    SUCCEEDED = "succeeded"  # the URNs that the engine must have checked, and any failed one
     UNDELETED = "undeleted"  # the URNs of the resources that should have left the state
     REFUSED = "refused"  # the stacks that a data check has blocked
     ROLLED_BACK = "rolled back"  # the stacks that get an earlier image than their files name

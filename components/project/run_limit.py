@@ -37,6 +37,9 @@ class Limit:
     """By KIND/NAME, the stack, Docker id and name in Swarm of the objects of waiting stacks."""
     checksum: str = ""
     """Of the waiting stacks' resources that the survey has seen. Pulumi would delete a new one."""
+    is_whole: bool = False
+    """Whether the run has all stacks, and excludes only resources that the survey found unchanged.
+    It then counts as a deployment of the whole lab."""
 
     def names(self, stack: str) -> bool:
         """Returns whether the user wants the stack deployed."""

@@ -93,16 +93,20 @@ def prepare(lab: PulumiStack, names: Sequence[str]) -> LimitedRun:
     selection.refuse_kept_services(limit, steps, excluded, state.resources)
 
     surveyed = {step.name for step in steps if step.type == "Stack"}
-    left = preview.items_of(lab.name, [step for step in steps if step.urn in excluded])
+    skipped = [step for step in steps if step.urn in excluded]
+    left = preview.items_of(lab.name, skipped)
     parts = shared_parts.changing(steps, plan.items, names)
     waiting = {
         *(name for name in in_file if name not in surveyed),
         *(item.stack or item.name for item in left if item.kind is not ItemKind.NAME),
         *(editor for part in parts for editor in part.editors),
     }
+    # A stack without edits counts as left out, because a preview does not show all that it needs.
+    has_all_stacks = not any(map(limit.waits, {*in_file, *surveyed}))
+    is_whole = has_all_stacks and not any(step.action for step in skipped)
     own = (item for item in plan.items if item.kind is ItemKind.STACK and item.name in names)
     return LimitedRun(
-        limit=replace(limit, checksum=checksum(state.resources, limit)),
+        limit=replace(limit, checksum=checksum(state.resources, limit), is_whole=is_whole),
         arguments=[f"--exclude={urn}" for urn in sorted(excluded)],
         plan=replace(plan, items=tuple(own)),
         waiting=sorted(waiting - {*names, *PROXY_STACKS}, key=events.natural),

@@ -4,12 +4,17 @@ from contextlib import suppress
 from types import SimpleNamespace
 
 import pytest
+from pulumi.runtime.proto.resource_pb2 import RegisterResourceRequest, RegisterResourceResponse
 
+from components import pulumi_compat
 from components.base.polling import wait_until
 from components.dynamic import recording
 from components.history import notes, store
 from components.history.notes import NoteKind
 from components.history.record import History, Source
+from components.project import run_options
+from components.project.run_limit import Limit
+from components.project.run_options import RunOptions
 from components.remote.parallel import in_background
 from components.remote.ssh import Host, PhoneError
 from components.stacks.compatibility import CompatibilityProvider
@@ -159,6 +164,33 @@ def test_a_limited_run_tells_a_removed_application_from_a_removed_service(phones
     notes.add(NoteKind.SUCCEEDED, "blog", "left out")
     run = end(phones)
     assert (run.result, run.applications) == ("partial", {"blog": "deployed", "wiki": result})
+
+
+@pytest.mark.parametrize(
+    ("limit", "of_other", "result"),
+    [
+        ({"is_whole": True}, "SUCCESS", "deployed"),
+        ({"is_whole": True}, "FAIL", "partial"),
+        ({}, "SUCCESS", "partial"),
+    ],
+)
+def test_a_limited_run_that_leaves_no_edit_out_is_deployed(
+    phones, monkeypatch, limit, of_other, result
+):
+    monitor = SimpleNamespace(
+        RegisterResource=lambda _: RegisterResourceResponse(urn="excluded", result=of_other),
+        SignalAndWaitForShutdown=lambda _: None,
+    )
+    options = RunOptions(limit=Limit(stacks=["wiki"], declared=["wiki"], **limit).dump())
+    monkeypatch.setattr(run_options, "current", lambda: options)
+    monkeypatch.setattr(pulumi_compat._settings, "get_monitor", lambda: monitor)
+    monkeypatch.setattr(pulumi_compat, "_engine_of_program", lambda: ENGINE)
+    monkeypatch.setattr(pulumi_compat, "_undeleted", lambda _: [])
+    pulumi_compat._note_success()
+    roll_out("wiki", "web:2")
+    monitor.RegisterResource(RegisterResourceRequest(type="pulumi-python:dynamic/cloudlet:Step"))
+    monitor.SignalAndWaitForShutdown(None)
+    assert end(phones).result == result
 
 
 def test_a_run_that_fails_in_a_phones_setup_leaves_no_commit_running(phones):

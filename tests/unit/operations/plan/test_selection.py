@@ -124,6 +124,28 @@ def test_a_resource_that_a_waiting_edit_renames_is_not_deleted(monkeypatch):
     assert "--exclude=old-name" not in limited.prepare(lab, ["site"]).arguments
 
 
+@pytest.mark.parametrize(
+    ("names", "edit", "is_whole"),
+    [
+        ("site go_coffee", "new_secret", True),
+        ("site go_coffee", "name_to_different_service", True),
+        ("site go_coffee", "removed_stack", True),
+        ("site go_coffee", "log_size", False),
+        ("site go_coffee", "backup_schedule", False),
+        # The preview does not show all that a stack may need, such as a restart after a kill.
+        ("site", "new_secret", False),
+    ],
+)
+def test_a_run_is_whole_if_it_has_all_stacks_and_no_edit_waits(monkeypatch, names, edit, is_whole):
+    run = limited.prepare(surveyed_lab(monkeypatch, edit), names.split())
+    assert run.limit.is_whole == is_whole
+
+
+def test_a_run_is_not_whole_without_a_new_or_invalid_stack(monkeypatch):
+    lab = surveyed_lab(monkeypatch, "new_secret", stacks=[*DEPLOYED, "wiki"])
+    assert not limited.prepare(lab, [*DEPLOYED]).limit.is_whole
+
+
 def test_what_a_failed_update_has_left_in_the_state_stops_no_other_stack(monkeypatch, tmp_path):
     lab = surveyed_lab(monkeypatch, "new_secret", delete=True)
     run = limited.prepare(lab, ["go_coffee"])
