@@ -4,7 +4,7 @@ from pathlib import Path
 from typing import Any, Final, cast
 
 from components.base import user_files
-from components.project.folder import PROJECT_FILE, lab_folder
+from components.project import stack_settings
 
 NAMESPACE: Final = "cloudlet:"
 # Replaces each secret. It is long enough to pass the password checks.
@@ -20,39 +20,15 @@ def settings(file: Path) -> dict[str, Any] | None:
     try:
         loaded: object = user_files.read_yaml(file)
         document = cast("dict[str, Any]", loaded) if isinstance(loaded, dict) else {}
-        written: dict[Any, Any] = document.get("config") or {}
         if not document.keys() <= _USUAL_KEYS or not isinstance(document.get("config"), dict):
             return None
         return {
             key.removeprefix(NAMESPACE): _without_secrets(value)
-            for key, value in _with_defaults(written).items()
+            for key, value in stack_settings.load(file).items()
             if key.startswith(NAMESPACE)
         }
     except OSError, ValueError:
         return None
-
-
-def _with_defaults(written: dict[Any, Any]) -> dict[str, Any]:
-    """Returns the values of Pulumi.yaml and of the lab config by their full keys. Raises OSError or
-    ValueError."""
-    file = lab_folder() / PROJECT_FILE
-    project: Any = user_files.read_yaml(file) if file.exists() else {}
-    try:
-        name, declared = project.get("name"), project.get("config")
-        entries: Any = declared.items() if declared else ()
-    except AttributeError:
-        raise ValueError(f"{file} is no Pulumi project") from None
-
-    def full_key(key: object) -> str:
-        return str(key) if ":" in str(key) else f"{name}:{key}"
-
-    defaults: dict[str, Any] = {}
-    for key, entry in entries:
-        fields = cast("dict[str, Any]", entry) if isinstance(entry, dict) else {"value": entry}
-        value = fields.get("value", fields.get("default"))
-        if value is not None:
-            defaults[full_key(key)] = value
-    return defaults | {full_key(key): value for key, value in written.items()}
 
 
 def may_lack_name_passwords(file: Path) -> bool:

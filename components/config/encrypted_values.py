@@ -45,7 +45,7 @@ class EncryptedValues:
         self._values = values
         self._texts: dict[Path, str] = {}
         keys = (values.keys() & {*encrypted}) - TEXT_KEYS.intersection(SECRET_KEYS)
-        written = stack_settings.read(file) if file and keys else {}
+        written = stack_settings.own_entries(file) if file and keys else {}
         written_by_key = {key.partition(":")[2]: value for key, value in written.items()}
         for key in keys:
             places = {

@@ -26,7 +26,7 @@ _PREFIXES: Final = {
 def refuse(values: Mapping[str, str], encrypted: Collection[str], file: pathlib.Path) -> None:
     """Raises ConfigError with each such secret. Pulumi's ``values`` must be valid."""
     keys = [key for key in _PREFIXES if key in encrypted and key in values]
-    written = stack_settings.read(file) if keys else {}
+    written = stack_settings.own_entries(file) if keys else {}
     problems: list[str] = []
     for key in keys:
         for path in _unencrypted(written.get(f"cloudlet:{key}"), json.loads(values[key]), ()):

@@ -41,7 +41,7 @@ def describe_kept(words: Iterable[str], lab: str) -> str:
 
 
 def _written(lab: str) -> list[object]:
-    value = stack_settings.written(lab_folder(), lab, "cleanup")
+    value = stack_settings.setting(stack_settings.file_of(lab_folder(), lab), "cleanup")
     # `pulumi config set` without `--path` writes the list as a text.
     with suppress(TypeError, ValueError):
         value = json.loads(value or "")

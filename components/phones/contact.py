@@ -227,7 +227,8 @@ def _close_passwords(host: Host) -> None:
     """
     if is_own_program() or _is_deleted_with_lab(host):
         return
-    match stack_settings.written(lab_folder(), ownership.lab_name(), "ssh"):
+    file = stack_settings.file_of(lab_folder(), ownership.lab_name())
+    match stack_settings.setting(file, "ssh"):
         case {"allowPasswords": "anywhere"}:
             pass
         case {}:

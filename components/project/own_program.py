@@ -82,12 +82,12 @@ def _is_configured_as_lab(folder: Path, lab: str) -> bool:
     # An own program in a folder from `cloudlet init` may still have that folder's Pulumi.dev.yaml.
     # So the file of the command's own lab comes first.
     own_file = stack_settings.file_of(folder, lab)
-    if stack_settings.read(own_file):
+    if stack_settings.own_entries(own_file):
         return stack_settings.describes_lab(own_file)
     files = stack_settings.files_in(folder)
     if any(map(stack_settings.describes_lab, files)):
         return True
-    if any(map(stack_settings.read, files)):
+    if any(map(stack_settings.own_entries, files)):
         return False
     # No lab has settings yet. cloudlet writes the schema only for projects that use deploy().
     return is_clone(folder) or (folder / SCHEMA).is_file()

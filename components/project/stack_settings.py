@@ -11,7 +11,7 @@ from typing import Any, Final, cast
 
 from components.base import user_files
 
-from .folder import PROJECT_FILE
+from .folder import PROJECT_FILE, lab_folder
 
 # The environment variable with the lab of the user's command, so that hints from child processes
 # name the same lab.
@@ -35,19 +35,40 @@ def file_of(folder: Path, lab: str) -> Path:
     return Path(os.environ.get(CONFIG_FILE) or folder / f"Pulumi.{lab}.yaml")
 
 
-def read(file: Path) -> dict[str, Any]:
-    """Returns the file's settings, by their keys with the namespace."""
+def load(file: Path) -> dict[str, Any]:
+    """Returns the settings that Pulumi gives the program of the lab with this file, by their keys
+    with the namespace. The defaults in Pulumi.yaml count, and secrets stay encrypted.
+
+    Raises OSError or ValueError if one of the two files is unreadable.
+    """
+    project_file = lab_folder() / PROJECT_FILE
+    project = _checked_map(user_files.read_yaml(project_file) if project_file.exists() else None)
+    defaults: dict[str, Any] = {}
+    for key, entry in _checked_map(project.get("config")).items():
+        fields = cast("dict[str, Any]", entry) if isinstance(entry, dict) else {"value": entry}
+        if (value := fields.get("value", fields.get("default"))) is not None:
+            defaults[key] = value
+    own = _checked_map(_checked_map(user_files.read_yaml(file)).get("config"))
+    return {
+        key if ":" in key else f"{project.get('name')}:{key}": value
+        for key, value in (*defaults.items(), *own.items())
+    }
+
+
+def setting(file: Path, key: str) -> Any:
+    """Returns one value of :func:`load`, such as ``ssh``; ``None`` if missing or unreadable."""
+    try:
+        settings = load(file)
+    except OSError, ValueError:
+        return None
+    project = _as_map(yaml_or_none(lab_folder() / PROJECT_FILE)).get("name", "")
+    return settings.get(f"{namespace(settings, project)}:{key}")
+
+
+def own_entries(file: Path) -> dict[str, Any]:
+    """Returns what the file itself has under ``config``, for questions about that file. For the
+    value of a setting, use :func:`setting`."""
     return _as_map(_as_map(yaml_or_none(file)).get("config"))
-
-
-def written(folder: Path, lab: str, key: str) -> Any:
-    """Returns a setting of the lab's file, such as ``ssh``; ``None`` if missing or unreadable."""
-    settings = read(file_of(folder, lab))
-    match yaml_or_none(folder / PROJECT_FILE):
-        case {"name": str(project)}:
-            return settings.get(f"{namespace(settings, project)}:{key}")
-        case _:
-            return None
 
 
 def has_ssh_setting(file: Path) -> bool:
@@ -60,7 +81,7 @@ def describes_lab(file: Path) -> bool:
     """Returns whether the file has settings that ``deploy()`` reads, even if it lacks others."""
     if has_ssh_setting(file):
         return True
-    settings = read(file)
+    settings = own_entries(file)
     # In a project named cloudlet, an own program may have this key, too. But a Phone takes no role.
     if any("role" in _as_map(phone) for phone in _as_map(settings.get("cloudlet:phones")).values()):
         return True
@@ -70,13 +91,10 @@ def describes_lab(file: Path) -> bool:
 
 
 def phone_addresses(file: Path) -> list[str]:
-    """Returns the addresses under the file's setting ``phones``, as far as they are readable."""
-    addresses: list[str] = []
-    for key, phones in read(file).items():
-        if key.endswith(":phones"):
-            written = (_as_map(phone).get("address") for phone in _as_map(phones).values())
-            addresses += (address for address in written if isinstance(address, str))
-    return addresses
+    """Returns the addresses under the setting ``phones``, as far as they are readable."""
+    phones = _as_map(setting(file, "phones")).values()
+    written = (_as_map(phone).get("address") for phone in phones)
+    return [address for address in written if isinstance(address, str)]
 
 
 def text_or_empty(file: Path) -> str:
@@ -93,6 +111,13 @@ def yaml_or_none(file: Path) -> Any:
         return user_files.read_yaml(file)
     except OSError, ValueError:
         return None
+
+
+def _checked_map(value: object) -> dict[str, Any]:
+    """Like :func:`_as_map`, but raises ValueError for a value that is neither a map nor empty."""
+    if value and not isinstance(value, dict):
+        raise ValueError("a map is expected")
+    return _as_map(cast("object", value))
 
 
 def _as_map(value: object) -> dict[str, Any]:

@@ -23,9 +23,9 @@ def remove(stack: PulumiStack) -> None:
 
 
 def use_own_key(stack: PulumiStack) -> None:
-    """Makes a refresh or destroy log in with the key that the lab's file names on this computer."""
-    match stack_settings.read(stack.file):
-        case {"cloudlet:ssh": {"privateKeyFile": str(key_file)}, "cloudlet:phones": {**listed}}:
+    """Makes a refresh or destroy log in with the key that this computer's settings name."""
+    match stack_settings.setting(stack.file, "ssh"), stack_settings.setting(stack.file, "phones"):
+        case {"privateKeyFile": str(key_file)}, {**listed}:
             with suppress(OperationError, UnreadableStateError):
                 phones = swarms.logins(stack.resources())
                 # A program may have further phones, with keys of their own.

@@ -3,6 +3,8 @@
 import pytest
 
 from cloudlet.operations import plain_file
+from components.phones import cleanup
+from components.project import selection
 
 PROJECT = """
 name: {name}
@@ -49,3 +51,17 @@ def test_a_labs_key_without_the_projects_name_replaces_the_default_too(lab_file)
     lab_file.with_name("Pulumi.yaml").write_text(PROJECT.format(name="cloudlet"))
     lab_file.write_text("config:\n  routing: mesh\n")
     assert plain_file.settings(lab_file)["routing"] == "mesh"
+
+
+@pytest.mark.parametrize(("own", "words"), [("", ["images"]), ("  cloudlet:cleanup: []\n", [])])
+def test_a_removal_follows_the_projects_default_for_cleanup(lab_file, own, words):
+    lab_file.with_name("Pulumi.yaml").write_text("name: cloudlet\nconfig: {cleanup: [images]}")
+    lab_file.write_text(lab_file.read_text() + own)
+    assert cleanup.in_force(["images", "volumes"], "school", "one") == words
+
+
+def test_the_projects_default_phones_decide_whether_dev_is_simulated(lab_file):
+    phones = {"value": {"one": {"address": f"{selection.SIMULATED_NETWORKS[0]}11"}}}
+    lab_file.with_name("Pulumi.yaml").write_text(f"name: cloudlet\nconfig: {{phones: {phones}}}")
+    lab_file.rename("Pulumi.dev.yaml")
+    assert selection.is_simulated("dev")

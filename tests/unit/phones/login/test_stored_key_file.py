@@ -27,7 +27,7 @@ SAVED = [
 
 @pytest.fixture(autouse=True)
 def bob(tmp_path, monkeypatch):
-    (tmp_path / "Pulumi.yaml").touch()
+    (tmp_path / "Pulumi.yaml").write_text("name: cloudlet")
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(stored_key_file, "is_mocked", lambda: False)
     monkeypatch.setattr(stored_key_file.program_state, "if_readable", lambda: SAVED)
@@ -71,9 +71,21 @@ def test_a_new_phone_records_the_own_path(bob):
     assert stored_key_file.keep(new).to_inputs() == new.to_inputs()
 
 
-def test_down_in_a_new_clone_takes_the_key_from_the_labs_file(bob, tmp_path, monkeypatch):
+@pytest.mark.parametrize(
+    ("default", "own"),
+    [
+        ("", "cloudlet:ssh: {privateKeyFile: bob}"),
+        ("", "ssh: {privateKeyFile: bob}"),
+        ("ssh: {value: {privateKeyFile: bob}}", ""),
+        ("ssh: {value: {privateKeyFile: eve}}", "cloudlet:ssh: {privateKeyFile: bob}"),
+    ],
+)
+def test_down_in_a_new_clone_takes_the_key_from_the_labs_settings(
+    bob, tmp_path, monkeypatch, default, own
+):
+    (tmp_path / "Pulumi.yaml").write_text(f"name: cloudlet\nconfig: {{{default}}}")
     (file := tmp_path / "Pulumi.lab.yaml").write_text(
-        "config: {cloudlet:ssh: {privateKeyFile: bob}, cloudlet:phones: {one: {}}}"
+        f"config: {{cloudlet:phones: {{one: {{}}}}, {own}}}"
     )
     monkeypatch.setattr(PulumiStack, "resources", lambda _: SAVED)
     stored_keys.use_own_key(PulumiStack(name="lab", config_file=file))
