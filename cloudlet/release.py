@@ -8,7 +8,7 @@ import subprocess
 from pathlib import Path
 from typing import Final
 
-NUMBER: Final = "0.11.0"
+NUMBER: Final = "0.12.0"
 PACKAGES: Final = ("cloudlet", "components")
 # Git's own abbreviation grows with the repository, so two clones could differ in it.
 _DIGITS: Final = 8

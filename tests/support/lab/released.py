@@ -43,7 +43,11 @@ EIGHTH = "c323d354c445532153fccec7a08c0cc17563c018"
 NINTH = "c0df62a3701d8217aa2396238be8fcd61dfe9e82"
 TENTH = "95eb24303d7a8ecc2cd58ddf2099e8b8ea3d9bc2"
 ELEVENTH = "ffff8742f1226437c18ae473aa4c925139b33f8f"
-ALL = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH, TENTH, ELEVENTH)
+TWELFTH = "a94ef4769386966b0bd2d836d7026b305cafae04"
+ALL = (
+    *(FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH),
+    *(SEVENTH, EIGHTH, NINTH, TENTH, ELEVENTH, TWELFTH),
+)
 # The images of the releases' proxy and registry, by the setting that needs them.
 _OWN_IMAGES = {
     "cloudlet:names": replace(CADDY, reference="docker.io/library/caddy:2.11.2-alpine"),
@@ -85,7 +89,8 @@ def unpack(folder: Path, release: str = FIRST) -> Path:
     _keep_compression(folder)
     lend_pulumi(folder)
     (folder / ".cloudlet" / "labs").symlink_to(ROOT / ".cloudlet" / "labs")
-    subprocess.run([sys.executable, "-m", "toolchain", "ensure"], cwd=folder, check=True)
+    toolchain = "toolchain" if (folder / "toolchain").is_dir() else "cloudlet.toolchain"
+    subprocess.run([sys.executable, "-m", toolchain, "ensure"], cwd=folder, check=True)
     return folder
 
 
@@ -129,17 +134,24 @@ def lend_pulumi(folder: Path) -> None:
                 os.link(file, lent)
 
 
+def _knows_safe_defaults(folder: Path) -> bool:
+    """Whether the release accepts `cloudlet:backup: false` and `allowPasswords`."""
+    sources = (folder / "components" / "config").rglob("*.py")
+    return any("class NoBackup" in source.read_text() for source in sources)
+
+
 @contextmanager
 def at_work(folder: Path) -> Iterator[None]:
     """Whatever a lab runs meanwhile, it runs with the code in ``folder``. The lab's file loses the
-    setting that a release would refuse."""
+    settings that this release would refuse."""
     run, start = Lab._run, Lab.start
+    refuses = not _knows_safe_defaults(folder)
 
     def run_as_released(lab: Lab, *arguments: Any) -> harness.Run:
         written = yaml.safe_load(lab.config.read_text()) if lab.config.exists() else None
-        if written and written["config"]["cloudlet:ssh"].pop("allowPasswords", None):
+        if refuses and written and written["config"]["cloudlet:ssh"].pop("allowPasswords", None):
             lab.config.write_text(yaml.safe_dump(written, sort_keys=False))
-        declines = written and written["config"].get("cloudlet:backup", False) in _NO
+        declines = refuses and written and written["config"].get("cloudlet:backup", False) in _NO
         if declines:
             written["config"].pop("cloudlet:backup", None)
             lab.config.write_text(yaml.safe_dump(written, sort_keys=False))
@@ -162,7 +174,7 @@ def at_work(folder: Path) -> Iterator[None]:
 
     def start_as_released(lab: Lab, *arguments: Any, **options: Any) -> Any:
         written = yaml.safe_load(lab.config.read_text())
-        if written["config"].get("cloudlet:backup") in _NO:
+        if refuses and written["config"].get("cloudlet:backup") in _NO:
             del written["config"]["cloudlet:backup"]
             lab.config.write_text(yaml.safe_dump(written, sort_keys=False))
         return start(lab, *arguments, **options)

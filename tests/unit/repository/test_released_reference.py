@@ -19,11 +19,6 @@ from tests.support.command_reference import COMMON
 ROOT = Path(__file__).parents[3]
 RECORDED = ROOT / "tests/upgrade/reference.txt"
 IMPORT = "import: "
-# Unsafe defaults, each with its successor. CHANGELOG.md has their steps.
-REPLACED = {
-    "ssh: allowPasswords": "ssh: allowPasswords cable",
-    "All keys: cloudlet:proxyNetwork": "All keys: cloudlet:proxyNetwork perStack",
-}
 
 
 def make_variable(cell):
@@ -72,7 +67,7 @@ def test_each_command_option_key_and_default_of_the_last_release_stays():
     present = {*documented(lambda page: (ROOT / page).read_text())}
     recorded = RECORDED.read_text().replace("\\|", "|")
     released = [entry for entry in recorded.splitlines() if IMPORT not in entry]
-    assert [entry for entry in released if REPLACED.get(entry, entry) not in present] == []
+    assert [entry for entry in released if entry not in present] == []
 
 
 @pytest.mark.promise("released-names")
