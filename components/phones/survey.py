@@ -102,7 +102,8 @@ class Survey:
     ``battery_can_stop``: the kernel can stop charging before the battery is full.
     ``battery_untried_switch``: the charger has an untested control, which is opt-in. ``repairs``
     are the watchdog's restarts of Docker in the last day, with their time and reason; ``unreached``
-    is what the watchdog keeps failing to reach. ``addresses`` are the phone's IPv4 addresses.
+    is what the watchdog keeps failing to reach. ``unproven_probes`` are the watchdog's probes that
+    fail, and have never succeeded with this Docker. ``addresses`` are the phone's IPv4 addresses.
     """
 
     facts: Mapping[str, str]
@@ -121,6 +122,7 @@ class Survey:
     battery_untried_switch: bool = False
     repairs: tuple[tuple[int, str], ...] = ()
     unreached: str = ""
+    unproven_probes: tuple[str, ...] = ()
     addresses: tuple[str, ...] = ()
 
     @property
@@ -223,6 +225,7 @@ def parse(text: str, *, asked_at: float, answered_at: float) -> Survey:
             and 0 <= float(reported["clock"]) - at < 24 * 3600
         ),
         unreached=reported.get("unreached", ""),
+        unproven_probes=tuple(reported.get("unproven_probes", "").split()),
         addresses=tuple(reported.get("addresses", "").split()),
     )
 

@@ -213,7 +213,7 @@ main() {
 	ip -o -4 address show 2>/dev/null | awk -F '[ /]+' '{ all = all " " $4 } END { print "addresses=" all }'
 	wifi
 	firewall
-	tail -q -n 100 "$CLOUDLET_DIR/repairs" /run/cloudlet-watchdog.unreached 2>/dev/null || true
+	tail -q -n 100 "$CLOUDLET_DIR/repairs" /run/cloudlet-watchdog.unreached /run/cloudlet-watchdog.unproven 2>/dev/null || true
 	# Docker moves a new link at once, so only a link that was there during the whole survey is left over.
 	if [ -n "$links" ]; then
 		# shellcheck disable=SC2086 # a list of names

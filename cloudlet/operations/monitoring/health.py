@@ -336,6 +336,7 @@ def notes(seen: HealthReport) -> list[str]:
         *one_off_place.notes(seen.running or running.NOTHING),
         *foreign.note(service.name for service in unmanaged),
         *phone_problems.batteries(limits.ceiling, seen.cluster, untried=limits.untried_switches),
+        *phone_problems.unproven_probes(seen.cluster),
         *(comparison.message() for comparison in seen.compared if not comparison.newer),
         *foreign.old_fillers(seen.running or running.NOTHING, seen.recorded),
         *seen.folder_notes,

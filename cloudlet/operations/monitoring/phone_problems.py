@@ -20,6 +20,19 @@ from .status import ClusterStatus, SlowError, has_left, is_full, node_of
 # A hotter battery ages fast and may swell. With less charge, the phone may soon turn off.
 HOT_CELSIUS = 45.0
 EMPTY_PERCENT = 20
+# What each probe of the watchdog checks, by its name in the phones' scripts.
+PROBE_SUBJECTS = {
+    "announcements": "that healthy tasks get their service's name",
+    "comparison": "what the other phones reach",
+    "firewall": "Docker's firewall rules",
+    "ingress": "the addresses in the ingress network",
+    "members": "Docker's contact with the other phones",
+    "names": "the names of services",
+    "networks": "the overlay networks",
+    "peers": "that the phone is in its overlay networks",
+    "pings": "the addresses of tasks",
+    "table": "which tasks a network has",
+}
 
 
 def problems(
@@ -122,6 +135,19 @@ def batteries(ceiling: int, cluster: ClusterStatus, *, untried: bool = False) ->
         else battery.warning(name)
         for name, seen in cluster.surveys.items()
         if not seen.battery_can_stop
+    ]
+
+
+def unproven_probes(cluster: ClusterStatus) -> list[str]:
+    """Returns a note for each probe of a phone's watchdog that has only ever failed."""
+    return [
+        f"{name}: the watchdog cannot check {PROBE_SUBJECTS.get(probe, probe)}, and repairs no "
+        f"such fault, because this probe has never succeeded with Docker "
+        f"{seen.facts.get('docker_version', 'on this phone')}; if services fail there, run "
+        f"`{hint('drill-reboot', phone=name)}`, and otherwise upgrade cloudlet"
+        for name, seen in cluster.surveys.items()
+        if seen.docker.state == "running"
+        for probe in seen.unproven_probes
     ]
 
 

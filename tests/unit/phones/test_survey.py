@@ -55,6 +55,11 @@ def test_only_the_repairs_of_the_last_day_are_reported() -> None:
     assert (found.repairs, found.unreached) == (((13601, "it could not reach a=13601"),), "db")
 
 
+def test_a_survey_has_the_probes_that_cannot_work() -> None:
+    found = parse("clock=1\nunproven_probes=names pings", asked_at=0, answered_at=0)
+    assert found.unproven_probes == ("names", "pings")
+
+
 def test_a_survey_has_numbers_in_their_units() -> None:
     seen = parse(ALREADY_REPORTED, asked_at=980, answered_at=990.5)
     assert seen.facts["architecture"] == "armv7l"

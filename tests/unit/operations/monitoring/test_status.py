@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from cloudlet.operations.monitoring import status
-from cloudlet.operations.monitoring.phone_problems import batteries, problems
+from cloudlet.operations.monitoring.phone_problems import batteries, problems, unproven_probes
 from cloudlet.operations.monitoring.status import ClusterStatus, collect
 from cloudlet.operations.monitoring.status_table import COLUMNS, rows
 from cloudlet.operations.nodes import SwarmNode, parse
@@ -92,6 +92,16 @@ def test_a_phone_that_cannot_stop_charging_is_reported_if_it_should() -> None:
     assert batteries(100, what) == []
     (line,) = batteries(80, what)
     assert line.startswith("phone-2 charges its battery in full")
+
+
+def test_a_probe_that_cannot_work_is_named_with_its_phone_and_docker() -> None:
+    blind = seen("phone-2", unproven_probes=("names",), facts={"docker_version": "30.0.1"})
+    what = ClusterStatus(
+        phones={"phone-1": seen("phone-1"), "phone-2": blind}, nodes=(), no_nodes=""
+    )
+    (line,) = unproven_probes(what)
+    assert line.startswith("phone-2: the watchdog cannot check the names of services")
+    assert "Docker 30.0.1" in line
 
 
 def test_an_untried_switch_is_offered_and_marked_while_it_is_used() -> None:
