@@ -3,9 +3,11 @@
 # A target is what the phone must reach: a service's name, a task's address, its own task by name, a network, the other
 # phones, its own Docker or its published ports. A miss is a line `PHONES TARGET`, where PHONES is how many phones should
 # reach the target. Each check in a row that finds a miss adds to the target's score. The highest score decides what happens.
+# A miss of a probe that has never succeeded has PHONES 0: the other phones learn of it, but it gets no score.
 # shellcheck shell=sh
 . include/hangs.sh
 . include/overlays.sh
+. include/proofs.sh
 . include/unannounced.sh
 
 # Two targets that are in no network.
@@ -64,7 +66,7 @@ ENTRY_BYTES=1000
 # address conflict detection (RFC 5227). The address is reserved for examples, so no device has it.
 MUTEX=198.51.100.1
 
-# What the checks remember: the last output of the cheap probe and of the full one, the misses, a line
+# What the checks remember: the last output of the cheap probe, the failures of the full one, the misses, a line
 # `SCORE TARGET` for each miss that counts, the highest first, and the score at which Docker restarts.
 known_state=''
 network_misses=''
@@ -109,7 +111,7 @@ majority_stays() {
 		END { exit !((up - 1) * 2 > all || (closed == 1 && all && all < 3)) }'
 }
 
-# share_misses MARK: puts the mark, if any, and the targets of $misses into Docker's gossip. Prints those of the other
+# share_misses MARK: puts the mark, if any, and the targets of $misses into Docker's gossip. Prints those of all
 # phones: a line for each phone, with a comma on both sides of each target.
 share_misses() {
 	local table='nid=cloudlet-stuck&tname=misses&unsafe'
@@ -120,7 +122,7 @@ share_misses() {
 	if ! ask "updateentry?$entry" | grep -q '^OK'; then
 		ask "createentry?$entry" >/dev/null
 	fi
-	ask "gettable?$table" | grep -vF "k:\`$own_address\`"
+	ask "gettable?$table"
 }
 
 # weight TARGET
@@ -132,11 +134,14 @@ weight() {
 	esac
 }
 
-# next_scores OTHERS: prints the new text for $scores. OTHERS is what share_misses printed.
+# next_scores OTHERS: prints the new text for $scores. OTHERS has the other phones' lines of share_misses.
 next_scores() {
 	local phones target others before
 	echo "$misses" | sort -u -k 2 | while read -r phones target; do
-		others=$(echo "$1" | grep -cF ",$target,")
+		case $target in
+		*[!0-9.]*) others=$(echo "$1" | grep -cF ",$target,") ;;
+		*) others=$(echo "$1" | grep -cF -e ",$target," -e ",$BLIND,") ;;
+		esac
 		# If most phones miss a target, the target is at fault.
 		[ $((2 * (others + 1))) -le "${phones:-0}" ] || continue
 		before=$(echo "$scores" | sed -n "s/^\([0-9]*\) $target\$/\1/p")
@@ -144,8 +149,61 @@ next_scores() {
 	done | sort -rn
 }
 
-# is_cut_off ADDRESSES: whether these have a manager other than this phone, while the gossip has only this phone
-is_cut_off() { echo "$1" | grep -qvE "^$own_address(:|\$)" && [ "$(members | wc -l)" -le 1 ]; }
+# add_miss PROBE PHONES [TARGET]: adds to $misses
+add_miss() {
+	local phones="$2"
+	# With one phone in a network, no miss counts, and no ping can succeed.
+	if [ "$phones" -gt 1 ] && ! note_failure "$1"; then
+		phones=0
+	fi
+	if [ -n "${3-}" ]; then
+		misses="${misses:+$misses
+}$phones $3"
+	fi
+}
+
+# probe_members ADDRESSES: misses the other phones if these have a different manager, while the gossip has only this phone
+probe_members() {
+	local count
+	echo "$1" | grep -qvE "^$own_address(:|\$)" || return 0
+	count=$(members | wc -l)
+	if [ "$count" -gt 0 ]; then
+		note_success members
+	fi
+	if [ "$count" -le 1 ]; then
+		add_miss members 2 'the other phones'
+	fi
+}
+
+# probe_namespaces: finds out whether the probes see Docker's networks at all
+probe_namespaces() {
+	if [ -n "$overlay_ids" ]; then
+		note_success networks
+	elif ! is_proven networks && has_hidden_overlays "$INSPECT_SECONDS"; then
+		add_miss networks 2 "$BLIND"
+	fi
+}
+
+# read_results RESULTS, of probe_overlay: sets $network_misses, and adds to $misses. The successes come first, because
+# they make the same probe's misses count.
+read_results() {
+	local probe phones target
+	while read -r _ probe phones _; do
+		if [ "$phones" = works ]; then
+			note_success "$probe"
+		fi
+	done <<-END
+		$1
+	END
+	network_misses=$(echo "$1" | grep -v '^[^ ]* [^ ]* works$')
+	while read -r _ probe phones target; do
+		if [ -n "$probe" ]; then
+			add_miss "$probe" "$phones" "$target"
+		fi
+	done <<-END
+		$network_misses
+	END
+}
 
 # is_silent PROBED: whether the cheap probe got no answer in a network that has a miss
 is_silent() {
@@ -161,7 +219,7 @@ is_silent() {
 # find_misses LINES: runs the full probe in the networks that begin these lines, and in those that had a miss.
 # Sets $misses. Fails if Docker cannot be asked.
 find_misses() {
-	local addresses networks
+	local addresses networks results
 	addresses=$(about_docker '{{println .Swarm.NodeAddr}}{{range .Swarm.RemoteManagers}}{{println .Addr}}{{end}}')
 	own_address=$(echo "$addresses" | head -n 1 | grep .) || return
 	open_port || return
@@ -169,21 +227,21 @@ find_misses() {
 	list_healthy_tasks "$(seconds_up)" || return
 	# shellcheck disable=SC2086 # a list of networks
 	read_facts "$(describe "$INSPECT_SECONDS" --verbose $networks)"
-	network_misses=$(
+	results=$(
 		extra_seconds=$(slowness)
-		each_overlay overlay_misses
+		find_task_namespaces $((INSPECT_SECONDS + extra_seconds))
+		each_overlay probe_overlay
 	)
 	# If Docker has begun to hang during the probe, each further request would delay its restart by a minute. If its
 	# owner has stopped it, the question would start it again under systemd.
 	if ! docker_is_started || docker_hangs "$HUNG_SECONDS"; then
 		return 1
 	fi
-	misses=$(
-		echo "$network_misses" | sed -n 's/^[^ ]* //p'
-		if is_cut_off "$addresses"; then
-			echo '2 the other phones'
-		fi
-	)
+	misses=''
+	forget_failures
+	probe_namespaces
+	read_results "$results"
+	probe_members "$addresses"
 }
 
 # score_misses EARLIER PROBED: compares $misses with those of the other phones, and sets $scores and $restart_score.
@@ -197,8 +255,18 @@ score_misses() {
 	# The other phones must also learn that earlier misses have ended.
 	if [ -n "$misses$1" ]; then
 		others=$(share_misses "$mark")
+		if contains "$others" "k:\`$own_address\` -> v:\`,"; then
+			note_success comparison
+		else
+			note_failure comparison
+		fi
+		others=$(echo "$others" | grep -vF "k:\`$own_address\`")
 	fi
 	scores=$(next_scores "$others")
+	if ! is_proven comparison; then
+		# All phones may miss a name or an address. Only a lost network and lost phones need no comparison.
+		scores=$(echo "$scores" | grep '^[0-9]* the ')
+	fi
 	if [ -z "$mark" ] && echo "$others" | grep -qF ",$SILENT,"; then
 		restart_score=$LATE_RESTART_SCORE
 	fi
@@ -301,6 +369,25 @@ docker_answers() {
 	[ -n "$description" ] || ! docker_hangs $((HUNG_SECONDS - QUICK_ANSWER_SECONDS))
 }
 
+# Whether Docker's firewall rules are gone, after this version of Docker has had them.
+rules_are_lost() {
+	if docker_rules_are_gone; then
+		note_failure firewall
+	else
+		note_success firewall
+		return 1
+	fi
+}
+
+# knows_docker: fails if Docker does not tell its version. Each probe runs at once with a new version.
+knows_docker() {
+	local earlier="$docker_version"
+	identify_docker "$dockerd_pids" || return
+	if [ "$docker_version" != "$earlier" ]; then
+		forget_checks
+	fi
+}
+
 # check NOW: sets $scores and $restart_score
 check() {
 	restart_score=$RESTART_SCORE
@@ -310,7 +397,9 @@ check() {
 		forget_checks
 	elif ! docker_answers; then
 		miss_only "$HUNG"
-	elif docker_rules_are_gone; then
+	elif ! knows_docker; then
+		forget_checks
+	elif rules_are_lost; then
 		miss_only "$CLOSED"
 	elif take_mark leaderless; then
 		# Without a leader, nobody would start the tasks again after a restart.
@@ -378,7 +467,7 @@ keep_repairing() {
 	local score=0
 	local missed_since=0
 	local now target
-	trap 'unlock; exit' TERM
+	trap 'unlock; rm -f "$MARKS.unproven"; exit' TERM
 	unlock
 	while pause_before_check "$score"; do
 		now=$(seconds_up) || break
@@ -392,10 +481,11 @@ keep_repairing() {
 		if [ "$score" -ge "$BUSY_SCORE" ] && [ $((now - missed_since)) -ge "$BUSY_SECONDS" ] && [ "$target" != "$HUNG" ]; then
 			score=$((score + BUSY_BONUS))
 		fi
-		# survey.sh prints this file.
+		# survey.sh prints these two files.
 		if [ "$score" -ge "$RESTART_SCORE" ]; then
 			echo "unreached=$target"
 		fi >"$MARKS.unreached"
+		report_unproven >"$MARKS.unproven"
 		if [ "$score" -ge "$restart_score" ] && [ "$now" -ge $((last_restart + restart_pause)) ]; then
 			repair "$target"
 		elif [ "$score" -ge "$EXCHANGE_SCORE" ] && [ "$target" != "$HUNG" ] && open_port; then

@@ -39,6 +39,18 @@ list_healthy_tasks() {
 	fi
 }
 
+# announces_an_endpoint NETWORK: whether the network announces any endpoint of this phone
+announces_an_endpoint() {
+	local endpoints endpoint
+	endpoints=$(fact "$1" endpoint)
+	for endpoint in $(fact "$1" announced); do
+		if contains "$endpoints" "$endpoint "; then
+			return 0
+		fi
+	done
+	return 1
+}
+
 # unannounced_tasks NETWORK: prints those of $healthy_tasks that the network does not announce
 unannounced_tasks() {
 	local announced endpoint task

@@ -4,6 +4,7 @@
 # If this phone's tasks cannot find or reach what the other phones can, the phone exchanges the names of services. If
 # that does not help, it restarts its Docker. It also does so if Docker hangs, or if a restart of the firewall has
 # deleted Docker's rules, which closes all published ports. /var/lib/cloudlet/repairs lists all restarts.
+# A probe counts only after it has succeeded with this version of Docker. /var/lib/cloudlet/probes lists those.
 #
 # If a phone comes back just when its last heartbeat expires, Swarm keeps it "down", without tasks. Only the managers'
 # leader can see this. So the leader puts the phone on a list, and the phone restarts its Docker.
