@@ -67,6 +67,23 @@ def repairs(lab: Lab) -> list[tuple[int, str, str]]:
     return [(it["at"], it["phone"], it["reason"]) for it in found]
 
 
+def lacking_probes(lab: Lab) -> dict[str, set[str]]:
+    """By phone, the probes that the stack needs and that have not succeeded yet."""
+    needed = {
+        "announcements",
+        "firewall",
+        "members",
+        "names",
+        "networks",
+        "peers",
+        "pings",
+        "table",
+    }
+    proofs = "cat /var/lib/cloudlet/probes 2>/dev/null || true"
+    lacking = {phone: needed - {*lab.on(phone, proofs).split()} for phone in PHONES}
+    return {phone: probes for phone, probes in lacking.items() if probes}
+
+
 def order(lab: Lab, phone: str, words: str) -> str:
     """The answer of Docker's diagnostic port, which opens at a signal."""
     return lab.on(
@@ -84,7 +101,8 @@ def address(lab: Lab, phone: str) -> str:
 def in_overlay(lab: Lab, phone: str, command: str) -> str:
     """Runs a command in the namespace of the stack's network, which has its VXLAN link."""
     network = lab.on(phone, "docker network inspect -f '{{.Id}}' web_default")
-    return lab.on(phone, f"nsenter -n/run/docker/netns/1-{network[:10]} {command}")
+    namespace = f"$(find /run/docker/netns -name '[0-9]-{network[:10]}*')"
+    return lab.on(phone, f"nsenter -n{namespace} {command}")
 
 
 def lose_own_identity(lab: Lab, phone: str, frozen: str) -> float:

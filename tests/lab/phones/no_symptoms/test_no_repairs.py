@@ -65,6 +65,7 @@ def test_broken_and_stopped_services_cause_no_repair_and_an_idle_lab_writes_litt
     )
     time.sleep(max(half, QUIET_SECONDS))
     assert (repairs(web), daemons(web)) == ([], before)
+    assert "the watchdog cannot check" not in web.operations("status").output
     print(f"no repair in {90 + half + max(half, QUIET_SECONDS)} s", flush=True)
     web.on("phone-1", "docker service rm ill crashes")
     assert max(checks for checks, _, _ in spent.values()) <= 1 + half / 900

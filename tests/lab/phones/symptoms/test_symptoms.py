@@ -23,7 +23,10 @@ HAS_MUTEX = "ip address show dev lo | grep -o 198.51.100.1 || true"
 def deployed(lab):
     for phone in os.environ.get("CLOUDLET_DOCKER_29", "").split():
         lab.lab("replace", phone, "--kind", f"{KINDS[phone]},docker-29").ok()
-    return self_repair.deploy(lab)
+    self_repair.deploy(lab)
+    wait_for(lambda: not self_repair.lacking_probes(lab), SECONDS)
+    assert self_repair.lacking_probes(lab) == {}
+    return lab
 
 
 @pytest.fixture
