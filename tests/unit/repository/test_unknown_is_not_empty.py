@@ -73,7 +73,7 @@ IN_SHELL = {
         drain_phones.others_for drain_phones.phones exchange_names.check_swarm
         renew_certificate.leads renew_certificate.remove watchdog.is_down
         watchdog.restart_if_clock_was_behind watchdog.restart_if_stuck volume.is_paused
-        volume.may_be_paused survey.space duplicate.refuse_used""",
+        volume.may_be_paused survey.space duplicate.refuse_used overlays.find_task_namespaces""",
     "the next step checks the result": """
         images.remove stores.delete volume_home.revive renew_certificate.share
         floating_address.hold""",
