@@ -1,6 +1,6 @@
 """Reports on the scheduled backups (restic snapshots) of volumes: their age, and what failed."""
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
@@ -29,15 +29,18 @@ TIMEOUT_SECONDS = 30.0
 SHRINK_WARNING_SECONDS = 7 * 86400
 NOTHING_YET = "These phones have made no backup yet; they begin within five minutes of `up`."
 COLUMNS = ("volume", "of phone", "last copy", "copies on")
+# How ``copies.sh`` says that a lab's only phone cannot keep a backup beside the volume.
+NO_ROOM = "no room on its own disk"
 
 
 @dataclass(frozen=True, kw_only=True)
 class LastCopy:
     """A volume's last scheduled backup. ``made`` is the Unix time of the last success, or 0.
 
-    ``failed`` lists the destinations that got no backup, with the errors. ``used`` is false if the
-    volume is idle and backed up, or no longer in the lab. If the volume lost more than half of
-    its data between two backups, ``shrank`` has their restic timestamps.
+    ``places`` store backups of the volume. ``failed`` lists the destinations that did not get the
+    last one, with the errors. ``lost`` are the phones that got it, but store none now. ``used`` is
+    false if the volume is idle and backed up, or no longer in the lab. If the volume lost more
+    than half of its data between two backups, ``shrank`` has their restic timestamps.
     """
 
     volume: str
@@ -48,6 +51,13 @@ class LastCopy:
     failed: str
     used: bool = True
     shrank: tuple[str, str] | None = None
+    lost: Sequence[str] = ()
+    has_failed_everywhere: bool = False
+
+    @property
+    def lacks_room(self) -> bool:
+        """Whether the last backup was meant for the volume's own disk, and did not fit."""
+        return self.failed.startswith(f"{self.phone}: {NO_ROOM}")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -74,7 +84,7 @@ def why_none(lab: LabConfig) -> str:
             lab="the lab's file has cloudlet:backup: false",
             program="the deployed Swarm has backup=False",
         )
-    return f"`{hint('up')}` schedules them only when the lab has a volume and two phones"
+    return f"`{hint('up')}` has not scheduled them yet, which it does once the lab has a volume"
 
 
 def unknown_on(lab: DeployedLab, reports: Mapping[str, CopyReport]) -> Iterator[str]:
@@ -117,6 +127,7 @@ def parse(phone: str, text: str) -> CopyReport:
                     places=places.split(),
                     failed=failed,
                     used=used == "yes",
+                    has_failed_everywhere=not places,
                 )
             )
     return CopyReport(
@@ -124,7 +135,7 @@ def parse(phone: str, text: str) -> CopyReport:
     )
 
 
-def newest(reports: Mapping[str, CopyReport], phones: Iterable[str]) -> list[LastCopy]:
+def newest(reports: Mapping[str, CopyReport], phones: Collection[str]) -> list[LastCopy]:
     """Returns each volume's latest scheduled backup among the reports of the lab's ``phones``."""
     is_one_silent = any(phone not in reports for phone in phones)
     latest: dict[str, LastCopy] = {}
@@ -150,7 +161,51 @@ def newest(reports: Mapping[str, CopyReport], phones: Iterable[str]) -> list[Las
                 failed="",
                 used=used,
             )
-    return sorted(latest.values(), key=lambda one: one.volume)
+    return [
+        _as_stored(one, keepers.get(volume, {}), reports, is_alone=len(phones) == 1)
+        for volume, one in sorted(latest.items())
+    ]
+
+
+def _as_stored(
+    last: LastCopy, kept: Mapping[str, int], reports: Mapping[str, CopyReport], *, is_alone: bool
+) -> LastCopy:
+    """Corrects what a volume's phone remembers by what the destinations store. ``kept`` has the
+    time of each phone's newest backup. A NAS or a silent phone is assumed to have its backup."""
+    if not last.phone:
+        return last
+    lost = [place for place in last.places if place in reports and place not in kept]
+    confirmed = [place for place in last.places if place not in lost]
+    # Once a lab has grown, the backups on a volume's own disk get no successors.
+    older = [
+        phone for phone in kept if phone not in confirmed and (is_alone or phone != last.phone)
+    ]
+    last = replace(last, places=[*confirmed, *older], lost=lost)
+    if lost and not confirmed:
+        last = replace(last, made=max((kept[phone] for phone in older), default=0))
+    if lost and last.volume in reports[last.phone].needed:
+        last = replace(last, used=True)
+    return last
+
+
+def without_backup(
+    reports: Mapping[str, CopyReport],
+    copied: Iterable[LastCopy],
+    homes: Mapping[str, Sequence[str]],
+) -> list[LastCopy]:
+    """Returns the lab's volumes that ``copied`` lacks, if their phone has reported. ``homes`` has
+    the primary phones. None counts as ``used``, because an idle, empty volume gets no backup."""
+    known = {last.volume for last in copied}
+    phones = {
+        volume: phone
+        for phone, report in reports.items()
+        for volume in report.needed
+        if volume not in known and phone in homes.get(volume, [phone])
+    }
+    return [
+        LastCopy(volume=volume, phone=phone, tried=0, made=0, places=(), failed="", used=False)
+        for volume, phone in sorted(phones.items())
+    ]
 
 
 def report(copied: Sequence[LastCopy], now: float, unknown: Iterable[str] = ()) -> str:
@@ -159,14 +214,29 @@ def report(copied: Sequence[LastCopy], now: float, unknown: Iterable[str] = ()) 
         (one.volume, one.phone or "-", ago(one.made, now), ", ".join(one.places) or "-")
         for one in copied
     ]
-    return "\n".join([*(table([COLUMNS, *rows]) if rows else ()), *unknown]) or NOTHING_YET
+    notes = [*unknown]
+    if not notes and not any(one.tried for one in copied):
+        notes.append(NOTHING_YET)
+    return "\n".join([*(table([COLUMNS, *rows]) if rows else ()), *notes])
 
 
 def problems(every: int, copied: Iterable[LastCopy], now: float) -> Iterator[Problem]:
-    """Yields a problem for each scheduled backup that is overdue or has failed."""
+    """Yields a problem for each scheduled backup that is overdue, has failed or is gone."""
     for one in copied:
         if not one.used:
             # The phone does not retry, so the problem would never end.
+            continue
+        if one.lacks_room:
+            # A backup file protects such a volume, and `unsaved` asks for one.
+            continue
+        if one.lost:
+            yield Problem(
+                kind="copy-failed",
+                subject=one.volume,
+                message=f"{one.volume}: {' and '.join(one.lost)} no longer "
+                f"{'has' if len(one.lost) == 1 else 'have'} a backup of it; {one.phone} makes a "
+                f"new one within minutes of `{hint('up')}`, and otherwise when the next one is due",
+            )
             continue
         if one.failed:
             yield Problem(
@@ -197,7 +267,14 @@ def _remedy(last: LastCopy) -> str:
 
 
 def _failure(one: LastCopy) -> str:
-    return f"is missing on {one.failed}" if one.places else f"failed: {one.failed}"
+    return f"failed: {one.failed}" if one.has_failed_everywhere else f"is missing on {one.failed}"
+
+
+def room_notes(copied: Iterable[LastCopy]) -> Iterator[str]:
+    """Yields a note for each volume whose backup does not fit on its own phone."""
+    for one in copied:
+        if one.used and one.lacks_room:
+            yield f"{one.volume} gets no scheduled backup on {one.failed}"
 
 
 def with_old_password(saved: Saved) -> Iterator[Problem]:

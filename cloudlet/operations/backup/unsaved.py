@@ -1,4 +1,4 @@
-"""Finds the data that has neither scheduled backups nor a recent backup file.
+"""Finds the data that has no copy outside its phone: no scheduled backup, and no recent file.
 
 The phones record when a backup file got each volume, so that every computer gives the same answer.
 """
@@ -19,15 +19,17 @@ from components.remote.swarm_objects import ServiceObject
 from components.services.one_off import written_data
 from components.storage.volumes import on_phones
 
+from .backup_status import LastCopy
+
 SCRIPT = "saved_volumes.sh"
 RECENT_SECONDS = 7 * 86400
 
 
 def relies_on_files(lab: LabConfig) -> bool:
-    """Returns whether the phones make no backups, although the lab has not declined them."""
+    """Returns whether no scheduled backup leaves its phone, although the lab wants backups."""
     if lab.backup is None:
         return not lab.declines_backup
-    return lab.backup.is_default and len(lab.phones) == 1
+    return len(lab.phones) == 1 and not lab.backup.addresses
 
 
 def record(
@@ -63,21 +65,49 @@ def collect(lab: RecordedLab) -> dict[str, int]:
 
 def problems(lab: LabConfig, saved: Mapping[str, int], now: float) -> Iterator[Problem]:
     """Yields one problem for all volumes whose last backup file is old or missing."""
-    late = sorted(volume for volume, made in saved.items() if now - made > RECENT_SECONDS)
-    if not late:
+    if not (late := _late(saved, now)):
         return
     by_phones = (
-        "A second phone would keep backups automatically"
+        "A second phone or a NAS would keep such backups automatically"
         if len(lab.phones) == 1
         else f"`{hint('up')}` lets the phones back each other up"
     )
     yield Problem(
         kind="no-backup",
         subject=late[0],
-        message=f"{', '.join(late)}: no backup from the last {format_duration(RECENT_SECONDS)}, "
-        f"so this data is lost with its phone; `{hint('backup')}` saves it in a file. {by_phones}. "
-        f"If the data needs no backup, write {setting_name('cloudlet:backup: false')}",
+        message=f"{', '.join(late)}: no backup from the last {format_duration(RECENT_SECONDS)} "
+        f"outside its phone, so this data is lost with the phone; `{hint('backup')}` saves it in a "
+        f"file. {by_phones}. If the data needs no backup, write "
+        f"{setting_name('cloudlet:backup: false')}",
     )
+
+
+def reminder(lab: RecordedLab, now: float) -> Iterator[str]:
+    """Yields the line with which `up` asks a lab of one phone for a copy elsewhere, if needed."""
+    if _late(collect(lab), now):
+        yield (
+            f"The data has no recent copy outside {', '.join(lab.hosts)}: run `{hint('backup')}`, "
+            "or add a second phone or a NAS."
+        )
+
+
+def _late(saved: Mapping[str, int], now: float) -> list[str]:
+    return sorted(volume for volume, made in saved.items() if now - made > RECENT_SECONDS)
+
+
+def on_own_disk(lab: LabConfig, copied: Iterable[LastCopy]) -> Iterator[Problem]:
+    """Yields a problem for each volume whose backups have not left its phone yet, although the lab
+    now has a different destination."""
+    if relies_on_files(lab):
+        return
+    for last in copied:
+        if last.used and not last.failed and [*last.places] == [last.phone]:
+            yield Problem(
+                kind="no-backup",
+                subject=last.volume,
+                message=f"{last.volume}: its backups are only on {last.phone} itself, so they are "
+                f"lost with that phone; it makes one elsewhere within minutes of `{hint('up')}`",
+            )
 
 
 def bind_mounts(lab: LabConfig, services: Iterable[ServiceObject]) -> Iterator[str]:

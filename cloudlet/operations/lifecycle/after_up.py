@@ -4,6 +4,7 @@ import json
 import os
 import shutil
 import sys
+import time
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 from functools import partial
@@ -17,6 +18,9 @@ from components.project.layout import current_layout
 from components.remote import logins
 from components.remote.parallel import query_all
 from components.remote.ssh import Host, HostKeyError
+from components.state.storage import DeployedCopies
+lazy from cloudlet.operations import labs
+lazy from cloudlet.operations.backup import unsaved
 
 from . import checked_lab, last_check, last_screen, stand_ins, summary
 from .checked_lab import CheckedLab
@@ -29,6 +33,7 @@ _LOGIN_TIMEOUT_SECONDS = 3.0
 def show(stack: PulumiStack, state: RecordedState, only: Collection[str] = ()) -> int:
     """Prints the lab's URLs and phones, and returns the exit code of `up`. Problems come last, so
     that they stay on the screen. If ``only`` names stacks, those of the others are warnings."""
+    reminder: list[str] = []
     try:
         lab = checked_lab.read(stack, state)
     except OperationError as error:
@@ -36,6 +41,7 @@ def show(stack: PulumiStack, state: RecordedState, only: Collection[str] = ()) -
     else:
         refuse_replaced_phones(lab)
         check = partial(last_check.run, lab, only)
+        reminder = _ask_for_copy(stack, lab, state)
     outputs = state.outputs
     whole = summary.of(outputs, stack.name)
     replaced = stand_ins.summary(current_layout(), stack.name)
@@ -44,17 +50,29 @@ def show(stack: PulumiStack, state: RecordedState, only: Collection[str] = ()) -
     if printing.is_live(sys.stdout):
         screen = shutil.get_terminal_size()
         result = check()
-        lines = last_screen.lines(whole, replaced, result.lines, known, screen)
+        lines = last_screen.lines(whole, replaced, [*reminder, *result.lines], known, screen)
     elif os.environ.get(FOLLOWING) and known == facts:
         result = check()
         lines = result.lines
     else:
         print(*summary.summary(outputs, stack.name), sep="\n")
         result = check()
-        lines = [*replaced, *result.lines]
+        lines = [*replaced, *reminder, *result.lines]
     for line in lines:
         printing.say(line)
     return 1 if result.errors else 0
+
+
+def _ask_for_copy(stack: PulumiStack, lab: CheckedLab, state: RecordedState) -> list[str]:
+    """Returns the lines to print if the data of a lab's only phone has no copy elsewhere."""
+    # Only such a lab waits for its configuration to load.
+    if len(lab.hosts) != 1 or not DeployedCopies.all(state.resources):
+        return []
+    # The deployment has succeeded, and `status` reports a configuration that does not load.
+    with suppress(OperationError):
+        if lines := [*unsaved.reminder(labs.open_without_secrets(stack, state), time.time())]:
+            return ["", *lines]
+    return []
 
 
 def _remember(stack: PulumiStack, swarm: str, facts: Sequence[Row]) -> list[Row]:

@@ -58,8 +58,8 @@ class HealthReport:
 
     ``running`` has the swarm's services; ``None`` if no manager answers. ``reports`` has each
     phone's failed tasks and DNS results. ``pages`` maps the title of each service's web UI to its
-    error, or to "". ``copied`` describes the newest scheduled backups, if there are any. Without
-    them, ``saved`` has the time of each volume's last backup file.
+    error, or to "". ``copied`` describes each volume's newest scheduled backup. If none leaves
+    its phone, ``saved`` has the time of each volume's last backup file.
     """
 
     lab: DeployedLab
@@ -122,6 +122,8 @@ def _collect(lab: RecordedLab) -> HealthReport:
     cluster = status.collect(list(lab.hosts.values()), lab.managers)
     unknown: Mapping[str, TaskReport | PhoneError] = {}
     snapshot, reports = (None, unknown) if cluster.nodes is None else swarm()
+    homes: Mapping[str, Sequence[str]] = lab.recorded.volumes.get("homes") or {}
+    copied = backup_status.newest(kept(), lab.hosts)
     return HealthReport(
         lab=lab,
         recorded=lab.recorded,
@@ -129,10 +131,10 @@ def _collect(lab: RecordedLab) -> HealthReport:
         running=snapshot,
         reports=reports,
         pages=pages(),
-        copied=backup_status.newest(kept(), lab.hosts),
+        copied=[*copied, *backup_status.without_backup(kept(), copied, homes)],
         protected=protected(),
         in_doubt=in_doubt(),
-        compared=backup_status.comparisons(kept(), lab.recorded.volumes.get("homes") or {}),
+        compared=backup_status.comparisons(kept(), homes),
         unknown_copies=[*backup_status.unknown_on(lab, kept())],
         folder_notes=folder_notes.collect(lab.configured, lab.recorded, ROOT),
         saved=saved(),
@@ -259,8 +261,8 @@ def _copies(seen: HealthReport) -> Iterable[Problem]:
     configured = seen.lab.configured
     yield from unsaved.problems(configured, seen.saved, time.time())
     if backup := configured.backup:
-        if not unsaved.relies_on_files(configured):
-            yield from backup_status.problems(backup.every, seen.copied, time.time())
+        yield from unsaved.on_own_disk(configured, seen.copied)
+        yield from backup_status.problems(backup.every, seen.copied, time.time())
         yield from backup_status.with_old_password(seen.recorded.resources)
 
 
@@ -344,6 +346,7 @@ def notes(seen: HealthReport) -> list[str]:
             seen.lab.configured, (seen.running or running.NOTHING).service_objects
         ),
         *backup_status.with_unknown_password(seen.recorded.resources),
+        *backup_status.room_notes(seen.copied),
         *backup_status.shrink_warnings(seen.copied, time.time()),
         *(
             f"{time.ctime(at)}: {phone} restarted Docker, as {why}"

@@ -38,6 +38,7 @@ IN_PYTHON = {
         image_records._read_phones carry_over.collect health._ask_swarm lab_lock._hold_lock
         moved.find password_changes._apply inventory.with_folders""",
     "`status` reports the silent phone itself": "unsaved.collect",
+    "`status` reports a configuration that does not load": "after_up._ask_for_copy",
     "it asks only the phones that have just answered": "on_phones.list_all",
     "a loop asks again": """
         reboot._knows_all_nodes status.await_new_leader upgrade._members nftables._namespace_of

@@ -35,13 +35,14 @@ def shown(every: int = 6, **phones: str) -> list[str]:
     reports = {
         name.replace("_", "-"): parse(name.replace("_", "-"), text) for name, text in phones.items()
     }
-    copied = newest(reports, ["phone-1", *reports])
+    copied = newest(reports, {"phone-1", *reports})
     wrong = [problem.message for problem in problems(every * HOUR, copied, NOW)]
     return [*report(copied, NOW).splitlines(), *wrong, *shrink_warnings(copied, NOW)]
 
 
 def test_each_volume_is_shown_by_the_phone_that_copied_it_last() -> None:
-    assert shown(phone_1=made("shop_data", 3), phone_2=made("shop_data", 90, used="no")) == [
+    former = made("shop_data", 90, used="no") + kept("shop_data", 3)
+    assert shown(phone_1=made("shop_data", 3), phone_2=former) == [
         "volume     of phone  last copy  copies on",
         "shop_data  phone-1   3 h ago    phone-2, phone-3",
     ]
@@ -113,3 +114,53 @@ def test_a_first_backup_that_is_under_way_is_not_blamed_on_a_silent_phone(monkey
     del reports["phone-1"]
     with pytest.raises(OperationError, match="the phone that has this volume does not answer"):
         backup_status.check(lab, print)
+
+
+def test_a_replaced_phone_is_not_listed_and_its_missing_backup_is_a_problem() -> None:
+    assert shown(phone_1=made("a", 1, on="phone-2"), phone_2="")[1:] == [
+        "a       phone-1   never      -",
+        "a: phone-2 no longer has a backup of it; phone-1 makes a new one within minutes of "
+        "`make up`, and otherwise when the next one is due",
+    ]
+    _, row, problem = shown(phone_1=made("a", 1), phone_2="", phone_3=kept("a", 1))
+    assert row.endswith("1 h ago    phone-3")
+    assert problem.startswith("a: phone-2 no longer has")
+
+
+def test_the_age_is_that_of_the_newest_backup_that_is_left() -> None:
+    lines = shown(phone_1=made("a", 1, on="phone-2"), phone_2="", phone_3=kept("a", 7))
+    assert lines[1].endswith("7 h ago    phone-3")
+
+
+@pytest.mark.parametrize(("needed", "count"), [("needed\ta\n", 1), ("", 0)])
+def test_an_idle_volumes_missing_backup_is_a_problem_while_the_lab_has_it(needed, count) -> None:
+    idle = made("a", 50, on="phone-2", used="no") + needed
+    assert len(shown(phone_1=idle, phone_2="")[2:]) == count
+
+
+def test_a_destination_that_cannot_be_asked_stays_listed() -> None:
+    (_, row) = shown(phone_1=made("a", 1, on="nas phone-2"))
+    assert row.endswith("nas, phone-2")
+
+
+def test_a_phone_with_older_backups_is_listed_although_the_last_try_failed() -> None:
+    failed = made("a", 1, on="", failed="phone-2: it is read-only")
+    assert shown(phone_1=failed, phone_2=kept("a", 7))[1].endswith("phone-2")
+    assert shown(phone_1=failed + kept("a", 7))[1].endswith("ago    phone-1")
+
+
+def test_old_backups_on_the_own_disk_are_not_listed_beside_a_second_phone() -> None:
+    own = made("a", 1, on="phone-2") + kept("a", 70)
+    assert shown(phone_1=own, phone_2=kept("a", 1))[1].endswith("ago    phone-2")
+
+
+def test_a_volume_without_a_backup_is_listed_unless_its_phone_is_silent() -> None:
+    needed = "needed\ta\nneeded\tnew\nneeded\tnew\nneeded\tsilent\n"
+    reports = {"phone-1": parse("phone-1", needed), "phone-2": parse("phone-2", needed)}
+    homes = {"a": ["phone-1"], "new": ["phone-2"], "silent": ["phone-3"]}
+    waiting = backup_status.without_backup(reports, parse("phone-1", made("a", 1)).copied, homes)
+    assert report(waiting, NOW).splitlines()[1:] == [
+        "new     phone-2   never      -",
+        backup_status.NOTHING_YET,
+    ]
+    assert not [*problems(HOUR, waiting, NOW)]
