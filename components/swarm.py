@@ -81,7 +81,7 @@ class SwarmArgs:
     """The names of the program's services. When `up` takes over a running swarm, it prints the
     services that are not in this list."""
     backup: bool = True
-    """Whether the phones back up each other's volumes, from two phones."""
+    """Whether volumes get scheduled backups; a single phone keeps them itself."""
     storage: StorageArgs | None = None
     """A lab's settings for volumes and backups, which replace ``backup``."""
 
@@ -110,7 +110,7 @@ class SwarmKeywords(TypedDict, total=False):
     """``pause`` or ``drain``, by the phone's name."""
     settings: SwarmSettings
     backup: bool
-    """Whether the phones back up each other's volumes, from two phones. True by default."""
+    """Whether volumes get scheduled backups; a single phone keeps them itself. True by default."""
 
 
 class Swarm(pulumi.ComponentResource):

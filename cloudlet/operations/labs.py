@@ -157,7 +157,7 @@ def _of_program(stack: PulumiStack, saved: Saved) -> DeployedLab:
 def _with_recorded(lab: Configured, saved: Saved) -> Configured:
     """Adds what the file does not say: the stacks in code, and if default backups have begun."""
     # If the state is lost, `restore` must still look for backups on the phones.
-    may_be_lost = len(lab.phones) > 1 and not DeployedSwarm.all(saved)
+    may_be_lost = not DeployedSwarm.all(saved)
     if lab.backup and lab.backup.is_default and not (may_be_lost or DeployedCopies.all(saved)):
         lab = replace(lab, backup=None)
     stacks = program_lab.stacks(saved, ROOT, every=False)

@@ -118,9 +118,9 @@ class BackupConfig:
     """Scheduled volume backups. ``every`` is the interval in seconds.
 
     Backups go to all ``phones`` and external ``addresses``, or to two phones if both are
-    empty. Each destination retains at least the newest ``keep`` backups of a volume. Without
-    a ``password``, `up` generates one. If the lab has no such setting, this ``is_default``, and
-    applies only once the lab has a volume and two phones.
+    empty; a single phone then uses its own disk. Each destination retains at least the newest
+    ``keep`` backups of a volume. Without a ``password``, `up` generates one. If the lab has no such
+    setting, this ``is_default``, and applies only once the lab has a volume.
     """
 
     every: int

@@ -133,8 +133,7 @@ def _mirror_warnings(written: Configuration) -> Iterator[str]:
 
 
 def _backup_warnings(written: Configuration) -> Iterator[str]:
-    """Yields no errors: other destinations may work, and a lab's last phone needs these settings to
-    restore a lost phone's data."""
+    """Yields no errors, because other destinations may work."""
     if written.backup is None or isinstance(written.backup, NoBackup):
         return
     places = written.backup.to
@@ -150,11 +149,6 @@ def _backup_warnings(written: Configuration) -> Iterator[str]:
             yield f"backup.to: {place} names no bucket; write {place}/BUCKET"
         if server := re.match("(sftp://[^/]*)/~", place):
             yield f"backup.to: SFTP expands no ~ in {place}; write {server[1]}//ABSOLUTE/PATH"
-    if len(written.phones) == 1 and {*places} <= {*written.phones}:
-        yield (
-            "backup.to: the lab has no second phone, so it makes no new backups; add a phone, or "
-            "write an address such as sftp://user@host/folder"
-        )
 
 
 def _unused_settings(written: Configuration) -> Iterator[str]:

@@ -53,8 +53,8 @@ class StorageArgs:
     backup: Mapping[str, CopiesArgs] = field(default_factory=dict[str, CopiesArgs])
     """Each phone's settings for scheduled backups, if any."""
     backup_is_default: bool = False
-    """Backups begin only when the swarm has a volume and a second phone. ``backup`` may then be
-    empty, for the default settings."""
+    """Backups begin only when the swarm has a volume. ``backup`` may then be empty, for the
+    default settings."""
     stores: Mapping[str, int] = field(default_factory=dict[str, int])
     """The size in MB of each failover stack's btrfs disk image."""
     ssh_places: Mapping[str, str] = field(default_factory=dict[str, str])
@@ -182,8 +182,6 @@ class Storage:
             groups=groups,
             copies=bool(scheduled.copies),
             away=scheduled.are_external,
-            # After `down`, or with a lost state, the last phone may keep a dead phone's backups.
-            may_have_copies=self._args.backup_is_default and not scheduled.copies,
             opts=self._after(*phones.values(), *scheduled.copies, *scheduled.passwords).merge(
                 self._following_swarm(DeployedVolumes, resource_name)
             ),

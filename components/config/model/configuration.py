@@ -172,8 +172,7 @@ class Configuration(Written):
     backup: BackupSetting | None = Field(
         default=None,
         description="how the phones back up the volumes of stacks, as in {every: 6h}. With false, "
-        "they do not. If this setting is missing, backups begin when the lab has a volume and two "
-        "phones",
+        "they do not. If this setting is missing, backups begin when the lab has a volume",
     )
     backup_password: fields.Secret | None = Field(
         default=None,

@@ -121,7 +121,7 @@ class WrittenBackup(Written):
         description=(
             "the destinations, which each get every backup: phones, and addresses such as "
             "s3:https://s3.example.org/bucket and sftp://user@host/folder. If you write nothing, "
-            "cloudlet chooses two phones"
+            "cloudlet chooses two phones, and a single phone uses its own disk"
         ),
     )
 

@@ -90,10 +90,13 @@ def are_external(places: Iterable[str]) -> bool:
 
 
 def copies(backup: BackupConfig, phones: int, source: str) -> int:
-    """Returns how many destinations get each volume of the phone ``source``, which is not one."""
+    """Returns how many destinations get each volume of the phone ``source``. That phone is a
+    destination only if the lab has no other."""
+    if phones == 1 and not backup.addresses:
+        return 1
     if listed := {*backup.phones, *backup.addresses}:
         return len(listed - {source})
-    return max(1, min(COPIES, phones - 1))
+    return min(COPIES, phones - 1)
 
 
 def machine(host_key: str) -> str:

@@ -64,9 +64,9 @@ def _peer(name: str, phone: Phone) -> pulumi.Output[Peer]:
 
 
 async def are_needed(swarm: Cluster, stacks: Mapping[str, StackSpec]) -> bool:
-    """Returns whether a swarm gets the default backups. Once it has them, it keeps them: its last
-    phone must still restore the volumes of a dead one."""
-    if len(swarm.phones) > 1 and backup_destinations.declared(stacks.values(), ""):
+    """Returns whether a swarm gets the default backups. Once it has them, it keeps them: a volume
+    that is no longer used must still be restorable."""
+    if backup_destinations.declared(stacks.values(), ""):
         return True
     saved = await in_thread(program_state.reader())
     if not DeployedCopies.all(saved):

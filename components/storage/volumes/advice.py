@@ -126,7 +126,7 @@ def step_to_enable_backups() -> str:
     step = by_form(
         lab="write cloudlet:backup into the lab's file again, with its earlier settings or {}, and "
         "its backupPassword if it had one",
-        program="give your Swarm two phones, and remove backup=False",
+        program="remove backup=False from your Swarm",
     )
     return f"{step}; `{hint('up')}` then reads the backups"
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
-from typing import Any, NotRequired, TypedDict
+from typing import Any, TypedDict
 
 import pulumi
 from pulumi.dynamic import CreateResult, ReadResult, Resource, UpdateResult
@@ -38,7 +38,6 @@ class _Inputs(TypedDict):
     groups: list[dict[str, Any]]  # the fields of :class:`VolumeGroup`
     copies: bool
     away: bool
-    may_have_copies: NotRequired[bool]
 
 
 class _Outputs(inventory.StoredProps, total=False):
@@ -65,6 +64,8 @@ class VolumesProvider(Provider):
         nodes = {phone["name"]: inventory.node_of(phone) for phone in news["phones"]}
         renamed = inventory.renamed_phones(olds.get("phones", ()), news["phones"])
         homes = inventory.stored_homes(olds, renamed).homes
+        # A single phone's backups on its own disk are lost with it.
+        has_backups = news["copies"] and (len(olds.get("phones", ())) != 1 or news["away"])
         # Pulumi's state does not show whether a stack with failover has moved to another phone.
         for group in (
             VolumeGroup(**fields) for fields in news["groups"] if "failover" not in fields
@@ -74,7 +75,7 @@ class VolumesProvider(Provider):
                     yield line
                 if line := choosing.separation_problem(group, phone, nodes):
                     yield f"warning: {line}"
-                if phone not in nodes and news["copies"]:
+                if phone not in nodes and has_backups:
                     yield f"If {phone} does not answer, `{hint('up')}` restores the newest backups"
 
     def create(self, props: _Inputs) -> CreateResult:
@@ -104,8 +105,7 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
     """Assigns each volume to a phone. Fails if a change would separate a service from its data.
 
     Each of ``phones`` is a ``PhoneProps``. ``copies`` is true if the lab has scheduled backups, and
-    ``away`` if they are stored outside the lab. With ``may_have_copies``, a lab that makes none
-    still looks for earlier ones, before a volume starts empty.
+    ``away`` if they are stored outside the lab.
 
     The outputs are keyed by volume: ``homes`` has the phones that store it, ``generations`` the
     version number of its data, and ``doubts`` a message if its services must not start until the
@@ -124,7 +124,6 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
         groups: Sequence[VolumeGroup],
         copies: bool,
         away: pulumi.Input[bool],
-        may_have_copies: bool = False,
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         inputs = {
@@ -140,7 +139,6 @@ class Volumes(Resource, module="cloudlet", name="Volumes"):
             ],
             "copies": copies,
             "away": away,
-            **({"may_have_copies": True} if may_have_copies else {}),
             "homes": None,
             "generations": None,
             "doubts": None,
@@ -186,8 +184,7 @@ def _assign_homes(
     has_backups = props["copies"]
     # The phones keep their backup repositories until the end of the `up` that disables backups.
     away = props["away"] if has_backups else stored.get("away", False)
-    reads_backups = has_backups or props.get("may_have_copies", False)
-    scan = inventory.complete(scan, hosts, volumes, copies=reads_backups, away=away)
+    scan = inventory.complete(scan, hosts, volumes, copies=has_backups, away=away)
     scan = inventory.with_folders(scan, hosts, groups)
 
     choices = choosing.choose(groups, scan)

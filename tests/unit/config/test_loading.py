@@ -331,10 +331,9 @@ def test_a_stacks_folder_instead_of_its_file_gets_the_files_path(root: Path, wri
 
 
 @pytest.mark.parametrize("backup", [{}, {"to": ["phone-1"]}])
-def test_the_last_phone_may_keep_the_settings_for_copies(root: Path, backup: Any) -> None:
+def test_one_phone_may_have_settings_for_backups(root: Path, backup: Any) -> None:
     phones = {"phone-1": {"address": "192.168.8.11", "role": "manager"}}
-    (warning,) = sound(root, phones=phones, backup=backup, backupPassword="x").warnings
-    assert warning.startswith("backup.to: the lab has no second phone, so it makes no new backups")
+    assert not sound(root, phones=phones, backup=backup, backupPassword="x").warnings
 
 
 @pytest.mark.parametrize(

@@ -86,16 +86,24 @@ def test_the_last_phones_data_is_a_problem_until_a_file_has_it(home):
     assert problems(home) == {}
 
 
-def test_after_down_the_last_phone_does_not_start_empty_beside_a_backup(home):
+def test_the_last_phone_backs_up_to_its_own_disk(home):
+    home.on(MANAGER, f"seq 70 >{ROWS}")
+    copies.copy(home, [(MANAGER, copies.VOLUME)])
+    printed = json.loads(home.operations("status", "--json").ok().output)
+    assert [(it["volume"], it["places"]) for it in printed["copies"]] == [
+        (copies.VOLUME, [MANAGER])
+    ]
+
+
+def test_after_down_a_deleted_volume_neither_returns_nor_starts_empty_unasked(home):
     home.destroy().ok()
-    # As if the volume had been on the dead phone until now.
     home.on(MANAGER, f"rm -r {copies.BESIDE}")
     refused = home.pulumi("up", "--yes")
     assert refused.status
-    assert "write cloudlet:backup into the lab's file" in refused.output
-    configure(home, backup={})
+    assert "restores the scheduled backup" in refused.output
+    home.operations("restore", "--volumes", copies.VOLUME, "--yes").ok()
     up(home)
-    assert rows_on(home, MANAGER) == 50
+    assert rows_on(home, MANAGER) == 70
 
 
 def test_cleanup_leaves_neither_the_backups_nor_their_password(home):

@@ -45,6 +45,5 @@ class TestADeadPhone:
             lab, phones={HOLDER: phones[HOLDER] | {"labels": phones[STORAGE]["labels"]}}
         )
         said = lab.up().ok().output
-        assert "makes no new backups" in said
         assert f"{DATABASE} was on {STORAGE} only. {HOLDER} now has its newest backup, " in said
         assert orders(lab, HOLDER) == copied

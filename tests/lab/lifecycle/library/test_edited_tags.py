@@ -24,7 +24,7 @@ from cloudlet import Phone, Stack, Swarm
 config = pulumi.Config()
 ((name, settings),) = config.require_object("phones").items()
 phone = Phone(name, password=config.require_secret("password"), **settings)
-swarm = Swarm("swarm", managers=[phone])
+swarm = Swarm("swarm", managers=[phone], backup=False)
 notes = Stack("notes", swarm=swarm, file="notes.yml")
 Stack("beside", swarm=swarm, file="idle.yml")
 Stack("after", swarm=swarm, file="idle.yml", opts=pulumi.ResourceOptions(depends_on=[notes]))

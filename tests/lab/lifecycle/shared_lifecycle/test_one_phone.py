@@ -44,6 +44,7 @@ def test_a_lab_of_one_phone_lives_without_a_warning(lab, spare):
         for made in (file, ROOT / ".cloudlet" / "logs" / f"{stack}.log"):
             made.unlink(missing_ok=True)
     print(*printed, sep="\n=====\n")
+    assert "no recent copy outside" in printed[2]
     text = COUNT.sub("", PLUGIN_ON_PATH.sub("", "\n".join(printed)))
     odd = r"(?i).*(warning|\b1 phones|other phone|each phone|majority|coffee).*"
     assert [found[0] for found in re.finditer(odd, text)] == []

@@ -1,4 +1,4 @@
-"""From two phones, volumes are backed up unless the lab or the program declines it."""
+"""Volumes are backed up unless the lab or the program declines it."""
 
 import json
 from pathlib import Path
@@ -67,19 +67,21 @@ def test_two_phones_back_each_other_up_with_a_generated_password(form):
 
 
 @pytest.mark.parametrize("form", [lab, own_program])
-@pytest.mark.parametrize(
-    "case", [{"backup": False}, {"text": WITHOUT_DATA}, {"names": ["one"]}], ids=str
-)
-def test_nothing_is_installed_if_backups_are_declined_needless_or_impossible(form, case):
+@pytest.mark.parametrize("case", [{"backup": False}, {"text": WITHOUT_DATA}], ids=str)
+def test_nothing_is_installed_if_backups_are_declined_or_needless(form, case):
     made = deployed(form, **case)
     assert made.of("Copies") == made.of("GeneratedPassword") == made.of("BackupPasswords") == []
 
 
-@pytest.mark.parametrize("form", [lab, own_program])
-def test_one_phone_looks_for_a_dead_phones_backups_unless_they_are_declined(form):
-    assert deployed(form, names=["one"]).of("Volumes")[0].inputs["may_have_copies"]
-    declined = deployed(form, names=["one"], backup=False)
-    assert "may_have_copies" not in declined.of("Volumes")[0].inputs
+@pytest.mark.parametrize(
+    ("form", "settings"), [(lab, {}), (own_program, {}), (lab, {"backup": {"to": ["one"]}})]
+)
+def test_one_phone_backs_up_to_its_own_disk(form, settings):
+    made = deployed(form, names=["one"], **settings)
+    (copies,) = made.of("Copies")
+    assert plain(copies.inputs["places"]) == ["one sftp://cloudlet-copies@10.0.0.1:22/volumes"]
+    assert plain(copies.inputs["copies"]) == 1
+    assert made.of("Volumes")[0].inputs["copies"]
 
 
 def test_a_written_password_is_used_instead_of_a_generated_one():
